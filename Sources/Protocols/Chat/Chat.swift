@@ -76,15 +76,15 @@ public struct Chat: Service {
     /// Meters all of chat under one key. The agent's commands have no other, and a client's command
     /// may free what one of those has added.
     public mutating func apply(
-        encoded command: ServiceMessage, _ entry: inout AppliedEntry
+        encoded command: EncodedCommand, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ServiceReply {
-        guard let decoded = command.command(to: Chat.self) else { throw .malformed }
+        let decoded: ChatCommand = try command.decoded()
         let before = entry.isMetered ? byteCount : 0
         guard case .done(let answer) = try apply(decoded, to: command.key, &entry) else {
             return .waiting
         }
         if entry.isMetered { entry.meter(byteCount - before, of: Chat.number, keys: [TextKey("")]) }
-        return .done(answer.encoded(), isSuccess: Chat.isSuccess(answer))
+        return entry.reply(answer, isSuccess: Chat.isSuccess(answer))
     }
 
     /// Executes a command. Only `room` uses the key; the other commands name their rooms.
@@ -154,7 +154,7 @@ public struct Chat: Service {
 
     /// Forwards the entry's events to other clusters, and sweeps some expired keys and messages.
     public mutating func finish(_ entry: inout AppliedEntry) {
-        notifyClusters(from: entry.firstEffect, &entry)
+        notifyClusters(from: 0, &entry)
         rooms.sweepLists(limit: 32)
         let limits = limits(of: entry)
         rooms.sweepKeys(at: entry.stamp, limits: limits)
@@ -167,12 +167,6 @@ public struct Chat: Service {
 extension AppliedEntry {
     fileprivate var maxEndedMemberships: Int {
         version.supports(.slices) ? limits.itemsPerSlice : .max
-    }
-
-    /// Emits an event to the chat agent of every node.
-    mutating func emit(_ roomEvent: RoomEvent) {
-        if let feature = roomEvent.feature, !version.supports(feature) { return }
-        effects.append(.chat(roomEvent))
     }
 }
 
@@ -190,17 +184,5 @@ extension Outcome {
         case .refused(let refusal): return .failure(refusal)
         case .done, .sessionOpened, .waiting: preconditionFailure("chat does not answer \(self)")
         }
-    }
-}
-
-extension StateEffect {
-    public static func chat(_ roomEvent: RoomEvent) -> StateEffect {
-        .service(AnyServiceEvent(roomEvent))
-    }
-
-    /// Nil if the effect belongs to another service.
-    public var roomEvent: RoomEvent? {
-        guard case .service(let event) = self else { return nil }
-        return event.cast(to: RoomEvent.self)
     }
 }

@@ -140,8 +140,7 @@ extension ChatAgent: ServiceAgent {
         }
     }
 
-    public mutating func onStateEvent(_ event: StateEffect, _ node: inout AgentContext) {
-        guard let event = event.roomEvent else { return }
+    public mutating func onStateEvent(_ event: RoomEvent, _ node: inout AgentContext) {
         onRoomEvent(event, &node)
         if !inboxes.isEmpty { markInboxes(for: event, &node) }
     }

@@ -16,6 +16,8 @@ public struct Box<Value: Sendable>: Sendable {
 
     @inlinable public init(_ value: consuming Value) { storage = Storage(value) }
 
+    @inlinable init(storage: Storage) { self.storage = storage }
+
     @inlinable public var value: Value {
         @inline(__always) _read { yield storage.value }
         @inline(__always) _modify {
@@ -44,6 +46,23 @@ extension Optional {
     ) -> Result where Wrapped == Box<Value> {
         var box = take() ?? Box(initial())
         defer { self = box }
+        return body(&box.value)
+    }
+}
+
+/// An optional box for a value whose type only a higher module knows.
+public struct AnyBox: Sendable {
+    @usableFromInline var storage: (any AnyObject & Sendable)?
+
+    public init() {}
+
+    /// Modifies the value in place, first creating it if there is none. Another type traps.
+    @inlinable @inline(__always)
+    public mutating func update<Value: Sendable, Result>(
+        default initial: @autoclosure () -> Value, _ body: (inout Value) -> Result
+    ) -> Result {
+        var box = storage.take().map { Box(storage: $0 as! Box<Value>.Storage) } ?? Box(initial())
+        defer { storage = box.storage }
         return body(&box.value)
     }
 }

@@ -7,7 +7,7 @@ public struct ByteWriter: Equatable, Sendable {
 
     public init(capacity: Int = 64) {
         bytes = []
-        bytes.reserveCapacity(capacity)
+        if capacity > 0 { bytes.reserveCapacity(capacity) }
     }
 
     public mutating func write(byte: UInt8) { bytes.append(byte) }
@@ -43,19 +43,11 @@ public struct ByteWriter: Equatable, Sendable {
     /// Writes length-prefixed UTF-8.
     public mutating func write(_ string: String) { string.withBytes { write(prefixed: $0) } }
 
-    public mutating func write(_ id: UniqueID) {
-        bytes.append(atMost: 16) {
-            $0.put(fixed: id.high)
-            $0.put(fixed: id.low)
-        }
-    }
+    public mutating func write(_ id: UniqueID) { bytes.append(atMost: 16) { $0.put(id) } }
 
     package mutating func write(prefixed string: UnsafeRawBufferPointer) {
-        let count = UInt64(string.count)
-        bytes.append(atMost: Self.length(of: count) + string.count) {
-            $0.put(varint: count)
-            $0.put(string)
-        }
+        let length = Self.length(of: UInt64(string.count)) + string.count
+        bytes.append(atMost: length) { $0.put(prefixed: string) }
     }
 
     /// The bytes of a varint. Reserving more could double an array that was sized exactly.
@@ -63,6 +55,29 @@ public struct ByteWriter: Equatable, Sendable {
     package static func length(of number: UInt64) -> Int {
         // One byte per seven bits; 9 / 64 is close enough to 1 / 7.
         ((64 &- number.leadingZeroBitCount) &* 9 &+ 64) >> 6
+    }
+}
+
+/// The encodings of `ByteWriter`.
+extension ByteCursor {
+    @inlinable @inline(__always)
+    public mutating func put(prefixed string: UnsafeRawBufferPointer) {
+        put(varint: UInt64(string.count))
+        put(string)
+    }
+
+    @inlinable
+    public mutating func put(prefixed bytes: [UInt8]) {
+        bytes.withUnsafeBytes { put(prefixed: $0) }
+    }
+
+    @inlinable
+    public mutating func put(prefixed text: String) { text.withBytes { put(prefixed: $0) } }
+
+    @inlinable @inline(__always)
+    public mutating func put(_ id: UniqueID) {
+        put(fixed: id.high)
+        put(fixed: id.low)
     }
 }
 
@@ -110,18 +125,19 @@ public struct ByteReader: Sendable {
 
     /// Reads a varint. An encoding that overflows 64 bits or is not minimal is malformed.
     public mutating func number() throws(DecodeError) -> UInt64 {
-        var value: UInt64 = 0
-        var shift: UInt64 = 0
+        let first = try byte()
+        guard first >= 0x80 else { return UInt64(first) }
+        var (value, shift) = (UInt64(first & 0x7F), 7 as UInt64)
         while true {
             let next = try byte()
             let bits = UInt64(next & 0x7F)
             guard shift < 63 || (shift == 63 && bits <= 1) else { throw .malformed }
-            value |= bits << shift
-            if next & 0x80 == 0 {
-                guard next != 0 || shift == 0 else { throw .malformed }
+            value |= bits &<< shift
+            if next < 0x80 {
+                guard next != 0 else { throw .malformed }
                 return value
             }
-            shift += 7
+            shift &+= 7
         }
     }
 
@@ -167,9 +183,7 @@ public struct ByteReader: Sendable {
     public mutating func take(_ length: Int) throws(DecodeError) -> [UInt8] {
         guard length <= remaining else { throw .truncated }
         defer { offset += length }
-        return bytes.withUnsafeBufferPointer {
-            Array(UnsafeBufferPointer(rebasing: $0[offset..<offset + length]))
-        }
+        return bytes.copy(offset..<offset + length)
     }
 
     /// Reads a length-prefixed string of at most `limit` bytes. Invalid UTF-8 is malformed.
@@ -180,6 +194,7 @@ public struct ByteReader: Sendable {
     /// Reads a string of exactly `length` bytes. Invalid UTF-8 is malformed.
     public mutating func string(length: Int) throws(DecodeError) -> String {
         guard length <= remaining else { throw .truncated }
+        guard length != 0 else { return "" }
         defer { offset += length }
         // `String(validating:)` is not specialized, and takes 700 instructions more.
         let text = bytes.withBytes(in: offset..<offset + length) {
@@ -217,5 +232,12 @@ public struct ByteReader: Sendable {
     /// Throws if unread bytes remain.
     public func finish() throws(DecodeError) {
         guard isAtEnd else { throw .trailingBytes }
+    }
+}
+
+extension [UInt8] {
+    /// Unlike `Array(self[range])`, this never shares the storage, which may be much larger.
+    package func copy(_ range: Range<Int>) -> [UInt8] {
+        withBytes(in: range) { Array($0.assumingMemoryBound(to: UInt8.self)) }
     }
 }

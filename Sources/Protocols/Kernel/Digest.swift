@@ -35,10 +35,10 @@ public struct Digest: Hashable, Sendable {
     package mutating func combine(_ raw: UnsafeRawBufferPointer) {
         combine(UInt64(raw.count))
         var offset = 0
-        while offset + 8 <= raw.count {
+        for _ in 0..<raw.count / 8 {
             combine(
                 UInt64(littleEndian: raw.loadUnaligned(fromByteOffset: offset, as: UInt64.self)))
-            offset += 8
+            offset &+= 8
         }
         guard offset < raw.count else { return }
         var tail: UInt64 = 0

@@ -11,19 +11,21 @@ public struct TextKey: Comparable, Sendable {
 
     public init(_ text: String) {
         self.text = text
-        var text = text
-        (firstWord, secondWord) = text.withUTF8 { (Self.word($0, from: 0), Self.word($0, from: 8)) }
+        (firstWord, secondWord) = text.withBytes {
+            (Self.word($0, from: 0), Self.word($0, from: 8))
+        }
     }
 
     /// Eight bytes as a big-endian word, padded with zeros past the end.
     @inline(__always)
-    private static func word(_ bytes: UnsafeBufferPointer<UInt8>, from start: Int) -> UInt64 {
-        guard bytes.count < start + 8 else {
-            let raw = UnsafeRawBufferPointer(bytes)
-            return UInt64(bigEndian: raw.loadUnaligned(fromByteOffset: start, as: UInt64.self))
-        }
+    private static func word(_ bytes: UnsafeRawBufferPointer, from start: Int) -> UInt64 {
         guard bytes.count > start else { return 0 }
-        return bytes[start...].reduce(0) { $0 << 8 | UInt64($1) } << (8 * (start + 8 - bytes.count))
+        let end = min(start + 8, bytes.count)
+        let lastEight =
+            end >= 8
+            ? UInt64(bigEndian: bytes.loadUnaligned(fromByteOffset: end - 8, as: UInt64.self))
+            : bytes.reduce(0) { $0 << 8 | UInt64($1) }
+        return lastEight &<< (8 * (start + 8 - end))
     }
 
     public static func == (a: TextKey, b: TextKey) -> Bool {
@@ -39,20 +41,18 @@ public struct TextKey: Comparable, Sendable {
 
     /// Negative if the key sorts before `bytes`, 0 if they are equal, and positive otherwise.
     public func compare(to bytes: UnsafeRawBufferPointer) -> Int {
-        var text = text
-        return text.withUTF8 { TextKey.compare(UnsafeRawBufferPointer($0), bytes) }
+        text.withBytes { TextKey.compare($0, bytes) }
     }
 
     private static func compare(_ a: String, _ b: String) -> Int {
         // The first 16 bytes are equal. If the shorter string ends there, the length decides.
-        if min(a.utf8.count, b.utf8.count) <= 16 { return a.utf8.count - b.utf8.count }
-        var a = a
-        var b = b
-        return a.withUTF8 { left in
-            b.withUTF8 { right in
-                compare(UnsafeRawBufferPointer(left), UnsafeRawBufferPointer(right))
-            }
-        }
+        let (left, right) = (a.utf8.count, b.utf8.count)
+        return min(left, right) <= 16 ? left - right : compare(long: a, b)
+    }
+
+    @inline(never)
+    private static func compare(long a: String, _ b: String) -> Int {
+        a.withBytes { left in b.withBytes { compare(left, $0) } }
     }
 
     /// Compares two byte strings in the order of keys.

@@ -8,11 +8,15 @@ public protocol Wire: Writable {
 /// A value that can be encoded but need not be decodable.
 public protocol Writable: Equatable, Sendable {
     func write(to writer: inout ByteWriter)
+    /// The capacity that `encoded` reserves, in bytes. The default suits a few short fields.
+    var encodedSizeHint: Int { get }
 }
 
 extension Writable {
+    @inlinable public var encodedSizeHint: Int { 56 }
+
     public func encoded() -> [UInt8] {
-        var writer = ByteWriter(capacity: 56)
+        var writer = ByteWriter(capacity: encodedSizeHint)
         write(to: &writer)
         return writer.bytes
     }
@@ -193,8 +197,9 @@ extension String: Wire {
 extension Optional: Writable where Wrapped: Writable {
     /// Writes a presence flag, then the value.
     public func write(to writer: inout ByteWriter) {
-        writer.write(self != nil)
-        if let self { self.write(to: &writer) }
+        guard let self else { return writer.write(false) }
+        writer.write(true)
+        self.write(to: &writer)
     }
 }
 

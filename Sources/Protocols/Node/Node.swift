@@ -16,7 +16,7 @@ public struct Node: Machine {
     /// When the node next needs a tick; updated after each step.
     public private(set) var deadline: Instant?
     /// Scratch space, empty between steps; kept for its storage.
-    private var effects: [StateEffect] = []
+    private var effects = EntryEffects()
 
     /// Throws if the durable state is unreadable or belongs to another incarnation.
     public init(
@@ -208,6 +208,7 @@ public struct Node: Machine {
             }
             if entry.kind == .membership { onMembersChanged() }
             performEffects(charging: &report.charges)
+            effects.removeAll()
             core.finishWork(report)
             if report.changed.contains(where: { $0.service == Members.number }) {
                 core.revalidatePeers()
@@ -223,14 +224,14 @@ public struct Node: Machine {
     }
 
     private mutating func performEffects(charging charges: inout [Work.Charge]) {
-        for position in effects.indices {
-            onStateEffect(effects[position])
+        let events = effects.roomEvents
+        for position in effects.list.indices {
+            onStateEffect(effects.list[position], events)
             let work = exchange(&core.workSinceTick.deliveries, with: 0)
             if work > 0, let index = charges.firstIndex(where: { $0.effects.contains(position) }) {
                 charges[index].deliveries += work
             }
         }
-        effects.removeAll(keepingCapacity: true)
     }
 
     private mutating func onMembersChanged() {
@@ -238,11 +239,11 @@ public struct Node: Machine {
         agents.images.onMembersChanged(AgentContext(core))
     }
 
-    private mutating func onStateEffect(_ effect: StateEffect) {
+    private mutating func onStateEffect(_ effect: EntryEffects.Effect, _ events: [RoomEvent]) {
         switch effect {
-        case .outcome(let session, let sequence, let outcome):
-            let ticket = Ticket(session: session, sequence: sequence)
-            if core.mayAwait(ticket) { onOutcome(outcome, ticket) }
+        case .outcome(let ticket, let outcome):
+            guard core.mayAwait(ticket) else { return }
+            onOutcome(outcome.unpacked(from: effects.answers.bytes), ticket)
         case .nodeSessionOpened(let node, let boot, let opened):
             let configuration = core.configuration
             if node == configuration.id, !core.withdrawIfOutdatedCopy(), boot == configuration.boot
@@ -259,8 +260,7 @@ public struct Node: Machine {
             } else {
                 core.withContext { agents.chat.onPeerSessionEnded(&$0) }
             }
-        // Agents handle all other effects.
-        default: core.withContext { agents.chat.onStateEvent(effect, &$0) }
+        case .event(let index): core.withContext { agents.chat.onStateEvent(events[index], &$0) }
         }
     }
 

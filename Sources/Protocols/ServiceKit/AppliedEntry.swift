@@ -16,10 +16,7 @@ public struct AppliedEntry: Sendable {
     /// The caller whose token authorized the command; see `Command.caller`.
     public package(set) var caller: String?
     public let limits: StateLimits
-    /// Effects for the node, in order. Those of earlier entries may come first.
-    public package(set) var effects: [StateEffect]
-    /// The index in `effects` of this entry's first effect.
-    package let firstEffect: Int
+    public package(set) var effects = EntryEffects()
     /// The rare paths that were taken.
     public package(set) var marks = MarkSet()
     /// Answers to commands that were waiting.
@@ -49,9 +46,7 @@ public struct AppliedEntry: Sendable {
 
     package init(
         index: LogIndex, stamp: ClusterTime, epoch: UInt64, version: UInt32, members: [Member] = [],
-        ticket: Ticket, caller: String? = nil, limits: StateLimits, effects: [StateEffect],
-        firstEffect: Int, marks: MarkSet = MarkSet(), settled: [Settled] = [],
-        changed: [ServiceKey] = [], isMetered: Bool = false, stateChanges: [StateChange] = []
+        ticket: Ticket, caller: String? = nil, limits: StateLimits
     ) {
         self.index = index
         self.stamp = stamp
@@ -61,13 +56,6 @@ public struct AppliedEntry: Sendable {
         self.ticket = ticket
         self.caller = caller
         self.limits = limits
-        self.effects = effects
-        self.firstEffect = firstEffect
-        self.marks = marks
-        self.settled = settled
-        self.changed = changed
-        self.isMetered = isMetered
-        self.stateChanges = stateChanges
     }
 
     package struct Settled: Sendable {
@@ -98,6 +86,14 @@ public struct AppliedEntry: Sendable {
         SessionID(version.supports(.sessionEpochs) ? fence : index.rawValue)
     }
 
+    /// Encodes the answer to the current command.
+    @inline(__always)
+    public mutating func reply(_ answer: some Writable, isSuccess: Bool) -> ServiceReply {
+        let start = effects.answers.bytes.count
+        answer.write(to: &effects.answers)
+        return .done(start..<effects.answers.bytes.count, isSuccess: isSuccess)
+    }
+
     /// Answers a waiting command.
     public mutating func settle(_ ticket: Ticket, _ answer: some Wire) {
         let bytes = answer.encoded()
@@ -123,7 +119,7 @@ public struct AppliedEntry: Sendable {
             charges.append(Work.Charge(caller: caller, effects: position..<position))
         }
         let last = charges.count - 1
-        charges[last].effects = charges[last].effects.lowerBound..<effects.count
+        charges[last].effects = charges[last].effects.lowerBound..<effects.list.count
         if work > Work.ordinary { charges[last].work += work }
     }
 
@@ -149,14 +145,17 @@ extension AppliedEntry {
     /// Up to this many keys, searching for a duplicate is faster than sorting.
     private static var maxSearchedKeys: Int { 64 }
 
-    package mutating func recordChange(by command: ServiceMessage) {
-        recordChange(of: ServiceKey(command.service, TextKey(command.key)))
+    package mutating func recordChange(of service: UInt8, _ key: String) {
+        recordChange(of: ServiceKey(service, TextKey(key)))
     }
 
+    @inline(__always)
     package mutating func recordChange(of key: ServiceKey) {
         let isKnown =
             changed.count > Self.maxSearchedKeys ? changed.last == key : changed.contains(key)
-        if !isKnown { changed.append(key) }
+        guard !isKnown else { return }
+        if changed.isEmpty { changed.reserveCapacity(16) }
+        changed.append(key)
     }
 
     /// Has each key once, however many commands touch it.

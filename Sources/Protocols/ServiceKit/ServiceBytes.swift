@@ -5,7 +5,7 @@
 public protocol ServiceBytes: Equatable, Sendable {
     /// Decodes and applies a command.
     mutating func apply(
-        encoded command: ServiceMessage, _ entry: inout AppliedEntry
+        encoded command: EncodedCommand, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ServiceReply
     /// See `Service.cannotFail`.
     func cannotFail(encoded command: ServiceMessage, isFirst: Bool) -> Bool
@@ -13,37 +13,53 @@ public protocol ServiceBytes: Equatable, Sendable {
     func answer(encoded query: ServiceMessage, at time: ClusterTime) -> [UInt8]?
     /// The traits of a command or a query.
     static func traits(ofEncoded request: ServiceMessage) -> CommandTraits
+    var summary: ServiceSummary { get }
+}
+
+/// The properties of a `Service` that the core reads after each change.
+public struct ServiceSummary: Sendable {
+    package var byteCount = 0, nominalByteCount = 0, snapshotExcess = 0
+    package var payloadSizes = BlockSizes()
+    package var nextExpiry: ClusterTime?
+    package var followsRooms = false
+
+    package static var empty: ServiceSummary { ServiceSummary() }
 }
 
 /// A service's encoded reply to a command.
 public enum ServiceReply: Equatable, Sendable {
-    /// `isSuccess` is false if the answer reports that nothing was done.
-    case done([UInt8], isSuccess: Bool = true)
+    /// A range of `EntryEffects.answers`. `isSuccess` is false if it reports that nothing was done.
+    case done(Range<Int>, isSuccess: Bool)
     /// The answer comes later.
     case waiting
 }
 
 extension Service {
+    public var summary: ServiceSummary {
+        ServiceSummary(
+            byteCount: byteCount, nominalByteCount: nominalByteCount,
+            snapshotExcess: snapshotExcess, payloadSizes: payloadSizes, nextExpiry: nextExpiry,
+            followsRooms: followsRooms)
+    }
+
     public mutating func apply(
-        encoded command: ServiceMessage, _ entry: inout AppliedEntry
+        encoded command: EncodedCommand, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ServiceReply {
-        guard let decoded = command.command(to: Self.self) else { throw .malformed }
+        let decoded: Command = try command.decoded()
         let before = entry.isMetered ? byteCount : 0
-        let reply = try apply(decoded, to: command.key, &entry)
+        var reply = ServiceReply.waiting
+        if case .done(let answer) = try apply(decoded, to: command.key, &entry) {
+            reply = entry.reply(answer, isSuccess: Self.isSuccess(answer))
+        }
         if entry.isMetered {
             let traits = Self.traits(of: decoded)
             entry.meter(
                 byteCount - before, of: Self.number, keys: [TextKey(command.key)],
                 isTransient: !traits.growsState && !traits.growsIfRoom)
         }
-        entry.work += Work.operation + Work.copying(command.body.count)
-        switch reply {
-        case .done(let answer):
-            let bytes = answer.encoded()
-            entry.work += Work.copying(bytes.count)
-            return .done(bytes, isSuccess: Self.isSuccess(answer))
-        case .waiting: return .waiting
-        }
+        entry.work += Work.operation + Work.copying(command.body.remaining)
+        if case .done(let answer, _) = reply { entry.work += Work.copying(answer.count) }
+        return reply
     }
 
     public func cannotFail(encoded command: ServiceMessage, isFirst: Bool) -> Bool {
@@ -68,12 +84,21 @@ extension Service {
             traits.requiresWriteAccess = query.map(requiresWriteAccess) ?? false
             return traits
         }
-        guard let command = request.command(to: Self.self) else {
+        guard request.service == number, !request.isAnswer else {
             return CommandTraits(isValid: false)
         }
+        do {
+            return traits(of: try Command(decoding: request.body), for: request.key)
+        } catch {
+            return CommandTraits(isValid: false)
+        }
+    }
+
+    /// All traits of a command, including whether it is valid.
+    public static func traits(of command: Command, for key: String) -> CommandTraits {
         var traits = traits(of: command)
         if traits.maxWait == .zero { traits.sharing = entrySharing(of: command) }
-        traits.isValid = (try? check(command, traits, for: request.key)) != nil
+        traits.isValid = (try? check(command, traits, for: key)) != nil
         return traits
     }
 

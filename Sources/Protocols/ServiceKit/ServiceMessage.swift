@@ -54,21 +54,64 @@ public struct ServiceMessage: Equatable, Sendable {
 }
 
 extension ServiceMessage: Wire {
+    fileprivate var kind: UInt8 { (isQuery ? 1 : 0) | (isAnswer ? 2 : 0) }
+
+    public var encodedSizeHint: Int { 2 + 2 * ByteCursor.varintLimit + key.utf8.count + body.count }
+
     public func write(to writer: inout ByteWriter) {
-        writer.write(byte: service)
-        writer.write(byte: (isQuery ? 1 : 0) | (isAnswer ? 2 : 0))
-        writer.write(key)
-        writer.write(body)
+        writer.bytes.append(atMost: encodedSizeHint) {
+            $0.put(byte: service)
+            $0.put(byte: kind)
+            $0.put(prefixed: key)
+            $0.put(prefixed: body)
+        }
     }
 
     /// Does not validate the body; its service decodes that later.
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        service = try reader.byte()
-        let kind = try reader.byte()
+        self.init(copying: try EncodedCommand(from: &reader))
+    }
+
+    package init(copying command: EncodedCommand) {
+        (service, key) = (command.service, command.key)
+        (isQuery, isAnswer) = (command.kind & 1 != 0, command.kind & 2 != 0)
+        body = command.body.bytes.copy(command.body.offset..<command.body.end)
+    }
+}
+
+/// A `ServiceMessage` whose body stays in its log entry. Storing one would keep that entry alive.
+public struct EncodedCommand: Sendable {
+    public let service: UInt8
+    @usableFromInline let kind: UInt8
+    public let key: String
+    public let body: ByteReader
+
+    public init(_ message: ServiceMessage) {
+        (service, kind, key) = (message.service, message.kind, message.key)
+        body = ByteReader(message.body)
+    }
+
+    @inlinable @inline(__always)
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        (service, kind) = (try reader.byte(), try reader.byte())
         guard kind < 4 else { throw .malformed }
-        isQuery = kind & 1 != 0
-        isAnswer = kind & 2 != 0
         key = try reader.string()
-        body = try reader.byteString()
+        let range = try reader.range()
+        body = ByteReader(reader.bytes, in: range)
+    }
+
+    /// False for a query or an answer, which no correct node proposes.
+    @inlinable public var isCommand: Bool { kind == 0 }
+
+    @inlinable @inline(__always)
+    public func decoded<Command: Wire>() throws(Refusal) -> Command {
+        var reader = body
+        do throws(DecodeError) {
+            let command = try Command(from: &reader)
+            try reader.finish()
+            return command
+        } catch {
+            throw .malformed
+        }
     }
 }

@@ -111,8 +111,7 @@ enum JobsBench {
             var entry = AppliedEntry(
                 index: LogIndex(index), stamp: .zero + .microseconds(Int64(index)), epoch: 0,
                 version: NodeConfiguration.newestVersion,
-                ticket: Ticket(session: SessionID(1), sequence: index), limits: StateLimits(),
-                effects: [], firstEffect: 0)
+                ticket: Ticket(session: SessionID(1), sequence: index), limits: StateLimits())
             return try? queues.apply(command, to: "jobs", &entry)
         }
 

@@ -45,7 +45,7 @@ struct InfallibleBatchTests {
                     let key = ServiceKey(command.service, TextKey(command.key))
                     let cannotFail = before.cannotFail(command, isFirst: !named.contains(key))
                     named.append(key)
-                    let reply = try? services.apply(command, &entry)
+                    let reply = try? services.apply(EncodedCommand(command), &entry)
                     guard cannotFail else { continue }
                     infallibleCount += 1
                     if case .done(_, isSuccess: true)? = reply { continue }

@@ -73,6 +73,35 @@ struct ReplicatedStateTests {
         #expect(driver.apply(.command, Array(header.prefix(3))) == [])
     }
 
+    @Test("a shared entry refuses a malformed body, and ends at a malformed envelope")
+    func malformedSharedEntry() {
+        var driver = StateDriver()
+        let session = driver.openNode()
+        driver.setClusterVersion(Command.sharingSince)
+        let write = ServiceMessage(Registers.self, "k", command: .set(value: [1]))
+        var (short, long, query) = (write, write, write)
+        short.body.removeLast()
+        long.body.append(0)
+        query.isQuery = true
+        let operations: [Operation] = [
+            .service(short), .service(long), .service(query), .service(write), .keepAlive,
+            .service(write),
+        ]
+        var payload = [Command.sharedFormat]
+        for (index, operation) in operations.enumerated() {
+            let command = Command(
+                session: session, sequence: UInt64(index + 1), acknowledgedBelow: 1,
+                operation: operation)
+            payload += command.encoded()
+        }
+        var expected: [StateEffect] = (1...3).map {
+            .outcome(session: session, sequence: $0, .refused(.malformed))
+        }
+        expected.append(.outcome(session: session, sequence: 4, .written(version: 1)))
+        #expect(driver.apply(.command, payload) == expected)
+        #expect(Command.all(in: payload).map(\.operation) == Array(operations[..<4]))
+    }
+
     @Test("a service newer than the cluster version is refused by old and new members alike")
     func unknownService() {
         let options = AcquireOptions(owner: "", isShared: false, lease: .seconds(9), wait: .zero)

@@ -90,7 +90,10 @@ struct ServicesTests {
     func calls() throws {
         var services = both
         var entry = applied(seconds: 1)
-        #expect(try services.apply(Self.write, &entry) == .done(Self.written(1)))
+        #expect(
+            try services.apply(Self.write, &entry)
+                == .done(Self.written(1).indices, isSuccess: true))
+        #expect(entry.effects.answers.bytes == Self.written(1))
         _ = try services.apply(Self.hold("a", seconds: 5), &entry)
         #expect(services.state(of: Registers.self)?["k"].version == 1)
         #expect(services.state(of: Holds.self)?.held["a"]?.end == .zero + .seconds(6))
@@ -243,5 +246,13 @@ struct ServicesTests {
         #expect("\(Self.write)" == "register k: set(value: [1])")
         #expect(Holds.describe(Self.hold("a", seconds: 5)) == "hold a: 5")
         #expect("\(Self.hold("a", seconds: 5))" == "service 200, a: 1 bytes")
+    }
+}
+
+extension ServiceTable {
+    fileprivate mutating func apply(
+        _ command: ServiceMessage, _ entry: inout AppliedEntry
+    ) throws(Refusal) -> ServiceReply {
+        try apply(EncodedCommand(command), &entry)
     }
 }

@@ -64,6 +64,26 @@ struct SessionsTests {
         #expect(driver.outcome(session, .max, write) == .written(version: 6))
     }
 
+    @Test("stored answers survive reordering, replacement and compaction")
+    func packedAnswers() {
+        var prng = Prng(seed: 1)
+        var (window, plain) = (OutcomeWindow(), OutcomeWindow())
+        for step: UInt64 in 64..<600 {
+            let buffer = (0..<prng.int(in: 1..<140)).map { _ in UInt8(prng.below(256)) }
+            let (sequence, outcome) = (step ^ 3, Outcome.answered(Array(buffer[1...])))
+            _ = window.insert(.answer(in: 1..<buffer.count), from: buffer, at: sequence)
+            _ = plain.insert(.plain(outcome), at: sequence)
+            if step % 7 == 0 {
+                _ = window.replace(at: step - 9, by: outcome)
+                _ = plain.replace(at: step - 9, by: outcome)
+            }
+            _ = window.remove(below: step - 20)
+            _ = plain.remove(below: step - 20)
+            #expect(window[sequence] == outcome)
+            #expect(window == plain && window.byteCount == plain.byteCount)
+        }
+    }
+
     @Test("a request in an unknown session is refused and not executed")
     func unknown() {
         var driver = StateDriver()

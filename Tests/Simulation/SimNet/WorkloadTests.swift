@@ -290,8 +290,8 @@ private struct WorkloadHarness {
             if let batch = request.batch {
                 body = services.apply(batch, &entry).encoded()
             } else {
-                switch try? services.apply(request, &entry) {
-                case .done(let answer, _)?: body = answer
+                switch try? services.apply(EncodedCommand(request), &entry) {
+                case .done(let answer, _)?: body = entry.effects.answers.bytes.copy(answer)
                 case .waiting?:
                     // On this server, no command waits.
                     services.cancel(entry.ticket, of: request.service, request.key, &entry)

@@ -76,8 +76,7 @@ func applied(
     AppliedEntry(
         index: LogIndex(index), stamp: .zero + .seconds(seconds), epoch: epoch,
         version: version,
-        ticket: Ticket(session: SessionID(1), sequence: index), limits: StateLimits(), effects: [],
-        firstEffect: 0)
+        ticket: Ticket(session: SessionID(1), sequence: index), limits: StateLimits())
 }
 
 /// Applies commands to one service in sequence, as a log would.

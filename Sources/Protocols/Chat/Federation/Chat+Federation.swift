@@ -221,8 +221,7 @@ extension Chat {
     /// Queues the entry's events in the outboxes of the affected clusters.
     mutating func notifyClusters(from start: Int, _ entry: inout AppliedEntry) {
         guard clusters.table.count > 0 else { return }
-        for effect in entry.effects[start...] {
-            guard let roomEvent = effect.roomEvent else { continue }
+        for roomEvent in entry.roomEvents(from: start) {
             switch roomEvent {
             case .message(let room, let message):
                 notifyGuests(of: room, .message(room: room, sequence: message.sequence))
@@ -250,8 +249,8 @@ extension Chat {
         let limit = entry.limits.outboxItems + joins
         for (name, cluster) in clusters.table where cluster.outbox.items.count > limit {
             entry.marks.insert(.clusterOutboxFull)
-            let start = entry.effects.count
-            if !cluster.isAway { evictUsers(from: name, at: displayTime(of: entry), &entry) }
+            let start = entry.effects.list.count
+            if !cluster.isAway { evictUsers(from: name, at: displayTime(of: &entry), &entry) }
             clusters.table.update(name) { cluster in
                 while cluster.outbox.items.count > limit, let oldest = cluster.outbox.items.first {
                     cluster.outbox.remove(oldest.key)
@@ -263,8 +262,8 @@ extension Chat {
     }
 
     /// The wall time of an entry, taken from its events because the entry itself has none.
-    private func displayTime(of entry: AppliedEntry) -> WallTime {
-        for roomEvent in entry.effects[entry.firstEffect...].compactMap(\.roomEvent) {
+    private func displayTime(of entry: inout AppliedEntry) -> WallTime {
+        for roomEvent in entry.roomEvents(from: 0) {
             switch roomEvent {
             case .message(_, let message): return message.at
             case .member(_, let event, _): return event.at

@@ -52,7 +52,7 @@ extension ServiceTable {
             commands.count == 1 && type(of: commands[0].service)?.rollsBackSingleCommand == false
         // The state is a value, so restoring this copy rolls everything back.
         let before = isSingle || cannotFail(commands, version: entry.version) ? nil : self
-        let effects = entry.effects.count
+        let effects = entry.effects.list.count
         let settled = entry.settled.count
         let stateChanges = entry.stateChanges.count
         let roomChanges = entry.roomChanges.count
@@ -60,10 +60,14 @@ extension ServiceTable {
         for (index, command) in commands.enumerated() {
             var failure: BatchAnswer?
             do throws(Refusal) {
-                switch try apply(command, &entry) {
-                case .done(let answer, isSuccess: true): answers.append(command.answered(answer))
-                case .done(let answer, isSuccess: false):
-                    failure = .stopped(at: index, command.answered(answer))
+                switch try apply(EncodedCommand(command), &entry) {
+                case .done(let range, let isSuccess):
+                    let answer = command.answered(entry.effects.answers.bytes.copy(range))
+                    if isSuccess {
+                        answers.append(answer)
+                    } else {
+                        failure = .stopped(at: index, answer)
+                    }
                 case .waiting: failure = .refused(at: index, .malformed)
                 }
             } catch {
@@ -75,7 +79,7 @@ extension ServiceTable {
                 preconditionFailure("\(command) failed although cannotFail was true")
             }
             self = before
-            entry.effects.removeSubrange(effects...)
+            entry.effects.list.removeSubrange(effects...)
             entry.settled.removeSubrange(settled...)
             entry.stateChanges.removeSubrange(stateChanges...)
             entry.roomChanges.removeSubrange(roomChanges...)

@@ -163,17 +163,17 @@ package struct ImagePermissions {
 extension ServiceTable {
     /// The answer to a command that would attach an image to a room that takes none. The entry
     /// decides this, so that no image outlives a room that is deleted while it is being created.
-    func refusal(ofAttachment command: ServiceMessage, _ entry: borrowing AppliedEntry)
+    func refusal(ofAttachment command: EncodedCommand, _ entry: inout AppliedEntry)
         -> ServiceReply?
     {
         guard entry.version.supports(.attachments),
-            let room = command.command(to: Images.self)?.newImage?.room
+            let room = (try? command.decoded() as ImageCommand)?.newImage?.room
         else { return nil }
         let moderator = RoomRequester(nil, role: .moderator)
         guard !chat.rooms.mayPost(room, as: moderator) else { return nil }
         let answer: ImageAnswer =
             chat.rooms.mayRead(room, as: moderator) ? .roomClosed : .roomNotFound
-        return .done(answer.encoded(), isSuccess: false)
+        return entry.reply(answer, isSuccess: false)
     }
 }
 

@@ -17,22 +17,35 @@ extension Command {
     private static let callerTag: UInt8 = 6
 
     public func encoded() -> [UInt8] {
-        var writer = ByteWriter(capacity: 24 + operation.encodedSize)
+        var writer = ByteWriter(capacity: 24 + (caller?.utf8.count ?? 0) + operation.encodedSize)
         write(to: &writer)
         return writer.bytes
     }
 
     package func write(to writer: inout ByteWriter) {
-        writer.write(kind: Command.formatVersion, session, sequence, acknowledgedBelow)
+        let header = RequestNumbering(
+            session: session, sequence: sequence, acknowledgedBelow: acknowledgedBelow)
+        Command.write(header, caller: caller, operation, to: &writer)
+    }
+
+    package static func write(
+        _ header: RequestNumbering, caller: String?, _ operation: Operation,
+        to writer: inout ByteWriter
+    ) {
+        writer.bytes.append(atMost: 1 + 3 * ByteCursor.varintLimit) {
+            $0.put(byte: formatVersion)
+            $0.put(varint: header.session.rawValue)
+            $0.put(varint: header.sequence)
+            $0.put(varint: header.acknowledgedBelow)
+        }
         if let caller { writer.write(kind: Command.callerTag, caller) }
         operation.write(to: &writer)
     }
 
     /// Reads the caller, if one precedes the operation.
     static func caller(from reader: inout ByteReader) throws(DecodeError) -> String? {
-        var ahead = reader
-        guard try ahead.byte() == callerTag else { return nil }
-        reader = ahead
+        guard !reader.isAtEnd, reader.bytes[reader.offset] == callerTag else { return nil }
+        try reader.skip(1)
         return try reader.string()
     }
 
@@ -54,23 +67,32 @@ extension Command {
 
     /// The commands in the payload of a command entry, which may be shared.
     public static func all(in payload: [UInt8]) -> [Command] {
-        if payload.first == sharedFormat { return Array(SharedCommands(payload)) }
-        return (try? Command(decoding: payload)).map { [$0] } ?? []
+        guard payload.first == sharedFormat else {
+            return (try? Command(decoding: payload)).map { [$0] } ?? []
+        }
+        var commands: [Command] = []
+        try? forEach(sharing: payload) { header, caller, command in
+            commands.append(
+                Command(
+                    session: header.session, sequence: header.sequence,
+                    acknowledgedBelow: header.acknowledgedBelow,
+                    operation: .service(ServiceMessage(copying: command)), caller: caller))
+        }
+        return commands
     }
-}
 
-/// The commands of a shared entry, up to the first thing that is not a service command.
-struct SharedCommands: Sequence, IteratorProtocol {
-    private var reader: ByteReader
-
-    /// The payload must begin with `Command.sharedFormat`.
-    init(_ payload: [UInt8]) { reader = ByteReader(payload, in: 1..<payload.count) }
-
-    mutating func next() -> Command? {
-        guard !reader.isAtEnd, let command = try? Command(from: &reader),
-            case .service = command.operation
-        else { return nil }
-        return command
+    /// Visits the commands of a shared entry. Throws at the first that is not a service command.
+    @inline(__always)
+    static func forEach(
+        sharing payload: [UInt8], _ body: (RequestNumbering, String?, EncodedCommand) -> Void
+    ) throws(DecodeError) {
+        var reader = ByteReader(payload, in: 1..<payload.count)
+        while !reader.isAtEnd {
+            let header = try RequestNumbering(ofCommand: &reader)
+            let caller = try caller(from: &reader)
+            guard try reader.byte() == Operation.serviceKind else { throw .malformed }
+            body(header, caller, try EncodedCommand(from: &reader))
+        }
     }
 }
 
@@ -83,6 +105,8 @@ extension RequestNumbering {
 }
 
 extension Operation: Wire {
+    fileprivate static let serviceKind: UInt8 = 4
+
     /// The approximate size in the log, in bytes.
     var encodedSize: Int {
         switch self {
@@ -108,7 +132,7 @@ extension Operation: Wire {
         case .openClientSession: writer.write(kind: 1)
         case .keepAlive: writer.write(kind: 2)
         case .expireSessions(let at): writer.write(kind: 3, at)
-        case .service(let command): writer.write(kind: 4, command)
+        case .service(let command): writer.write(kind: Self.serviceKind, command)
         case .cancel(let sequence, let service, let key):
             writer.write(kind: 5, sequence, UInt64(service), key)
         case .withdrawWaits(let session): writer.write(kind: 7, session)
@@ -122,7 +146,7 @@ extension Operation: Wire {
         case 1: self = .openClientSession
         case 2: self = .keepAlive
         case 3: self = .expireSessions(at: try reader.read())
-        case 4: self = .service(try reader.read())
+        case Self.serviceKind: self = .service(try reader.read())
         case 5:
             let sequence = try reader.number()
             guard let service = UInt8(exactly: try reader.number()) else { throw .malformed }

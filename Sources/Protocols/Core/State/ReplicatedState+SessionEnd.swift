@@ -39,7 +39,7 @@ extension ReplicatedState {
             cancel(ticket, of: held.service, held.key, &entry)
             guard let outcome else { continue }
             sessions.replaceOutcome(of: ticket, by: outcome)
-            entry.effects.append(.outcome(session: session, sequence: ticket.sequence, outcome))
+            entry.effects.list.append(.outcome(ticket, .plain(outcome)))
         }
         return true
     }

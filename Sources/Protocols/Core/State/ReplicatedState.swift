@@ -64,7 +64,6 @@ public struct ReplicatedState: Equatable, Sendable {
 
     /// Scratch space for `updateRollingDigest`, empty between entries; kept for its storage.
     private var scratch = ByteWriter()
-    private let passing = PassedByAddress()
 
     /// How many checkpoints are remembered.
     public static let checkpointLimit = 64
@@ -103,12 +102,14 @@ public struct ReplicatedState: Equatable, Sendable {
     /// Applies the next entry; entries must come one by one, in the order of the log.
     @discardableResult
     public mutating func apply(_ logged: Entry, into effects: inout [StateEffect]) -> ApplyReport {
-        apply(logged, into: &effects, isMetered: false)
+        var packed = EntryEffects()
+        defer { effects += packed.unpacked() }
+        return apply(logged, into: &packed, isMetered: false)
     }
 
-    /// With `isMetered`, the report includes what a `StateLedger` needs.
+    /// `effects` must be empty. With `isMetered`, the report includes what a `StateLedger` needs.
     package mutating func apply(
-        _ logged: Entry, into effects: inout [StateEffect], isMetered: Bool
+        _ logged: Entry, into effects: inout EntryEffects, isMetered: Bool
     ) -> ApplyReport {
         let logged =
             clusterVersion == FirstVersion.number
@@ -121,9 +122,7 @@ public struct ReplicatedState: Equatable, Sendable {
         applied = SnapshotPoint(index: logged.index, term: logged.term)
         var entry = AppliedEntry(
             index: logged.index, stamp: stamp, epoch: epoch, version: effectiveVersion,
-            members: members, ticket: Ticket(session: SessionID(0), sequence: 0), limits: limits,
-            effects: [],
-            firstEffect: effects.count)
+            members: members, ticket: .noCommand, limits: limits)
         entry.isMetered = isMetered
         entry.reportsAllRoomChanges = services.followsRooms
         swap(&entry.effects, &effects)
@@ -138,7 +137,7 @@ public struct ReplicatedState: Equatable, Sendable {
         }
         services.finish(&entry)
         settle(&entry)
-        updateRollingDigest(logged, effects: entry.effects[entry.firstEffect...])
+        updateRollingDigest(logged, effects: &entry.effects)
         swap(&entry.effects, &effects)
         report.marks = entry.marks
         report.changed = entry.changedKeys
@@ -183,13 +182,13 @@ public struct ReplicatedState: Equatable, Sendable {
         if local != leader.digest { report.mismatch = leader.index }
     }
 
-    private mutating func updateRollingDigest(_ logged: Entry, effects: ArraySlice<StateEffect>) {
+    private mutating func updateRollingDigest(_ logged: Entry, effects: inout EntryEffects) {
         var digest = Digest(rollingDigest)
         digest.combine(logged.index.rawValue)
         digest.combine(logged.term.rawValue << 8 | UInt64(logged.kind.rawValue))
         digest.combine(UInt64(bitPattern: stamp.nanoseconds))
-        if !effects.isEmpty {
-            for effect in effects { effect.write(to: &scratch) }
+        if !effects.list.isEmpty {
+            effects.write(to: &scratch)
             digest.combine(scratch.bytes)
             scratch.bytes.removeAll(keepingCapacity: true)
         }
@@ -218,51 +217,46 @@ public struct ReplicatedState: Equatable, Sendable {
         if case .withdrawWaits(let session) = operation, entry.version.supports(.withdrawnWaits) {
             return withdrawWaits(of: session, &entry)
         }
-        run(header, operation, &entry)
+        run(&entry) { $0.executeOnce(header, operation, &$1) }
     }
 
     /// Applies the commands in order. The entry's other work, such as the digest, is done once.
     private mutating func applySharedEntry(_ payload: [UInt8], _ entry: inout AppliedEntry) {
         guard entry.version.supports(.sharedEntries) else { return }
         entry.marks.insert(.entryShared)
-        var commands = SharedCommands(payload)
-        while let command = commands.next() {
-            let header = RequestNumbering(
-                session: command.session, sequence: command.sequence,
-                acknowledgedBelow: command.acknowledgedBelow)
-            // Other commands are cheap, and a client may rely on their order.
-            if case .service(let batch) = command.operation, batch.service == 0,
-                entry.stopsIfWorkIsSpent()
-            {
-                entry.unfinished.append(header.ticket)
-                continue
+        try? Command.forEach(sharing: payload) { header, caller, command in
+            // Commands other than batches are cheap, and a client may rely on their order.
+            if command.service == 0, entry.stopsIfWorkIsSpent() {
+                return entry.unfinished.append(header.ticket)
             }
             entry.ticket = header.ticket
-            entry.caller = command.caller
-            run(header, command.operation, &entry)
+            entry.caller = caller
+            run(&entry) { $0.executeOnce(header, command, &$1) }
         }
     }
 
-    /// Runs a command in its session, and emits its outcome.
+    /// Runs the command of the entry's ticket, charges for it, and emits its outcome.
+    @inline(__always)
     private mutating func run(
-        _ header: RequestNumbering, _ operation: Operation?, _ entry: inout AppliedEntry
+        _ entry: inout AppliedEntry, _ command: (inout Self, inout AppliedEntry) -> PackedOutcome
     ) {
-        let (sessionBytes, position) = (sessions.byteCount, entry.effects.count)
-        let workBefore = entry.work
+        let (sessionBytes, position) = (sessions.byteCount, entry.effects.list.count)
+        let (ticket, workBefore) = (entry.ticket, entry.work)
         // The outcome precedes the events that the command causes, so reserve its position.
-        entry.effects.append(.outcome(session: header.session, sequence: header.sequence, .done))
-        let outcome = executeOnce(header, operation, &entry)
+        entry.effects.list.append(.outcome(ticket, .plain(.done)))
+        let outcome = command(&self, &entry)
         entry.charge(entry.work - workBefore, effectsFrom: position)
-        if entry.isMetered { meterSession(header.session, outcome, since: sessionBytes, &entry) }
-        entry.effects[position] = .outcome(
-            session: header.session, sequence: header.sequence, outcome)
+        if entry.isMetered { meterSession(ticket.session, outcome, since: sessionBytes, &entry) }
+        entry.effects.list[position] = .outcome(ticket, outcome)
     }
 
     /// A client session and its stored outcomes are charged to the caller who uses it.
     private func meterSession(
-        _ session: SessionID, _ outcome: Outcome, since bytes: Int, _ entry: inout AppliedEntry
+        _ session: SessionID, _ outcome: PackedOutcome, since bytes: Int,
+        _ entry: inout AppliedEntry
     ) {
-        let session = if case .sessionOpened(let opened) = outcome { opened } else { session }
+        let session =
+            if case .plain(.sessionOpened(let opened)) = outcome { opened } else { session }
         guard sessions.table.read(session, { $0.node == nil }) == true else { return }
         entry.meter(sessions.byteCount - bytes, of: 0, keys: [TextKey("\(session.rawValue)")])
     }
@@ -270,31 +264,75 @@ public struct ReplicatedState: Equatable, Sendable {
     /// Executes a request if it is new, and remembers its outcome.
     private mutating func executeOnce(
         _ header: RequestNumbering, _ operation: Operation?, _ entry: inout AppliedEntry
-    ) -> Outcome {
+    ) -> PackedOutcome {
+        if case .service(let command) = operation {
+            return executeOnce(header, EncodedCommand(command), &entry)
+        }
         if header.session.rawValue == 0, case .expireSessions(let at) = operation {
             // This is idempotent, and must work when no session is left.
             expire(at: at, &entry)
-            return .done
+            return .plain(.done)
         }
-        let isRepeatable = operation?.isRepeatable ?? false
-        switch sessions.admit(header, isRepeatable: isRepeatable, at: stamp) {
-        case .execute:
-            let outcome = operation.map { execute($0, &entry) } ?? .refused(.malformed)
-            sessions.record(outcome, of: header, limit: limits.outcomesPerSession)
-            return outcome
-        case .duplicate(let outcome):
-            if case .service(let bulk)? = operation, bulk.service == Bulk.service,
-                let results = outcome.partialResults
-            {
-                let outcome = execute(bulk: bulk, after: results, &entry)
-                sessions.replaceOutcome(of: header.ticket, by: outcome)
-                return outcome
+        let verdict = sessions.admit(
+            header, isRepeatable: operation?.isRepeatable ?? false, at: stamp)
+        if let outcome = verdict.outcome(marking: &entry.marks) { return .plain(outcome) }
+        let outcome = operation.map { execute($0, &entry) } ?? .refused(.malformed)
+        sessions.record(.plain(outcome), of: header, limit: limits.outcomesPerSession)
+        return .plain(outcome)
+    }
+
+    private mutating func executeOnce(
+        _ header: RequestNumbering, _ command: EncodedCommand, _ entry: inout AppliedEntry
+    ) -> PackedOutcome {
+        let verdict = sessions.admit(header, isRepeatable: false, at: stamp)
+        if command.service == Bulk.service, case .duplicate(let earlier) = verdict,
+            let results = earlier.partialResults
+        {
+            let outcome = execute(bulk: ServiceMessage(copying: command), after: results, &entry)
+            sessions.replaceOutcome(of: header.ticket, by: outcome)
+            return .plain(outcome)
+        }
+        if let outcome = verdict.outcome(marking: &entry.marks) { return .plain(outcome) }
+        let outcome = execute(command, &entry)
+        sessions.record(
+            outcome, from: entry.effects.answers.bytes, of: header, limit: limits.outcomesPerSession
+        )
+        return outcome
+    }
+
+    private mutating func execute(_ command: EncodedCommand, _ entry: inout AppliedEntry)
+        -> PackedOutcome
+    {
+        if command.service == Bulk.service {
+            return .plain(execute(bulk: ServiceMessage(copying: command), &entry))
+        }
+        let batch: Batch? =
+            command.service == 0 && command.isCommand ? try? command.decoded() as Batch : nil
+        let since = if let batch { services.since(batch) } else { services.since(command.service) }
+        // All members must decide alike, including those that do not know the service yet.
+        guard since <= effectiveVersion else { return .plain(.refused(.malformed)) }
+        defer { if !entry.roomChanges.isEmpty { services.reactToRoomChanges(&entry) } }
+        if let batch {
+            let answer = services.apply(batch, &entry)
+            if case .done = answer {
+                for command in batch.commands {
+                    entry.recordChange(of: command.service, command.key)
+                }
             }
-            entry.marks.insert(.duplicateRequest)
-            return outcome
-        case .refused(let refusal):
-            entry.marks.insert(.sessionRefused)
-            return .refused(refusal)
+            return .plain(.answered(answer.encoded()))
+        }
+        do throws(Refusal) {
+            switch try services.apply(command, &entry) {
+            case .done(let range, let isSuccess):
+                if isSuccess { entry.recordChange(of: command.service, command.key) }
+                return .answer(in: range)
+            case .waiting:
+                entry.recordChange(of: command.service, command.key)
+                sessions.tickets.wait(entry.ticket, for: command)
+                return .plain(.waiting)
+            }
+        } catch {
+            return .plain(.refused(error))
         }
     }
 
@@ -316,34 +354,9 @@ public struct ReplicatedState: Equatable, Sendable {
             guard entry.version.supports(.blockLoss) else { return .refused(.malformed) }
             services.giveUp(loss, &entry)
             return .done
-        case .service(let command) where command.service == Bulk.service:
-            return execute(bulk: command, &entry)
         case .service(let command):
-            let batch = command.batch
-            let since = batch.map { services.since($0) } ?? services.since(command.service)
-            // All members must decide alike, including those that do not know the service yet.
-            guard since <= effectiveVersion else { return .refused(.malformed) }
-            defer { if !entry.roomChanges.isEmpty { services.reactToRoomChanges(&entry) } }
-            if let batch {
-                let answer = services.apply(batch, &entry)
-                if case .done = answer {
-                    for command in batch.commands { entry.recordChange(by: command) }
-                }
-                return .answered(answer.encoded())
-            }
-            do throws(Refusal) {
-                switch try services.apply(command, &entry) {
-                case .done(let answer, let isSuccess):
-                    if isSuccess { entry.recordChange(by: command) }
-                    return .answered(answer)
-                case .waiting:
-                    entry.recordChange(by: command)
-                    sessions.tickets.wait(entry.ticket, for: command)
-                    return .waiting
-                }
-            } catch {
-                return .refused(error)
-            }
+            let outcome = execute(EncodedCommand(command), &entry)
+            return outcome.unpacked(from: entry.effects.answers.bytes)
         case .cancel(let sequence, let service, let key):
             let ticket = Ticket(session: entry.ticket.session, sequence: sequence)
             if sessions.outcome(of: ticket)?.partialResults != nil {
@@ -360,10 +373,7 @@ public struct ReplicatedState: Equatable, Sendable {
     mutating func settle(_ entry: inout AppliedEntry) {
         for late in entry.settled {
             guard sessions.settle(late.ticket, late.answer, entry) else { continue }
-            entry.effects.append(
-                .outcome(
-                    session: late.ticket.session, sequence: late.ticket.sequence,
-                    .answered(late.answer)))
+            entry.effects.list.append(.outcome(late.ticket, .plain(.answered(late.answer))))
         }
         sessions.tickets.sweep(at: stamp)
     }
@@ -382,14 +392,13 @@ public struct ReplicatedState: Equatable, Sendable {
             if let superseded {
                 entry.marks.insert(.nodeSessionSuperseded)
                 endSession(superseded, SessionEnd(isNode: true, at: at), &entry)
-                entry.effects.append(.nodeSessionEnded(node: node, superseded))
+                entry.effects.list.append(.nodeSessionEnded(node: node, superseded))
             }
-            entry.effects.append(.nodeSessionOpened(node: node, boot: boot, session))
+            entry.effects.list.append(.nodeSessionOpened(node: node, boot: boot, session))
         case .refused(let refusal):
             entry.marks.insert(.sessionRefused)
-            entry.effects.append(
-                .outcome(
-                    session: SessionID(0), sequence: entry.ticket.sequence, .refused(refusal)))
+            let ticket = Ticket(session: SessionID(0), sequence: entry.ticket.sequence)
+            entry.effects.list.append(.outcome(ticket, .plain(.refused(refusal))))
         }
     }
 
@@ -410,7 +419,7 @@ public struct ReplicatedState: Equatable, Sendable {
         for (session, node) in ended {
             entry.marks.insert(.sessionExpired)
             endSession(session, SessionEnd(isNode: node != nil, at: at), &entry)
-            if let node { entry.effects.append(.nodeSessionEnded(node: node, session)) }
+            if let node { entry.effects.list.append(.nodeSessionEnded(node: node, session)) }
         }
     }
 
@@ -424,6 +433,22 @@ public struct ReplicatedState: Equatable, Sendable {
     /// Hashes the whole state, relying on equal states having equal snapshots.
     public func digest(into digest: inout Digest) {
         for chunk in snapshotChunks() { digest.combine(chunk) }
+    }
+}
+
+extension SessionVerdict {
+    /// The outcome of a request that is not executed now.
+    @inline(__always)
+    fileprivate func outcome(marking marks: inout MarkSet) -> Outcome? {
+        switch self {
+        case .execute: return nil
+        case .duplicate(let outcome):
+            marks.insert(.duplicateRequest)
+            return outcome
+        case .refused(let refusal):
+            marks.insert(.sessionRefused)
+            return .refused(refusal)
+        }
     }
 }
 

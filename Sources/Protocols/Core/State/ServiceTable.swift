@@ -22,18 +22,15 @@ public struct ServiceTable: Sendable {
     private struct Summary {
         let number: UInt8
         let type: any Service.Type
-        var byteCount = 0
-        var nominalByteCount = 0
-        var snapshotExcess = 0
-        var nextExpiry: ClusterTime?
-        var followsRooms = false
+        let since: UInt32
+        var values = ServiceSummary.empty
     }
 
     /// Creates the state before the first command. Entries and snapshots visit the services in this
     /// order.
     public init(_ types: [any Service.Type]) {
         others = types.map { $0.init() }
-        summaries = types.map { Summary(number: $0.number, type: $0) }
+        summaries = types.map { Summary(number: $0.number, type: $0, since: $0.since) }
     }
 
     /// See `Service.configure`.
@@ -71,8 +68,11 @@ public struct ServiceTable: Sendable {
     }
 
     /// The first cluster version that supports the service; `.max` for an unknown one.
+    @inline(__always)
     public func since(_ service: UInt8) -> UInt32 {
-        type(of: service)?.since ?? (service == Bulk.service ? Bulk.since : .max)
+        if service == Chat.number { return Chat.since }
+        return index(of: service).map { summaries[$0].since }
+            ?? (service == Bulk.service ? Bulk.since : .max)
     }
 
     public func traits(of request: ServiceMessage) -> CommandTraits {
@@ -142,14 +142,13 @@ public struct ServiceTable: Sendable {
     // MARK: Changing
 
     public mutating func apply(
-        _ command: ServiceMessage, _ entry: inout AppliedEntry
+        _ command: EncodedCommand, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ServiceReply {
-        if command.service == Chat.number {
-            // An earlier command of the entry may have changed this.
-            entry.reportsAllRoomChanges = followsRooms
-            return try chat.apply(encoded: command, &entry)
-        }
-        if command.service == Images.number, let reply = refusal(ofAttachment: command, entry) {
+        // An earlier command of the entry may have changed this.
+        if command.service == Chat.number { entry.reportsAllRoomChanges = followsRooms }
+        guard command.isCommand else { throw .malformed }
+        if command.service == Chat.number { return try chat.apply(encoded: command, &entry) }
+        if command.service == Images.number, let reply = refusal(ofAttachment: command, &entry) {
             return reply
         }
         guard let index = index(of: command.service) else { throw .malformed }
@@ -226,7 +225,7 @@ public struct ServiceTable: Sendable {
         }
         for change in exchange(&entry.roomChanges, with: []) {
             for index in others.indices
-            where summaries[index].followsRooms || change.kind == .roomDeleted {
+            where summaries[index].values.followsRooms || change.kind == .roomDeleted {
                 metering(index, &entry) { $0.react(to: change, &$1) }
             }
         }
@@ -255,8 +254,10 @@ public struct ServiceTable: Sendable {
         summarize(index)
         guard entry.isMetered else { return }
         let keys = key.map { [TextKey($0)] } ?? entry.changed[known...].map(\.key)
-        let expected = entry.stateChanges[metered...].reduce(before.byteCount) { $0 + $1.bytes }
-        entry.meter(summaries[index].byteCount - expected, of: before.number, keys: keys)
+        let expected = entry.stateChanges[metered...].reduce(before.values.byteCount) {
+            $0 + $1.bytes
+        }
+        entry.meter(summaries[index].values.byteCount - expected, of: before.number, keys: keys)
     }
 
     @inline(__always)
@@ -271,28 +272,20 @@ public struct ServiceTable: Sendable {
 
     /// Must follow every change of one of `others`.
     private mutating func summarize(_ index: Int) {
-        let service = others[index]
-        let (bytes, expiry) = (service.byteCount, service.nextExpiry)
-        let nominal = service.nominalByteCount
-        otherNominalByteCount +=
-            nominal - exchange(&summaries[index].nominalByteCount, with: nominal)
-        let excess = service.snapshotExcess
-        snapshotExcess += excess - exchange(&summaries[index].snapshotExcess, with: excess)
+        let new = others[index].summary
+        let old = exchange(&summaries[index].values, with: new)
+        otherByteCount += new.byteCount - old.byteCount
+        otherNominalByteCount += new.nominalByteCount - old.nominalByteCount
+        snapshotExcess += new.snapshotExcess - old.snapshotExcess
         if payloadOwner ?? index == index {
-            payloadSizes = service.payloadSizes
+            payloadSizes = new.payloadSizes
             payloadOwner = payloadSizes == BlockSizes() ? nil : index
         }
-        if service.followsRooms != summaries[index].followsRooms {
-            summaries[index].followsRooms.toggle()
-            followsRooms = summaries.contains { $0.followsRooms }
+        if new.followsRooms != old.followsRooms {
+            followsRooms = summaries.contains { $0.values.followsRooms }
         }
-        let known = summaries[index]
-        guard bytes != known.byteCount || expiry != known.nextExpiry else { return }
-        summaries[index].byteCount = bytes
-        summaries[index].nextExpiry = expiry
-        otherByteCount += bytes - known.byteCount
-        guard expiry != known.nextExpiry else { return }
-        nextExpiry = summaries.reduce(nil) { earliest($0, $1.nextExpiry) }
+        guard new.nextExpiry != old.nextExpiry else { return }
+        nextExpiry = summaries.reduce(nil) { earliest($0, $1.values.nextExpiry) }
     }
 }
 
@@ -314,7 +307,8 @@ extension ServiceTable {
 
 extension ServiceTable: Equatable {
     public static func == (a: ServiceTable, b: ServiceTable) -> Bool {
-        a.all.elementsEqual(b.all) { isEqual($0, $1) }
+        func isEqual<Value: Equatable>(_ a: Value, _ b: Any) -> Bool { a == b as? Value }
+        return a.all.elementsEqual(b.all) { isEqual($0, $1) }
     }
 }
 

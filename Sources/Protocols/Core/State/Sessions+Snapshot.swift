@@ -59,7 +59,7 @@ extension Sessions {
         for _ in 0..<(try reader.count()) {
             let sequence = try reader.stream.number()
             guard sequence > previous else { throw .malformed }
-            _ = session.outcomes.insert(try Outcome(from: &reader.stream), at: sequence)
+            _ = session.outcomes.insert(.plain(try reader.stream.read()), at: sequence)
             previous = sequence
         }
         return session
@@ -79,8 +79,6 @@ extension Session {
             }
             stream.write(fields: lastActive, acknowledgedBelow, UInt64(outcomes.count))
         }
-        for item in outcomes.live {
-            writer.item { $0.write(fields: item.sequence, item.outcome) }
-        }
+        outcomes.encode(into: &writer)
     }
 }

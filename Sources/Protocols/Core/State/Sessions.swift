@@ -144,11 +144,13 @@ public struct Sessions: Equatable, Sendable {
     ///
     /// Above the limit, the oldest outcome is evicted and the watermark moves past it. The session
     /// then refuses that number and all lower ones instead of executing them.
-    mutating func record(_ outcome: Outcome, of header: RequestNumbering, limit: Int) {
+    mutating func record(
+        _ outcome: PackedOutcome, from buffer: [UInt8] = [], of header: RequestNumbering, limit: Int
+    ) {
         guard header.sequence > 0 else { return }
         var change = 0
         table.update(header.session) { session in
-            change += session.outcomes.insert(outcome, at: header.sequence)
+            change += session.outcomes.insert(outcome, from: buffer, at: header.sequence)
             while session.outcomes.count > max(1, limit), let lowest = session.outcomes.lowest {
                 session.acknowledgedBelow = lowest + 1
                 change -= session.outcomes.remove(below: lowest + 1)
@@ -164,7 +166,8 @@ public struct Sessions: Equatable, Sendable {
             guard ticket.sequence >= session.acknowledgedBelow,
                 session.outcomes[ticket.sequence] == nil
             else { return }
-            change = session.outcomes.insert(.refused(.alreadyAcknowledged), at: ticket.sequence)
+            change = session.outcomes.insert(
+                .plain(.refused(.alreadyAcknowledged)), at: ticket.sequence)
         }
         tableBytes += change
     }

@@ -36,7 +36,7 @@ package struct Tickets: Equatable, Sendable {
         held(by: session).contains { $0.value.answer == nil }
     }
 
-    mutating func wait(_ ticket: Ticket, for command: ServiceMessage) {
+    mutating func wait(_ ticket: Ticket, for command: EncodedCommand) {
         table[ticket] = Held(service: command.service, key: command.key)
         byteCount += Tickets.ticketBytes + command.key.utf8.count
     }

@@ -34,7 +34,7 @@ extension ReplicatedState {
     package mutating func giveUp(_ loss: BlockLoss) {
         var entry = AppliedEntry(
             index: applied.index, stamp: stamp, epoch: epoch, version: effectiveVersion,
-            members: members, ticket: .noCommand, limits: limits, effects: [], firstEffect: 0)
+            members: members, ticket: .noCommand, limits: limits)
         services.giveUp(loss, &entry)
         settle(&entry)
     }

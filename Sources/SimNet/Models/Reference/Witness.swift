@@ -6,7 +6,7 @@ struct Witness: Sendable {
     private(set) var state: ReplicatedState
     /// Whether any job was ever sealed into a block.
     private(set) var hasSealedJobs = false
-    private var effects: [StateEffect] = []
+    private var effects = EntryEffects()
 
     init(limits: StateLimits) { state = ReplicatedState(limits: limits) }
 
@@ -15,8 +15,8 @@ struct Witness: Sendable {
         if case .giveUp(.payloads(let block))? = commands.first?.operation {
             choices.givenUpJobs = state.services.jobs(inBlock: block)
         }
-        effects.removeAll(keepingCapacity: true)
-        let report = state.apply(entry, into: &effects)
+        effects.removeAll()
+        let report = state.apply(entry, into: &effects, isMetered: false)
         hasSealedJobs = hasSealedJobs || report.marks.contains(.payloadsSealed)
         choices.hasSealedJobs = hasSealedJobs
         choices.reachesWorkLimit =
