@@ -1,7 +1,6 @@
 /// The checksum of Parley's files: CRC-32C, the Castagnoli polynomial (RFC 3720, section 12.1).
 ///
-/// Uses eight tables to process eight bytes per iteration ("slicing by 8": Kounavis and Berry,
-/// 2005).
+/// Uses one table for each byte of a block ("slicing": Kounavis and Berry, 2005).
 public enum CRC32C {
     public static func checksum(_ bytes: [UInt8]) -> UInt32 { extend(0, bytes, in: bytes.indices) }
 
@@ -28,23 +27,23 @@ public enum CRC32C {
     ) -> UInt32 {
         var state = ~crc
         var offset = 0
-        while offset &+ 8 <= count {
-            let next = UInt64(
-                littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
-            let word = next ^ UInt64(state)
-            let low =
-                table[1792 &+ Int(word & 0xFF)]
-                ^ table[1536 &+ Int(word >> 8 & 0xFF)]
-                ^ table[1280 &+ Int(word >> 16 & 0xFF)]
-                ^ table[1024 &+ Int(word >> 24 & 0xFF)]
-            let high =
-                table[768 &+ Int(word >> 32 & 0xFF)]
-                ^ table[512 &+ Int(word >> 40 & 0xFF)]
-                ^ table[256 &+ Int(word >> 48 & 0xFF)]
-                ^ table[Int(word >> 56)]
-            state = low ^ high
-            offset &+= 8
+        // Only four bytes of a block depend on the state. The others take two instructions each.
+        @inline(__always) func addBlock(of length: Int) {
+            let block = bytes + offset
+            let first = state ^ UInt32(littleEndian: block.loadUnaligned(as: UInt32.self))
+            state = 0
+            for position in 4..<length {
+                let byte = block.load(fromByteOffset: position, as: UInt8.self)
+                state ^= (table + 256 &* (length &- 1 &- position))[Int(byte)]
+            }
+            for position in 0..<4 {
+                let byte = UInt8(truncatingIfNeeded: first &>> UInt32(8 &* position))
+                state ^= (table + 256 &* (length &- 1 &- position))[Int(byte)]
+            }
+            offset &+= length
         }
+        while count &- offset >= 16 { addBlock(of: 16) }
+        while count &- offset >= 4 { addBlock(of: 4) }
         while offset < count {
             let byte = bytes.load(fromByteOffset: offset, as: UInt8.self)
             state = table[Int((state ^ UInt32(byte)) & 0xFF)] ^ state >> 8
@@ -55,13 +54,13 @@ public enum CRC32C {
 
     /// Table `k` starts at `256 * k` and holds the contribution of a byte followed by `k` more.
     private static let tables: [UInt32] = {
-        var tables = [UInt32](repeating: 0, count: 8 * 256)
+        var tables = [UInt32](repeating: 0, count: 16 * 256)
         for byte in 0..<256 {
             var state = UInt32(byte)
             for _ in 0..<8 { state = state & 1 == 1 ? state >> 1 ^ 0x82F6_3B78 : state >> 1 }
             tables[byte] = state
         }
-        for slot in 256..<8 * 256 {
+        for slot in 256..<16 * 256 {
             let shorter = tables[slot - 256]
             tables[slot] = tables[Int(shorter & 0xFF)] ^ shorter >> 8
         }
