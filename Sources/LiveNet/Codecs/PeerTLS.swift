@@ -28,8 +28,6 @@ final class PeerTLS {
     /// The pre-shared key, in the form that the callbacks return.
     private let secret: OpaquePointer
     private let buffers: UnsafeMutablePointer<Buffers>
-    /// The buffer for the plaintext that `read` returns.
-    private let readBuffer: UnsafeMutableRawBufferPointer
     /// Plaintext for the next record.
     private var writeBuffer: [UInt8] = []
     /// How many more records the current key may seal.
@@ -53,7 +51,6 @@ final class PeerTLS {
         recordsLeft = recordsPerKey
         buffers = .allocate(capacity: 1)
         buffers.initialize(to: Buffers())
-        readBuffer = .allocate(byteCount: Self.recordLength, alignment: 16)
         BIO_set_data(socket, buffers)
         BIO_set_init(socket, 1)
         SSL_set_bio(session, socket, socket)
@@ -65,7 +62,6 @@ final class PeerTLS {
         SSL_free(session)
         SSL_SESSION_free(secret)
         buffers.deallocate()
-        readBuffer.deallocate()
     }
 
     /// Advances the handshake, consuming `bytes`. Returns true when it is complete, false if it
@@ -77,16 +73,15 @@ final class PeerTLS {
         return SSL_session_reused(session) == 1 ? true : nil
     }
 
-    /// Decrypts the next record, consuming `bytes`. Returns an empty buffer if the record is
-    /// incomplete, and nil if it fails authentication. The result is valid until the next call.
+    /// Decrypts the next record, consuming `bytes`. `space` must have `recordLength` bytes. Returns
+    /// the length of the plaintext: 0 if the record is incomplete, and nil if it fails
+    /// authentication.
     func read(
-        _ bytes: inout UnsafeRawBufferPointer, into out: inout [UInt8]
-    ) -> UnsafeRawBufferPointer? {
-        let count = call(&bytes, &out) {
-            SSL_read(session, readBuffer.baseAddress, Int32(readBuffer.count))
-        }
-        guard count > 0 || wantsRead(count) else { return nil }
-        return UnsafeRawBufferPointer(rebasing: readBuffer[..<max(0, Int(count))])
+        _ bytes: inout UnsafeRawBufferPointer, to space: UnsafeMutableRawBufferPointer,
+        into out: inout [UInt8]
+    ) -> Int? {
+        let count = call(&bytes, &out) { SSL_read(session, space.baseAddress, Int32(space.count)) }
+        return count > 0 || wantsRead(count) ? max(0, Int(count)) : nil
     }
 
     /// True if `flush` has something to seal.
@@ -102,11 +97,11 @@ final class PeerTLS {
             if writeBuffer.isEmpty {
                 seal(part, into: &out)
             } else {
-                writeBuffer.append(contentsOf: part)
+                writeBuffer.append(bytes: part)
                 flush(into: &out)
             }
         }
-        writeBuffer.append(contentsOf: rest)
+        writeBuffer.append(bytes: rest)
     }
 
     /// Seals the buffered plaintext.
@@ -203,7 +198,7 @@ extension PeerTLS {
         BIO_meth_set_write(socket) { bio, bytes, length in
             let buffers = BIO_get_data(bio).assumingMemoryBound(to: Buffers.self)
             buffers.pointee.outgoing?.pointee.append(
-                contentsOf: UnsafeRawBufferPointer(start: bytes, count: Int(length)))
+                bytes: UnsafeRawBufferPointer(start: bytes, count: Int(length)))
             return length
         }
         BIO_meth_set_ctrl(socket) { _, command, _, _ in command == BIO_CTRL_FLUSH ? 1 : 0 }

@@ -42,14 +42,6 @@ public enum SecureChannelError: Error, Equatable, Sendable, CustomStringConverti
     }
 }
 
-/// The result of processing bytes from the peer.
-public enum SecureChannelEvent: Equatable, Sendable {
-    /// The peer has the key, and its hello was not modified.
-    case established(node: NodeID, payload: [UInt8])
-    /// The payload of a received frame.
-    case frame([UInt8])
-}
-
 /// Authenticates the peer of a connection with the cluster key, and encrypts both directions.
 ///
 /// ## Overview
@@ -77,6 +69,9 @@ public enum SecureChannelEvent: Equatable, Sendable {
 /// - `established`: frames flow both ways. Transitions to `failed` on the first bad frame.
 /// - `failed`: terminal; every call throws the first error again.
 public final class SecureChannel {
+    /// A peer that has proved that it has the key, and the payload of its hello.
+    public typealias Peer = (node: NodeID, payload: [UInt8])
+
     /// The version of the channel's own protocol.
     public static let version: UInt8 = 1
     /// The maximum hello payload in bytes. It is small because the sender is not authenticated yet.
@@ -112,10 +107,11 @@ public final class SecureChannel {
     private let random: [UInt8]
     private let maximumFrame: Int
     private var state = State.awaitingHello
-    /// The received part of an incomplete frame; never longer than one frame.
+    /// The received part of a hello or a sealed frame; never longer than one frame.
     private var partial: [UInt8] = []
-    /// Over TLS, the received part of a payload whose header is in `partial`.
-    private var partialPayload: [UInt8] = []
+    private var received = FrameBuffer()
+    /// Set from the end of the handshake until `receive` returns.
+    private var newPeer: Peer?
 
     /// `random` must be 32 unpredictable bytes that were never used before. `payload` goes into the
     /// hello, for example `tls`. `maximumFrame` limits the payload of a frame in both directions,
@@ -157,19 +153,25 @@ public final class SecureChannel {
 
     /// Processes received bytes in any segmentation, and appends any bytes to send to `out`.
     ///
-    /// Events are returned in order. An error is fatal, and discards the events of the same call.
+    /// Returns the peer if the bytes complete the handshake. Then call `nextFrame` until it returns
+    /// nil. An error is fatal, and discards the frames that have not been taken.
     public func receive(
         _ bytes: UnsafeRawBufferPointer, into out: inout [UInt8]
-    ) throws(SecureChannelError) -> [SecureChannelEvent] {
+    ) throws(SecureChannelError) -> Peer? {
         if case .failed(let error) = state { throw error }
         do {
-            return try process(bytes, into: &out)
+            try process(bytes, into: &out)
+            return newPeer.take()
         } catch {
             state = .failed(error)
-            (partial, partialPayload) = ([], [])
+            (partial, received) = ([], FrameBuffer())
             throw error
         }
     }
+
+    /// Takes the payload of the oldest received frame. Drop it before the next `receive`, which
+    /// would otherwise copy the buffer.
+    public func nextFrame() -> ByteReader? { received.next() }
 
     /// Seals one frame; the channel must be established. Over TLS, short frames are buffered until
     /// `flush`, because one shared record is cheaper than a record for each.
@@ -211,69 +213,44 @@ public final class SecureChannel {
 
     private func process(
         _ bytes: UnsafeRawBufferPointer, into out: inout [UInt8]
-    ) throws(SecureChannelError) -> [SecureChannelEvent] {
-        var events: [SecureChannelEvent] = []
+    ) throws(SecureChannelError) {
         var rest = bytes
         if case .awaitingHello = state {
-            guard let hello = try completeFrame(&rest) else { return [] }
+            guard let hello = try completeFrame(&rest) else { return }
             try onHello(hello, into: &out)
         }
         if case .awaitingTLS(let tls, let node, let payload) = state {
             guard let isComplete = tls.handshake(&rest, into: &out) else { throw .wrongKey }
-            guard isComplete else { return [] }
+            guard isComplete else { return }
             state = .established(.tls(tls))
-            events.append(.established(node: node, payload: payload))
+            newPeer = (node, payload)
         }
-        guard case .established(.tls(let tls)) = state else {
-            try split(rest, events: &events)
-            return events
-        }
+        guard case .established(.tls(let tls)) = state else { return try split(rest) }
         // OpenSSL consumes one record at a time and returns all of it, so it keeps nothing back.
         while !rest.isEmpty {
-            guard let plain = tls.read(&rest, into: &out) else { throw .forged }
-            guard !plain.isEmpty else { return events }
-            try splitPlaintext(plain, events: &events)
-        }
-        return events
-    }
-
-    /// Splits what TLS has decrypted into frames. Each payload is copied only once, into an array
-    /// of its final size.
-    private func splitPlaintext(
-        _ bytes: UnsafeRawBufferPointer, events: inout [SecureChannelEvent]
-    ) throws(SecureChannelError) {
-        var rest = bytes
-        while !rest.isEmpty {
-            buffer(SealedFrames.headerLength - partial.count, from: &rest)
-            guard partial.count == SealedFrames.headerLength else { return }
-            let length =
-                try frameLength(partial.withUnsafeBytes { Self.bigEndian($0) }) - partial.count
-            let taken = min(length - partialPayload.count, rest.count)
-            partialPayload.reserveCapacity(length)
-            partialPayload.append(contentsOf: UnsafeRawBufferPointer(rebasing: rest[..<taken]))
-            rest = UnsafeRawBufferPointer(rebasing: rest[taken...])
-            guard partialPayload.count == length else { return }
-            events.append(.frame(exchange(&partialPayload, with: [])))
-            partial.removeAll(keepingCapacity: true)
+            let count = received.fill(atMost: PeerTLS.recordLength) {
+                tls.read(&rest, to: $0, into: &out)
+            }
+            guard let count else { throw .forged }
+            guard count > 0 else { return }
+            try received.split(maximumFrame: maximumFrame)
         }
     }
 
     /// Splits the bytes after the hello into sealed frames, and buffers an incomplete last one.
-    private func split(
-        _ bytes: UnsafeRawBufferPointer, events: inout [SecureChannelEvent]
-    ) throws(SecureChannelError) {
+    private func split(_ bytes: UnsafeRawBufferPointer) throws(SecureChannelError) {
         var rest = bytes
         if !partial.isEmpty {
             guard let frame = try completeFrame(&rest) else { return }
             try frame.withUnsafeBytes { raw in
-                Result { () throws(SecureChannelError) in try onFrame(raw, events: &events) }
+                Result { () throws(SecureChannelError) in try onFrame(raw) }
             }.get()
         }
         // Complete frames are processed in place.
         while rest.count >= SealedFrames.headerLength {
             let length = try frameLength(Self.bigEndian(rest))
             guard rest.count >= length else { break }
-            try onFrame(UnsafeRawBufferPointer(rebasing: rest[..<length]), events: &events)
+            try onFrame(UnsafeRawBufferPointer(rebasing: rest[..<length]))
             rest = UnsafeRawBufferPointer(rebasing: rest[length...])
         }
         buffer(rest.count, from: &rest)
@@ -311,9 +288,8 @@ public final class SecureChannel {
             preconditionFailure("TLS has no frames before its handshake is complete")
         case .awaitingProof:
             guard body == 32 + SealedFrames.tagLength else { throw .wrongKey }
-        case .established(let session):
-            var count = body
-            if case .frames = session { count -= SealedFrames.tagLength }
+        case .established:
+            let count = body - SealedFrames.tagLength
             guard count >= 0 else { throw .tooShort }
             guard count <= maximumFrame else { throw .tooLarge(count) }
         case .failed(let error):
@@ -322,9 +298,7 @@ public final class SecureChannel {
         return body + SealedFrames.headerLength
     }
 
-    private func onFrame(
-        _ frame: UnsafeRawBufferPointer, events: inout [SecureChannelEvent]
-    ) throws(SecureChannelError) {
+    private func onFrame(_ frame: UnsafeRawBufferPointer) throws(SecureChannelError) {
         switch state {
         case .awaitingHello, .awaitingTLS, .established(.tls):
             preconditionFailure("the hello and TLS have no sealed frames")
@@ -332,10 +306,10 @@ public final class SecureChannel {
             // The transcript holds public values, so comparing it in constant time gains nothing.
             guard frames.opening.open(frame) == transcript else { throw .wrongKey }
             state = .established(.frames(frames))
-            events.append(.established(node: node, payload: payload))
+            newPeer = (node, payload)
         case .established(.frames(let frames)):
             guard let payload = frames.opening.open(frame) else { throw .forged }
-            events.append(.frame(payload))
+            received.append(payload)
         case .failed(let error):
             throw error
         }

@@ -25,6 +25,7 @@ final class PeerLink: StreamHandler {
     /// The upgrade response received so far; `nil` if none is expected.
     private var reply: [UInt8]?
     private var closeReason: String?
+    private var isOpen: Bool { closeReason == nil && !isReplaced }
 
     /// In the legacy chat system `PEER_NODES` lists independent nodes; here it lists the members of
     /// one cluster.
@@ -34,7 +35,7 @@ final class PeerLink: StreamHandler {
     private static let backlogLimit = 64 << 20
     /// A message of this size gets a buffer of its own, because growing the stream's buffer would
     /// copy the messages before it.
-    private static let longMessageBytes = 64 << 10
+    static let longMessageBytes = 64 << 10
 
     init(
         _ links: PeerLinks, _ stream: Stream,
@@ -109,6 +110,12 @@ final class PeerLink: StreamHandler {
         if channel.needsFlush { stream.write { channel.flush(into: &$0) } }
     }
 
+    /// Like `flush`, but does not wait for the loop to flush the stream.
+    func flushNow() {
+        flush()
+        if stream.isDirty { stream.flush() }
+    }
+
     /// Closes the link. Only the first reason is kept.
     func fail(_ reason: String) {
         self.closeReason = self.closeReason ?? reason
@@ -148,9 +155,10 @@ final class PeerLink: StreamHandler {
     private func receive(_ bytes: UnsafeRawBufferPointer) {
         var response: [UInt8] = []
         do {
-            let events = try channel.receive(bytes, into: &response)
+            let newPeer = try channel.receive(bytes, into: &response)
             if !response.isEmpty { stream.write(response) }
-            for event in events where closeReason == nil && !isReplaced { try on(event) }
+            if let newPeer, isOpen { onEstablished(newPeer.node, hello: newPeer.payload) }
+            while let frame = channel.nextFrame() { try onFrame(frame) }
         } catch let error as SecureChannelError {
             let reason = error.description(keyName: links.settings.keyName)
             // Finish this side of the handshake, so that the peer can diagnose the failure too.
@@ -163,19 +171,20 @@ final class PeerLink: StreamHandler {
         }
     }
 
-    private func on(_ event: SecureChannelEvent) throws {
-        switch event {
-        case .established(let node, let payload):
-            let words = payload.split(separator: UInt8(ascii: " ")).map(Array.init)
-            carriesHints = links.settings.hints != nil && words.contains(AddressHints.offer)
-            process = words.first { $0.starts(with: DuplicatePeers.prefix) }
-            peer = node
-            links.onEstablished(self, with: node)
-        case .frame(let payload) where carriesHints && payload.first == AddressHints.marker:
-            links.onHints(AddressHints(payload.dropFirst()))
-        case .frame(let payload):
-            guard let peer, !payload.isEmpty else { return }
-            try links.owner.receive(payload, from: peer)
+    private func onEstablished(_ node: NodeID, hello: [UInt8]) {
+        let words = hello.split(separator: UInt8(ascii: " ")).map(Array.init)
+        carriesHints = links.settings.hints != nil && words.contains(AddressHints.offer)
+        process = words.first { $0.starts(with: DuplicatePeers.prefix) }
+        peer = node
+        links.onEstablished(self, with: node)
+    }
+
+    private func onFrame(_ frame: ByteReader) throws {
+        guard let peer, isOpen, !frame.isAtEnd else { return }
+        if carriesHints, frame.bytes[frame.offset] == AddressHints.marker {
+            links.onHints(AddressHints(frame.bytes[frame.offset + 1..<frame.end]))
+        } else {
+            try links.owner.receive(frame, from: peer)
         }
     }
 

@@ -3,7 +3,7 @@ package protocol PeerLinkOwner: AnyObject {
     func linkUp(_ peer: NodeID)
     func linkDown(_ peer: NodeID)
     /// Throws if the message cannot be decoded, which closes the link.
-    func receive(_ message: [UInt8], from peer: NodeID) throws
+    func receive(_ message: ByteReader, from peer: NodeID) throws
     /// Called when `PeerLinks.deadline` may have changed.
     func updateDeadline()
 }
@@ -50,6 +50,8 @@ package final class PeerLinks {
     private var handshaking: [PeerLink] = []
     private var keepAliveAt: Instant
     private var isClosed = false
+    /// Reused for each message.
+    private var writer = ByteWriter()
     package private(set) var duplicates: DuplicatePeers
     private var prng = Prng(seed: randomNumber())
 
@@ -153,9 +155,17 @@ package final class PeerLinks {
         }
     }
 
-    /// Sends a message, which must not be empty. While the link is down, it is not even evaluated.
-    package func send(_ message: @autoclosure () -> [UInt8], to peer: NodeID) {
-        established[peer]?.send(message())
+    /// Sends what `encode` writes, which must not be empty. It is not called while the link is down.
+    package func send(to peer: NodeID, _ encode: (inout ByteWriter) -> Void) {
+        guard let link = established[peer] else { return }
+        encode(&writer)
+        link.send(writer.bytes)
+        writer.bytes.removeAll(keepingCapacity: writer.bytes.capacity < PeerLink.longMessageBytes)
+    }
+
+    /// Sends the buffered messages before the iteration ends.
+    package func flushNow() {
+        for link in established.values { link.flushNow() }
     }
 
     /// Accepts a connection that a peer opened.

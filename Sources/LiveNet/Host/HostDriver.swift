@@ -111,8 +111,9 @@ final class HostDriver<M: HostMachine>: PeerLinkOwner {
 
     func linkDown(_ peer: NodeID) { step(.linkDown(peer)) }
 
-    func receive(_ message: [UInt8], from peer: NodeID) throws {
-        step(.message(from: peer, try codec.decode(message)))
+    func receive(_ message: ByteReader, from peer: NodeID) throws {
+        var reader = message
+        step(.message(from: peer, try codec.decode(reader.take(message.remaining))))
     }
 
     func updateDeadline() {
@@ -190,7 +191,7 @@ final class HostDriver<M: HostMachine>: PeerLinkOwner {
                     to: peer, "message dropped: it is too large",
                     ["bytes": .int(payload.count), "limit": .int(PeerLinks.maximumMessageBytes)])
             }
-            links.send(payload, to: peer)
+            links.send(to: peer) { $0.bytes = payload }
         } catch {
             drop(to: peer, "message dropped: it cannot be encoded", ["why": "\(error)"])
         }

@@ -10,14 +10,14 @@ extension LiveNode {
         if case .blocks(let blocks) = message { blocksSent += blocks.count }
         guard case .raft(let raft) = message,
             raft.isEvicted || !deferredSends.isEmpty && raft.isAppend && deferredSends[peer] != nil
-        else { return links.send(message.encoded(), to: peer) }
+        else { return links.send(to: peer) { message.write(to: &$0) } }
         let sends = deferredSends[peer] ?? DeferredSends()
         let isLoading = storage.load(raft) { [unowned self] loaded in
             // Like any message in flight, it is lost with its link.
             guard deferredSends[peer] === sends else { return }
             sends.count -= 1
             if sends.count == 0 { deferredSends[peer] = nil }
-            links.send(PeerMessage.raft(loaded).encoded(), to: peer)
+            links.send(to: peer) { PeerMessage.raft(loaded).write(to: &$0) }
         }
         guard isLoading else { return }
         sends.count += 1

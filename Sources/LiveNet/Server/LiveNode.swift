@@ -208,6 +208,8 @@ public final class LiveNode: PeerLinkOwner {
             step(.snapshotSaved($0))
             trimmer.invalidate()
         }
+        // A commit waits for a follower, whose write starts later than the leader's.
+        storage.willBeginBatch = { [unowned self] in links.flushNow() }
         storage.onResult = { [unowned self] in step(.storage($0)) }
         storage.onUsage = { [unowned self] in onDiskUsage($0) }
         storage.onFailure = { [unowned self] in end(.failed("\($0)")) }
@@ -308,7 +310,7 @@ public final class LiveNode: PeerLinkOwner {
 
     package func linkDown(_ peer: NodeID) { step(.peerDown(peer)) }
 
-    package func receive(_ message: [UInt8], from peer: NodeID) throws {
+    package func receive(_ message: ByteReader, from peer: NodeID) throws {
         step(.peer(peer, try PeerMessage(decoding: message)))
     }
 

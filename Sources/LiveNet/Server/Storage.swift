@@ -53,6 +53,8 @@ public final class Storage {
     private var failure: StorageFailure?
     private var isClosed = false
 
+    /// Called before a batch is encoded and handed to the storage thread.
+    var willBeginBatch: (() -> Void)?
     /// Every log write up to this token is durable.
     public var onPersisted: ((PersistToken) -> Void)?
     /// The snapshot of this token is durable.
@@ -348,6 +350,7 @@ public final class Storage {
 
     private func beginBatch() {
         guard inFlight == nil, !pendingWrites.isEmpty, failure == nil, !isClosed else { return }
+        willBeginBatch?()
         guard let operations = nextBatch() else { return }
         thread.performLog(operations)
     }
@@ -364,7 +367,7 @@ public final class Storage {
         let token = pendingWrites[count - 1].token
         var operations = writer.append(pendingWrites[..<count].map(\.write))
         // An empty batch is durable as soon as all earlier ones are.
-        operations += writer.syncOperations
+        writer.addSync(to: &operations)
         pendingWrites.removeFirst(count)
         inFlight = (writer.end, token)
         return operations

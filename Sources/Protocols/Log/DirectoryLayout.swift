@@ -91,12 +91,21 @@ enum FileHeader {
     }
 
     static func seal(_ magic: StaticString, _ fields: [UInt8]) -> [UInt8] {
+        seal(magic, fieldBytes: fields.count) { $0.put(fields) }
+    }
+
+    /// `fields` must write exactly `fieldBytes`.
+    static func seal(
+        _ magic: StaticString, fieldBytes: Int, _ fields: (inout ByteCursor) -> Void
+    ) -> [UInt8] {
         precondition(magic.utf8CodeUnitCount == 8, "the magic must be eight bytes")
-        var writer = ByteWriter(capacity: overhead + fields.count)
-        magic.withUTF8Buffer { writer.bytes.append(contentsOf: $0) }
-        writer.write(fixed32: version)
-        writer.write(fixed32: UInt32(overhead + fields.count))
-        writer.bytes.append(contentsOf: fields)
+        var writer = ByteWriter(capacity: overhead + fieldBytes)
+        writer.bytes.append(atMost: overhead + fieldBytes) {
+            $0.put(magic)
+            $0.put(fixed: version)
+            $0.put(fixed: UInt32(overhead + fieldBytes))
+            fields(&$0)
+        }
         writer.write(fixed32: CRC32C.checksum(writer.bytes))
         return writer.bytes
     }

@@ -119,10 +119,9 @@ public struct LogWriter: Equatable, Sendable {
         let (count, length) = LogWriter.measure(writes)
         if writes.contains(where: \.endsRepair) { mayLackTail = false }
         guard count > 0 else { return [] }
-        var operations: [FileOperation] = []
-        for part in length > batchLimit ? parts(of: writes) : [writes] {
-            operations += appendBatch(part)
-        }
+        let operations =
+            length > batchLimit
+            ? parts(of: writes).flatMap { appendBatch($0) } : appendBatch(writes)
         let needsGuard = writes.contains { write in
             write.hardState != nil || write.entries.contains { $0.kind == .membership }
         }
@@ -148,10 +147,19 @@ public struct LogWriter: Equatable, Sendable {
 
     /// The operations that make everything up to `end` durable and record that in the sync mark.
     public var syncOperations: [FileOperation] {
+        var operations: [FileOperation] = []
+        operations.reserveCapacity(2)
+        addSync(to: &operations)
+        return operations
+    }
+
+    /// Appends `syncOperations`.
+    package func addSync(to operations: inout [FileOperation]) {
         // A trailing empty batch holds no data, so the mark does not cover it.
         let position = LogPosition(segment: segment, offset: contentEnd)
         let mark = SyncMark(machine: machine, position: position, mayLackTail: mayLackTail)
-        return [.sync(name), mark.overwriteOperation]
+        operations.append(.sync(name))
+        operations.append(mark.overwriteOperation)
     }
 
     /// Records the completion of a sync that started when `end` was `position`.

@@ -27,12 +27,12 @@ struct SyncMark: Equatable, Sendable {
     private static let fieldBytes = 28
 
     func encoded() -> [UInt8] {
-        var fields = ByteWriter(capacity: SyncMark.fieldBytes)
-        fields.write(fixed64: machine.rawValue)
-        fields.write(fixed64: position.segment)
-        fields.write(fixed64: UInt64(position.offset))
-        fields.write(fixed32: mayLackTail ? 1 : 0)
-        return FileHeader.seal("PARLEYSM", fields.bytes)
+        FileHeader.seal("PARLEYSM", fieldBytes: SyncMark.fieldBytes) { fields in
+            fields.put(fixed: machine.rawValue)
+            fields.put(fixed: position.segment)
+            fields.put(fixed: UInt64(position.offset))
+            fields.put(fixed: UInt32(mayLackTail ? 1 : 0))
+        }
     }
 }
 

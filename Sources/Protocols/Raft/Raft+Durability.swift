@@ -211,12 +211,10 @@ extension Raft {
     private mutating func releaseHeld(through sequence: UInt64, _ step: inout Step) {
         // The messages are not sorted by write: one that waits for the hard state may follow one
         // that waits for a later write. So scan all of them.
-        guard durability.held.contains(where: { $0.sequence <= sequence }) else { return }
-        let held = durability.held
-        durability.held.removeAll { $0.sequence <= sequence }
-        for entry in held where entry.sequence <= sequence {
+        for entry in durability.held where entry.sequence <= sequence {
             deliver(entry.message, to: entry.recipient, &step)
         }
+        durability.held.removeAll { $0.sequence <= sequence }
     }
 
     /// Emits a message, or handles it if it is addressed to this node. A candidate's vote for

@@ -162,7 +162,6 @@ public struct Raft: Machine {
     /// from earlier leaders do not count, because they may be committed without this leader knowing
     /// it yet.
     public internal(set) var uncommittedBytes = 0
-    private let passing = PassedByAddress()
 
     /// Creates a node from its durable state.
     ///

@@ -149,15 +149,21 @@ extension ReadID: Wire {
 extension AppendRequest: Wire {
     /// Omits the entries' indexes, which follow from `previous`.
     public func write(to writer: inout ByteWriter) {
-        writer.bytes.reserveCapacity(writer.bytes.count + entries.reduce(32) { $0 + $1.size })
-        previous.write(to: &writer)
-        writer.write(commit.rawValue)
-        writer.write(count: entries.count)
-        for entry in entries {
-            writer.write(entry.term.rawValue)
-            writer.write(signed: entry.stamp.nanoseconds)
-            writer.write(byte: entry.kind.rawValue)
-            writer.write(entry.payload)
+        // The overhead in an entry's `size` covers its three varints and its kind.
+        let limit = entries.reduce(4 * ByteCursor.varintLimit) { $0 + $1.size }
+        writer.bytes.append(atMost: limit) { cursor in
+            cursor.put(varint: previous.index.rawValue)
+            cursor.put(varint: previous.term.rawValue)
+            cursor.put(varint: commit.rawValue)
+            cursor.put(varint: UInt64(entries.count))
+            for entry in entries {
+                let stamp = entry.stamp.nanoseconds
+                cursor.put(varint: entry.term.rawValue)
+                cursor.put(varint: UInt64(bitPattern: stamp << 1 ^ stamp >> 63))  // Zigzag.
+                cursor.put(byte: entry.kind.rawValue)
+                cursor.put(varint: UInt64(entry.payload.count))
+                cursor.put(entry.payload)
+            }
         }
     }
 

@@ -113,9 +113,9 @@ final class LinkPair {
         sentCount += 1
         trace.append(.sent(number, sentCount))
         if isUp[number] { lastSent[number] = sentCount }
-        member.links.send(
-            LinkTraceEvent.message(sentCount, bytes: length).encoded(),
-            to: NodeID(UInt32(2 - number)))
+        member.links.send(to: NodeID(UInt32(2 - number))) {
+            LinkTraceEvent.message(sentCount, bytes: length).write(to: &$0)
+        }
     }
 
     private func clog(_ number: Int, _ time: Interval) {
@@ -173,7 +173,7 @@ final class LinkMember: PeerLinkOwner {
 
     func linkUp(_ peer: NodeID) { pair.record(self, .peerUp(peer)) }
     func linkDown(_ peer: NodeID) { pair.record(self, .peerDown(peer)) }
-    func receive(_ message: [UInt8], from peer: NodeID) throws {
+    func receive(_ message: ByteReader, from peer: NodeID) throws {
         pair.record(self, .peer(peer, try PeerMessage(decoding: message)))
     }
     func updateDeadline() { pair.updateDeadline() }

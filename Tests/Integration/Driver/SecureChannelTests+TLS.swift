@@ -83,6 +83,27 @@ extension SecureChannelTests {
         }
     }
 
+    @Test("frames survive the moves, the growth and the release of the receive buffer")
+    func receiveBuffer() throws {
+        let a = channel(.initiator, payload: SecureChannel.tls, maximumFrame: 1 << 20)
+        let b = channel(
+            .acceptor, node: 2, random: 2, payload: SecureChannel.tls, maximumFrame: 1 << 20)
+        #expect(exchangeBytes(a, b).errors == [nil, nil])
+        // The second header spans two records.
+        let payloads = [16_378, 9_000, 20_000, 5, 300_000, 0, 7].map { length in
+            (0..<length).map { UInt8(($0 + length) % 251) }
+        }
+        for size in [5_000, 65_536] {
+            var (wire, answer): ([UInt8], [UInt8]) = ([], [])
+            for payload in payloads { try a.seal(payload, into: &wire) }
+            a.flush(into: &wire)
+            let frames = try stride(from: 0, to: wire.count, by: size).flatMap {
+                try b.receive(Array(wire[$0...].prefix(size)), into: &answer)
+            }
+            #expect(frames == payloads.map { .frame($0) })
+        }
+    }
+
     @Test("short frames share a record, and a full record is sent without a flush")
     func coalescesFrames() throws {
         let (a, b) = try encryptedPair()
@@ -246,6 +267,9 @@ extension SecureChannelTests {
         deliver(&toB) { #expect(b.handshake(&$0, into: &toA) == false) }
         deliver(&toA) { #expect(a.handshake(&$0, into: &toB) == true) }
         deliver(&toB) { #expect(b.handshake(&$0, into: &toA) == true) }
+        let space = UnsafeMutableRawBufferPointer.allocate(
+            byteCount: PeerTLS.recordLength, alignment: 1)
+        defer { space.deallocate() }
         var lengths: Set<Int> = []
         for number in 0..<20 {
             let payload = [UInt8(number)]
@@ -254,8 +278,12 @@ extension SecureChannelTests {
             a.flush(into: &toB)
             b.flush(into: &toA)
             lengths.insert(toB.count)
-            deliver(&toB) { #expect(b.read(&$0, into: &toA).map(Array.init) == payload) }
-            deliver(&toA) { #expect(a.read(&$0, into: &toB).map(Array.init) == payload) }
+            deliver(&toB) { #expect(b.read(&$0, to: space, into: &toA) == 1) }
+            #expect(space[0] == payload[0])
+            space[0] = 0xFF
+            deliver(&toA) { #expect(a.read(&$0, to: space, into: &toB) == 1) }
+            #expect(space[0] == payload[0])
+            space[0] = 0xFF
         }
         // Some records follow a KeyUpdate of 5 bytes (RFC 8446 section 4.6.3).
         #expect(lengths == [1 + 22, 1 + 22 + 5 + 22])

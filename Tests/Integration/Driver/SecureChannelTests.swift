@@ -274,15 +274,27 @@ extension String {
     }
 }
 
+enum SecureChannelEvent: Equatable {
+    case established(node: NodeID, payload: [UInt8])
+    case frame([UInt8])
+}
+
 extension SecureChannel {
     /// Receives bytes in any segmentation, and appends the bytes to send back to `out`.
     func receive(
         _ bytes: [UInt8], into out: inout [UInt8]
     ) throws(SecureChannelError) -> [SecureChannelEvent] {
         let result = bytes.withUnsafeBytes {
-            raw -> Result<[SecureChannelEvent], SecureChannelError> in
+            raw -> Result<Peer?, SecureChannelError> in
             Result { () throws(SecureChannelError) in try receive(raw, into: &out) }
         }
-        return try result.get()
+        var events: [SecureChannelEvent] = []
+        if let (node, payload) = try result.get() {
+            events.append(.established(node: node, payload: payload))
+        }
+        while let frame = nextFrame() {
+            events.append(.frame(Array(frame.bytes[frame.offset..<frame.end])))
+        }
+        return events
     }
 }

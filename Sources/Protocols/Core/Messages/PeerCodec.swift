@@ -11,6 +11,11 @@ extension PeerMessage {
 
     public func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 64)
+        write(to: &writer)
+        return writer.bytes
+    }
+
+    package func write(to writer: inout ByteWriter) {
         writer.write(byte: PeerMessage.version)
         switch self {
         case .hello(let hello): writer.write(kind: Kind.hello.rawValue, hello)
@@ -32,12 +37,15 @@ extension PeerMessage {
         case .repairRequest(let request): writer.write(kind: Kind.repairRequest.rawValue, request)
         case .repairReply(let reply): writer.write(kind: Kind.repairReply.rawValue, reply)
         }
-        return writer.bytes
     }
 
     /// Throws unless the bytes are exactly one message.
     public init(decoding bytes: [UInt8]) throws(DecodeError) {
-        var reader = ByteReader(bytes)
+        try self.init(decoding: ByteReader(bytes))
+    }
+
+    package init(decoding frame: ByteReader) throws(DecodeError) {
+        var reader = frame
         guard try reader.byte() == PeerMessage.version, let kind = Kind(rawValue: try reader.byte())
         else { throw .malformed }
         switch kind {
