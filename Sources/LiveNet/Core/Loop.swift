@@ -291,7 +291,7 @@ public final class Loop {
 
     func addDirty(_ stream: Stream) { dirty.append(stream) }
 
-    func takeBuffer() -> [UInt8] { spareBuffers.popLast() ?? [] }
+    package func takeBuffer() -> [UInt8] { spareBuffers.popLast() ?? [] }
 
     func returnBuffer(_ buffer: inout [UInt8]) {
         // A burst must not pin its memory forever.

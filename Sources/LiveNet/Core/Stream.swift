@@ -234,8 +234,16 @@ public final class Stream: Handle {
             append(Part(bytes: bytes))
         } else {
             borrowTail()
-            tail.append(contentsOf: bytes)
+            tail.append(bytes: bytes)
         }
+        markDirty()
+    }
+
+    /// Like `write`, for an array that nothing else keeps, such as one from `Loop.takeBuffer`.
+    package func write(adopting bytes: [UInt8]) {
+        guard mayWrite, tls == nil, tail.isEmpty, 1..<Self.sharedPayloadLength ~= bytes.count
+        else { return write(bytes) }
+        tail = bytes
         markDirty()
     }
 
@@ -319,9 +327,9 @@ public final class Stream: Handle {
     }
 
     /// Moves the next chunk from `deferredParts` to `plaintext`. Returns false if earlier bytes are
-    /// still unsent or nothing is deferred.
+    /// still unsent.
     private func takeDeferred() -> Bool {
-        guard headInFlight == 0, plaintext.isEmpty, !deferredParts.isEmpty else { return false }
+        guard headInFlight == 0, plaintext.isEmpty else { return false }
         var done = 0
         while done < deferredParts.count, plaintext.count < Self.encryptionChunkLength {
             let part = deferredParts[done]
@@ -338,6 +346,10 @@ public final class Stream: Handle {
     }
 
     private func borrowTail() {
+        // Growing would copy the tail, and make it too large for the loop to reuse.
+        if tail.capacity > 32 << 10, tail.capacity - tail.count < Self.sharedPayloadLength {
+            queueTail()
+        }
         if tail.capacity == 0 { tail = loop.takeBuffer() }
     }
 
@@ -374,7 +386,7 @@ public final class Stream: Handle {
                     return
                 }
             }
-        } while takeDeferred()
+        } while !deferredParts.isEmpty && takeDeferred()
         if tls?.hasFailed == true { return fail(UV_EPROTO.rawValue) }
         if unclaimed > 0 { claimShared() }
         let backlog = backlog

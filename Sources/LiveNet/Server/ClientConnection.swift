@@ -5,6 +5,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
     private var input: [UInt8] = []
     /// Pending effects, in FIFO order.
     private var outbox = Outbox<ConversationEffect>()
+    private var isPerforming = false
     /// The time at which the connection is scheduled in the loop's timers.
     private var timer: Instant?
     /// A valid token has arrived over the WebSocket.
@@ -71,7 +72,8 @@ final class ClientConnection: BaseConnection, StreamHandler {
     // MARK: Events
 
     func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
-        input.append(contentsOf: bytes)
+        if input.isEmpty { swap(&input, &server.spareInput) }
+        input.append(bytes: bytes)
         guard !server.submitInput(of: self) else { return }
         stream.pauseReading()
         updateCharge()
@@ -82,9 +84,15 @@ final class ClientConnection: BaseConnection, StreamHandler {
 
     /// Returns the number of bytes.
     func parseInput() -> Int {
-        let bytes = exchange(&input, with: [])
+        var bytes = exchange(&input, with: [])
         if !bytes.isEmpty, !stream.isClosed { step(.edge(.received(bytes))) }
-        return bytes.count
+        let count = bytes.count
+        // A parser may keep the array, and is not charged for its unused capacity.
+        if 1...1_024 ~= bytes.capacity {
+            bytes.removeAll(keepingCapacity: true)
+            server.spareInput = bytes
+        }
+        return count
     }
 
     /// A client that pipelines requests and then half-closes must still get every answer that the
@@ -175,18 +183,19 @@ final class ClientConnection: BaseConnection, StreamHandler {
     // MARK: Stepping
 
     private func step(_ event: ConversationEvent) {
-        let isReentrant = !outbox.effects.isEmpty
         now = server.loop.now
         conversation.step(event, at: now, by: self, into: &outbox)
         // In a reentrant step, the outer step performs the new effects in order.
-        guard !isReentrant else { return }
-        var index = 0
-        while index < outbox.effects.count {
-            perform(outbox.effects[index])
-            index += 1
+        guard !isPerforming else { return }
+        isPerforming = true
+        while !outbox.effects.isEmpty || !outbox.marks.isEmpty {
+            if !outbox.marks.isEmpty { server.counters.withLock { $0.count(outbox.marks) } }
+            var batch = exchange(&outbox, with: Outbox())
+            batch.drain { perform($0) }
+            batch.merge(outbox.marks)
+            if outbox.effects.isEmpty, batch.effects.capacity <= 64 { outbox = batch }
         }
-        if !outbox.marks.isEmpty { server.counters.withLock { $0.count(outbox.marks) } }
-        outbox.removeAll(keepingCapacityUpTo: 64)
+        isPerforming = false
         guard server[id] === self else { return }
         updateBudgets()
         updateTimer()
@@ -291,7 +300,9 @@ final class ClientConnection: BaseConnection, StreamHandler {
     /// Writes to the client. A large payload is shared with other clients that are sent the same
     /// bytes.
     private func write(_ bytes: [UInt8]) {
-        guard bytes.count >= RecentPayloads.minimumLength else { return stream.write(bytes) }
+        guard bytes.count >= RecentPayloads.minimumLength else {
+            return stream.write(adopting: bytes)
+        }
         stream.write(shared: server.recentPayloads.payload(bytes))
         stream.claimShared()
     }
@@ -533,9 +544,9 @@ extension ClientConnection: ConversationCodec {
     func response(_ problem: HTTPProblem) -> HTTPResponse {
         problem.explained(by: answerInfo.causes.removeValue(forKey: 0)).response
     }
-    func date(in interval: Interval) -> String {
-        interval == .zero ? server.date(at: now) : ImageEdge.date(in: interval)
-    }
+    func date(in interval: Interval) -> String { ImageEdge.date(in: interval) }
+    var dateField: HTTPFields { server.dateField(at: now) }
+    func takeBuffer() -> [UInt8] { server.loop.takeBuffer() }
     func fields(about subject: HTTPSubject) -> HTTPFields { HTTPRouter.fields(about: subject) }
     var backup: Backup { fetchedBackup[0] }
     var hasLeader: Bool { server.view.leader != nil }

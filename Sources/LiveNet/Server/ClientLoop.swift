@@ -45,7 +45,9 @@ final class ClientLoop {
     private var timers = TimerHeap<Instant, ConnectionID>()
     private let timer: Timer
     private var timerAt = Instant.distantFuture
-    private var cachedDate: (until: Instant, text: String) = (.zero, "")
+    private var cachedDate = (until: Instant.zero, field: HTTPFields())
+    /// An empty array whose storage the connections use for short reads.
+    var spareInput: [UInt8] = []
 
     /// The maximum number of connection timers that fire before the streams are flushed.
     private static let maxTimersPerRound = 256
@@ -300,12 +302,12 @@ final class ClientLoop {
     }
 
     /// The current HTTP date (RFC 9110, 6.6.1), formatted at most once per second.
-    func date(at now: Instant) -> String {
+    func dateField(at now: Instant) -> HTTPFields {
         if now >= cachedDate.until {
             let remaining = Interval.milliseconds(1_000 - loop.wallTime.milliseconds % 1_000)
-            cachedDate = (now + remaining, ImageEdge.date(in: .zero))
+            cachedDate = (now + remaining, ["Date": ImageEdge.date(in: .zero)])
         }
-        return cachedDate.text
+        return cachedDate.field
     }
 
     /// Logs a rate-limited warning, for events that clients can trigger at will.

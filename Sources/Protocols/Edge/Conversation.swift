@@ -17,6 +17,8 @@ public struct Conversation: Equatable, Sendable {
     /// The time and the outbox of the current step.
     private var now = Instant.zero
     private var out = Outbox<ConversationEffect>()
+    /// Empty between steps; only its storage is kept.
+    private var edgeEffects = Outbox<EdgeEffect>()
     /// The node knows of the connection.
     private var isConnected = false
     /// The client's permissions, as last reported to the node.
@@ -25,8 +27,8 @@ public struct Conversation: Equatable, Sendable {
     private var hasJob = false
     /// The action that waits for the node's next answer.
     private var pendingAction: HTTPAction?
-    private var rpcRequest: RPCRequest?
-    private var transfer: ImageTransfer?
+    private var rpcRequest: Box<RPCRequest>?
+    private var transfer: Box<ImageTransfer>?
     /// A request, or its head and body parts, held until its token can be verified.
     private var deferred: [EdgeEffect] = []
     /// The subject of the current request.
@@ -35,6 +37,8 @@ public struct Conversation: Equatable, Sendable {
     private var isPrivate = false
     /// The response to that request, held until the client has read most of the earlier ones.
     private var response: HTTPResponse?
+    /// Its date and other fields that the route does not set. Appending them would copy the others.
+    private var commonFields = HTTPFields()
     /// The client's unread bytes at the last report, and the bytes written since.
     private var unread = 0
     private var written = 0
@@ -53,6 +57,7 @@ public struct Conversation: Equatable, Sendable {
         updateStatus()
     }
 
+    @inline(__always)
     private var readingDeadline: Instant? {
         // A closure would copy the conversation.
         if let lastReadAt { lastReadAt + edge.limits.bodyTimeout } else { nil }
@@ -63,12 +68,12 @@ public struct Conversation: Equatable, Sendable {
         var isBlocked = isHeldBack || !deferred.isEmpty
         status.wantsFlushReport = response.isSome || isListing && !rpcRequest.isSome
         status.isListingRooms = isListing
-        status.pendingBytes = (response?.body.count ?? 0) + (rpcRequest?.heldBytes ?? 0)
+        status.pendingBytes = (response?.body.count ?? 0) + (rpcRequest?.value.heldBytes ?? 0)
         for effect in deferred { status.pendingBytes += effect.heldBytes }
         if let transfer {
-            if transfer.isFull { isBlocked = true }
-            if transfer.awaitsReading { status.wantsFlushReport = true }
-            status.pendingBytes += transfer.heldBytes
+            if transfer.value.isFull { isBlocked = true }
+            if transfer.value.awaitsReading { status.wantsFlushReport = true }
+            status.pendingBytes += transfer.value.heldBytes
         }
         status.wantsBytes = status.isFinished || status.wantsBytes && !isBlocked
         status.deadline = earliest(status.deadline, readingDeadline)
@@ -95,13 +100,17 @@ public struct Conversation: Equatable, Sendable {
             let isExpected = pendingAction.take().isSome || action != .backup
             if isExpected, !edge.isFinished { run(action, codec) }
         case .unread(let bytes): onUnread(bytes, codec)
-        case .verified(let matches): perform(transfer?.verified(matches) ?? [], codec)
-        case .repaired(let block): perform(transfer?.repaired(block) ?? [], codec)
+        case .verified(let matches): perform(transfer?.value.verified(matches) ?? [], codec)
+        case .repaired(let block): perform(transfer?.value.repaired(block) ?? [], codec)
         case .close(let reason): close(reason, codec)
         case .resume: resume(codec)
         }
         while unread + written <= edge.limits.maximumUnreadBytes, let response = response.take() {
-            stepEdge(.respond(response), codec)
+            edge.respond(
+                response, adding: exchange(&commonFields, with: HTTPFields()),
+                buffer: response.body.count <= 1_024 ? codec.takeBuffer() : [], at: now,
+                into: &edgeEffects)
+            handleEdgeEffects(codec)
         }
         updateStatus()
     }
@@ -116,6 +125,7 @@ public struct Conversation: Equatable, Sendable {
     }
 
     /// An incomplete message is longer than any that a client without a token needs to send.
+    @inline(__always)
     private var holdsLongMessage: Bool {
         status.isOpen && status.heldBytes > edge.limits.maximumAnonymousBytes
     }
@@ -138,9 +148,9 @@ public struct Conversation: Equatable, Sendable {
             lastReadAt = nil
             if rpcRequest == nil { isListing = false }
             // The response head goes out before the next part of the body.
-            if response == nil, transfer?.isSending == true {
-                perform(transfer?.next() ?? [], codec)
-                if transfer?.isSending == false { transfer = nil }
+            if response == nil, transfer?.value.isSending == true {
+                perform(transfer?.value.next() ?? [], codec)
+                if transfer?.value.isSending == false { transfer = nil }
             }
         } else if madeProgress || lastReadAt == nil {
             lastReadAt = now
@@ -167,33 +177,41 @@ public struct Conversation: Equatable, Sendable {
     // MARK: The connection
 
     private mutating func stepEdge(_ event: EdgeEvent, _ codec: any ConversationCodec) {
-        var inner = Outbox<EdgeEffect>()
-        edge.step(event, at: now, into: &inner)
+        edge.step(event, at: now, into: &edgeEffects)
+        handleEdgeEffects(codec)
+    }
+
+    private mutating func handleEdgeEffects(_ codec: any ConversationCodec) {
+        // Handling an effect may step the edge again.
+        var inner = exchange(&edgeEffects, with: Outbox())
         out.merge(inner.marks)
-        let effects = inner.effects
-        for index in effects.indices {
-            if index + 1 < effects.count, case .refused = effects[index + 1],
-                case .write(let bytes) = effects[index]
-            {
+        let refused =
+            edge.status.isLingering
+            ? inner.effects.firstIndex { if case .refused = $0 { true } else { false } } : nil
+        var next = 0
+        inner.drain { effect in
+            next += 1
+            if next == refused, case .write(let bytes) = effect {
                 handle(.write(addingHeaderFields(bytes, codec)), codec)
             } else {
-                handle(effects[index], codec)
+                handle(effect, codec)
             }
         }
+        if next <= 2 { edgeEffects = inner }
     }
 
     private mutating func handle(_ effect: EdgeEffect, _ codec: any ConversationCodec) {
         switch effect {
-        case .request(let request) where !deferred.isEmpty || codec.defers(request),
-            .head(let request, _) where codec.defers(request):
-            return deferred = [effect]
+        case .request(let request):
+            guard deferred.isEmpty, !codec.defers(request) else { return deferred = [effect] }
+            return begin(request, codec)
+        case .head(let head, _) where codec.defers(head): return deferred = [effect]
         case .part where !deferred.isEmpty, .bodyEnd where !deferred.isEmpty:
             return deferred.append(effect)
-        case .request(let request): return begin(request, codec)
         case .head(let head, let expectsContinue): return checkHead(head, expectsContinue, codec)
         case .refusing(let head): return subject = codec.subject(ofHead: head)
-        case .part(let bytes): return perform(transfer?.append(bytes) ?? [], codec)
-        case .bodyEnd: return perform(transfer?.complete() ?? [], codec)
+        case .part(let bytes): return perform(transfer?.value.append(bytes) ?? [], codec)
+        case .bodyEnd: return perform(transfer?.value.complete() ?? [], codec)
         case .write(let bytes): written += bytes.count
         case .opened:
             // On an HTTP port, other requests may have preceded the upgrade.
@@ -261,7 +279,7 @@ public struct Conversation: Equatable, Sendable {
     private mutating func disconnect() {
         guard isConnected else { return }
         isConnected = false
-        if let piece = transfer?.takeRemainder() { out.emit(.piece(piece)) }
+        if let piece = transfer?.value.takeRemainder() { out.emit(.piece(piece)) }
         out.emit(.disconnected)
     }
 
@@ -278,7 +296,7 @@ public struct Conversation: Equatable, Sendable {
         let action: HTTPAction
         let caller: Access?
         (action, subject, caller) = codec.route(of: request)
-        isPrivate = caller != nil && request.hasTokenInQuery
+        isPrivate = caller.isSome && request.hasTokenInQuery
         // A proxy may send the requests of many callers over one connection.
         if caller != access {
             access = caller
@@ -290,7 +308,7 @@ public struct Conversation: Equatable, Sendable {
     }
 
     private mutating func setJob(_ job: JobLease?) {
-        guard exchange(&hasJob, with: job != nil) || job != nil else { return }
+        guard exchange(&hasJob, with: job.isSome) || job.isSome else { return }
         connect()
         out.emit(.job(job))
     }
@@ -306,10 +324,10 @@ public struct Conversation: Equatable, Sendable {
         case .refuse(let problem): refuse(problem, codec)
         case .service(let request): sendRequest(request.nodeRequest, for: action)
         case .createImage(let request, let hasChecksum):
-            transfer = ImageTransfer(upload: request.message.key, hasChecksum: hasChecksum)
+            transfer = Box(ImageTransfer(upload: request.message.key, hasChecksum: hasChecksum))
             sendRequest(request.nodeRequest, for: action)
         case .upload(let id, let offset, let hasChecksum):
-            transfer = ImageTransfer(upload: id, hasChecksum: hasChecksum)
+            transfer = Box(ImageTransfer(upload: id, hasChecksum: hasChecksum))
             sendRequest(.images(.append(id: id, at: offset, hasChecksum: hasChecksum)), for: nil)
         // Only a complete image can be downloaded.
         case .download(let id, _, _, _, _):
@@ -317,12 +335,14 @@ public struct Conversation: Equatable, Sendable {
         // A linearizable read comes first, so that a partitioned node never serves a stale backup.
         case .backup: sendRequest(.readRegister(key: ""), for: action)
         case .call(let request):
-            rpcRequest = request
+            rpcRequest = Box(request)
             callNext(codec)
         }
     }
 
-    private mutating func sendRequest(_ request: ClientRequest?, for pendingAction: HTTPAction?) {
+    private mutating func sendRequest(
+        _ request: consuming ClientRequest?, for pendingAction: HTTPAction?
+    ) {
         connect()
         self.pendingAction = pendingAction
         if let request { out.emit(.sendRequest(request)) }
@@ -330,7 +350,7 @@ public struct Conversation: Equatable, Sendable {
 
     /// Makes the next call of an XML-RPC request, or answers it.
     private mutating func callNext(_ codec: any ConversationCodec) {
-        while let next = rpcRequest?.next {
+        while let next = rpcRequest?.value.next {
             guard case .chat(.call(.hostedRooms, _)) = next else {
                 return sendRequest(next, for: nil)
             }
@@ -338,11 +358,11 @@ public struct Conversation: Equatable, Sendable {
                 isListing = true
                 return sendRequest(next, for: nil)
             }
-            rpcRequest?.record(
+            rpcRequest?.value.record(
                 .refused(.unavailable, "Too many concurrent requests for the room list"),
                 toAll: false)
         }
-        guard let response = rpcRequest?.response else { return }
+        guard let response = rpcRequest?.value.response else { return }
         rpcRequest = nil
         respond(response, codec)
     }
@@ -354,12 +374,12 @@ public struct Conversation: Equatable, Sendable {
         case .chat(.answer(let answer)):
             // Without a leader each call would wait as long as the first.
             let isRefused = if case .refused = answer { true } else { false }
-            rpcRequest?.record(answer, toAll: isRefused && !codec.hasLeader)
+            rpcRequest?.value.record(answer, toAll: isRefused && !codec.hasLeader)
             return callNext(codec)
         case .failed(let error) where rpcRequest != nil:
             rpcRequest = nil
             return refuse(HTTPProblem(error), codec)
-        case .images(let reply): return perform(transfer?.handle(reply) ?? [], codec)
+        case .images(let reply): return perform(transfer?.value.handle(reply) ?? [], codec)
         case .answered, .serviceFailed, .failed, .sessionOpened, .chat: break
         }
         guard let pendingAction = pendingAction.take() else { return }
@@ -384,7 +404,7 @@ public struct Conversation: Equatable, Sendable {
                 transfer = nil
                 return respond(response, codec)
             }
-            transfer?.creation = response
+            transfer?.value.creation = response
             let id = request.message.key
             sendRequest(.images(.append(id: id, at: 0, hasChecksum: hasChecksum)), for: nil)
         case (.backup, .answered): send(ImageTransfer(codec.backup), codec)
@@ -408,8 +428,8 @@ public struct Conversation: Equatable, Sendable {
     }
 
     private mutating func send(_ transfer: ImageTransfer, _ codec: any ConversationCodec) {
-        self.transfer = transfer
-        perform(self.transfer?.next() ?? [], codec)
+        self.transfer = Box(transfer)
+        perform(self.transfer?.value.next() ?? [], codec)
     }
 
     private mutating func perform(
@@ -441,7 +461,7 @@ public struct Conversation: Equatable, Sendable {
     private mutating func respondStored(
         _ offset: UInt64, _ isComplete: Bool, _ codec: any ConversationCodec
     ) {
-        let creation = transfer?.creation
+        let creation = transfer?.value.creation
         var response = HTTPResponse(HTTPStatus(creation == nil ? 204 : 201))
         if let location = creation?.fields["location"] {
             response.fields.append("Location", location)
@@ -462,13 +482,13 @@ public struct Conversation: Equatable, Sendable {
     private mutating func respond(
         _ response: consuming HTTPResponse, _ codec: any ConversationCodec
     ) {
-        response.fields.append("Date", codec.date(in: .zero))
+        commonFields = codec.dateField
         if subject != .other {
             for (name, value) in codec.fields(about: subject).pairs {
-                response.fields.append(name, value)
+                commonFields.append(name, value)
             }
         }
-        if isPrivate { response.fields.append("Cache-Control", "private") }
+        if isPrivate { commonFields.append("Cache-Control", "private") }
         // Use 423 for temporary failures: after any other status, tus-js-client starts a new
         // upload.
         let isTemporary = response.status.code >= 500 || response.status.code == 429

@@ -1,17 +1,17 @@
 /// What to do for an HTTP request. It is determined once, when the request is routed.
 public enum HTTPAction: Equatable, Sendable {
     /// Send this response.
-    case respond(HTTPResponse)
+    indirect case respond(HTTPResponse)
     /// Refuse the request.
-    case refuse(HTTPProblem)
+    indirect case refuse(HTTPProblem)
     /// Send a command or query to a service.
     case service(ServiceRequest)
     /// Query the node, which returns the next action.
     indirect case queryNode(HTTPLocalQuery)
     /// Create an image and upload the request body as its first bytes.
-    case createImage(ServiceRequest, hasChecksum: Bool)
+    indirect case createImage(ServiceRequest, hasChecksum: Bool)
     /// Upload the request body as the bytes of an image at `offset`.
-    case upload(id: String, offset: UInt64, hasChecksum: Bool)
+    indirect case upload(id: String, offset: UInt64, hasChecksum: Bool)
     /// Send an image or a range of it, if the conditions hold.
     indirect case download(
         id: String, range: String?, ifNoneMatch: String?, ifMatch: String? = nil,
@@ -133,6 +133,10 @@ public protocol ConversationCodec {
     func response(_ problem: HTTPProblem) -> HTTPResponse
     /// The current time plus `interval`, as an HTTP date (RFC 9110, 5.6.7).
     func date(in interval: Interval) -> String
+    /// The `Date` field for the current time.
+    var dateField: HTTPFields { get }
+    /// An empty array, whose storage is used for the next `write` of a short response.
+    func takeBuffer() -> [UInt8]
     /// The header fields common to all responses for a subject.
     func fields(about subject: HTTPSubject) -> HTTPFields
     var backup: Backup { get }
@@ -152,6 +156,8 @@ public protocol ConversationCodec {
 }
 
 extension ConversationCodec {
+    public var dateField: HTTPFields { ["Date": date(in: .zero)] }
+    public func takeBuffer() -> [UInt8] { [] }
     public func refusal(ofHead head: HTTPRequest) -> HTTPProblem? { nil }
     public func defers(_ request: HTTPRequest) -> Bool { false }
     public func subject(ofHead head: HTTPRequest) -> HTTPSubject { .other }

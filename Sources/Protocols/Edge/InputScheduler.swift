@@ -8,8 +8,8 @@ package struct InputScheduler: Sendable {
     package struct Turn {
         package let connection: ConnectionID
         /// The driver must measure the CPU time, which takes system calls.
-        package var isCharged: Bool { payer != nil }
-        fileprivate let payer: TextKey?
+        package var isCharged: Bool { payer.isSome }
+        fileprivate let payer: String?
         fileprivate let start: Instant
     }
 
@@ -71,7 +71,8 @@ package struct InputScheduler: Sendable {
         spent = spent + (now - turn.start)
         guard let payer = turn.payer, let cpuTime, cpuTime > Self.expensiveTime else { return }
         for (caller, until) in pausedUntil where until <= now { pausedUntil[caller] = nil }
-        pausedUntil[payer] = turn.start + min(cpuTime * 100 / Int64(percent), Self.maxPause)
+        pausedUntil[TextKey(payer)] =
+            turn.start + min(cpuTime * 100 / Int64(percent), Self.maxPause)
     }
 
     package mutating func endIteration() { spent = .zero }
@@ -81,10 +82,11 @@ package struct InputScheduler: Sendable {
     }
 
     private mutating func begin(_ id: ConnectionID, in lane: Lane, at now: Instant) -> Turn {
-        let caller = TextKey(lane.caller ?? "")
-        if lane.caller != nil { demand?.record(caller, at: now) }
+        let caller = lane.caller ?? ""
+        if lane.caller.isSome { demand?.record(TextKey(caller), at: now) }
         let isCharged =
-            lane.isLarge && percent > 0 && demand?.exists(besides: caller, at: now) != false
+            lane.isLarge && percent > 0
+            && demand?.exists(besides: TextKey(caller), at: now) != false
         return Turn(connection: id, payer: isCharged ? caller : nil, start: now)
     }
 }

@@ -1,49 +1,30 @@
 /// The transitions of a client connection, one function for each state.
-extension ClientEdge.State {
-    typealias Context = ClientEdge.Context
+extension ClientEdge {
     typealias Effects = Outbox<EdgeEffect>
 
     /// A body of at least this size is written separately from the head, so that it is not copied
     /// and the driver can share it between connections.
     private static let separateBodyBytes = 32 << 10
 
-    consuming func nextState(_ event: EdgeEvent, in context: Context, _ out: inout Effects) -> Self
-    {
-        switch consume self {
-        case .reading(let reading):
-            ClientEdge.State.reading(reading, event, context, &out)
-        case .responding(let responding):
-            ClientEdge.State.responding(responding, event, context, &out)
-        case .open(let session):
-            ClientEdge.State.open(session, event, context, &out)
-        case .closing(let closing):
-            ClientEdge.State.closing(closing, event, context, &out)
-        case .lingering(let deadline):
-            ClientEdge.State.lingering(deadline, event, context, &out)
-        case .finished:
-            .finished
-        }
-    }
-
     // MARK: HTTP
 
-    private static func reading(
-        _ reading: consuming ClientEdge.Reading, _ event: EdgeEvent, _ context: Context,
+    mutating func reading(
+        _ reading: consuming Reading, _ event: EdgeEvent, _ now: Instant,
         _ out: inout Effects
-    ) -> Self {
+    ) -> State {
         switch event {
         case .received(let bytes):
-            if reading.parser.isIdle, !reading.isFirst {
-                reading.deadline = context.now + context.limits.handshakeTimeout
+            if requests.isIdle, !reading.isFirst {
+                reading.deadline = now + limits.handshakeTimeout
             }
-            reading.parser.feed(bytes)
-            return readRequests(reading, context, &out)
+            requests.feed(bytes)
+            return readRequests(reading, now, &out)
         case .tick:
-            guard context.now >= reading.deadline else { return .reading(reading) }
-            guard reading.isFirst || !reading.parser.isIdle else { return disconnect(&out) }
+            guard now >= reading.deadline else { return .reading(reading) }
+            guard reading.isFirst || !requests.isIdle else { return disconnect(&out) }
             return refuse(
                 .problem(.requestTimeout, "The request took too long to arrive.", closes: true),
-                to: reading.parser.partialHead, context, &out)
+                to: requests.partialHead, now, &out)
         case .endOfStream, .reset, .close: return disconnect(&out)
         case .memoryExhausted:
             return refuse(
@@ -51,111 +32,109 @@ extension ClientEdge.State {
                     .serviceUnavailable,
                     "The node holds too many unfinished requests; try again shortly.",
                     fields: ["Retry-After": "5"], closes: true),
-                to: reading.parser.partialHead, context, &out)
+                to: requests.partialHead, now, &out)
         case .refuse(let response):
-            return refuse(response, to: reading.parser.partialHead, context, &out)
+            return refuse(response, to: requests.partialHead, now, &out)
         case .respond, .respondPart, .unreadable: return .reading(reading)
         }
     }
 
-    private static func readRequests(
-        _ reading: consuming ClientEdge.Reading, _ context: Context, _ out: inout Effects
-    ) -> Self {
+    private mutating func readRequests(
+        _ reading: consuming Reading, _ now: Instant, _ out: inout Effects
+    ) -> State {
         var expectsContinue = false
         do {
             while true {
-                switch try reading.parser.nextKeepingHead() {
+                switch try requests.nextKeepingHead() {
                 case .needsBytes:
                     // On a slow link, a body may take any amount of time as long as bytes keep
                     // arriving.
-                    if reading.parser.isInBody {
-                        reading.deadline = context.now + context.limits.handshakeTimeout
+                    if requests.isInBody {
+                        reading.deadline = now + limits.handshakeTimeout
                     }
-                    if context.limits.reportsHeads, !reading.isHeadReported,
-                        reading.parser.isInLongBody
+                    if limits.reportsHeads, !reading.isHeadReported,
+                        requests.isInLongBody
                     {
                         reading.isHeadReported = true
-                        let head = reading.parser.partialHead
+                        let head = requests.partialHead
                         out.emit(.head(head, expectsContinue: expectsContinue))
                     }
                     return .reading(reading)
                 case .expectsContinue
-                where context.limits.reportsHeads && reading.parser.isInLongBody:
+                where limits.reportsHeads && requests.isInLongBody:
                     expectsContinue = true
                 case .expectsContinue:
                     out.emit(.write(HTTPResponse(.continue).encoded(keepsAlive: true)))
                 case .request(let request):
-                    return begin(request, reading.parser, context, &out)
+                    return begin(request, now, &out)
                 case .part, .end: preconditionFailure("a streamed body must follow its request")
                 }
             }
         } catch {
             let text = "\(error.status.reason): \(error.explanation)."
             return refuse(
-                .problem(error.status, text, closes: true), to: reading.parser.partialHead, context,
+                .problem(error.status, text, closes: true), to: requests.partialHead, now,
                 &out)
         }
     }
 
-    private static func begin(
-        _ request: HTTPRequest, _ parser: consuming HTTP1Parser, _ context: Context,
+    private mutating func begin(
+        _ request: consuming HTTPRequest, _ now: Instant,
         _ out: inout Effects
-    ) -> Self {
-        switch context.kind {
-        case .webSocket: return beginWebSocket(request, parser, context, &out)
-        case .http where context.limits.allowsWebSocket && request.asksUpgrade(to: "websocket"):
-            return beginWebSocket(request, parser, context, &out)
+    ) -> State {
+        switch kind {
+        case .webSocket: return beginWebSocket(request, now, &out)
+        case .http where limits.allowsWebSocket && request.asksUpgrade(to: "websocket"):
+            return beginWebSocket(request, now, &out)
         case .http where request.asksUpgrade(to: "parley-peer"):
             let response = HTTPResponse(.switchingProtocols, fields: ["Upgrade": "parley-peer"])
             out.emit(.write(response.encoded(keepsAlive: true)))
-            out.emit(.upgradePeer(request, leftover: parser.takeRest()))
+            out.emit(.upgradePeer(request, leftover: requests.takeRest()))
             return .finished
         case .http:
-            let responding = ClientEdge.Responding(
-                parser: parser, isHead: request.method == .head, version: request.version,
-                keepsAlive: request.keepsAlive, lastReceivedAt: context.now)
-            out.emit(.request(request))
-            guard responding.parser.isStreaming else { return .responding(responding) }
+            let responding = Responding(
+                isHead: request.method == .head, version: request.version,
+                keepsAlive: request.keepsAlive, lastReceivedAt: now)
             // An HTTP/1.0 client would take an interim response for the final one.
-            if request.version == .http11,
-                request.fields.contains(token: "100-continue", in: "expect")
-            {
+            let expectsContinue =
+                requests.isStreaming && request.version == .http11
+                && request.fields.contains(token: "100-continue", in: "expect")
+            out.emit(.request(request))
+            if expectsContinue {
                 out.emit(.write(HTTPResponse(.continue).encoded(keepsAlive: true)))
             }
-            return readBody(responding, context, &out)
+            return readBody(responding, now, &out)
         }
     }
 
-    private static func beginWebSocket(
-        _ request: HTTPRequest, _ parser: consuming HTTP1Parser, _ context: Context,
+    private mutating func beginWebSocket(
+        _ request: HTTPRequest, _ now: Instant,
         _ out: inout Effects
-    ) -> Self {
+    ) -> State {
         let isCompressionNegotiated: Bool
         do {
             let response = try WebSocketHandshake.answer(
-                to: request, compression: context.limits.allowsCompression)
+                to: request, compression: limits.allowsCompression)
             isCompressionNegotiated = response.fields.count(of: WebSocketExtension.field) > 0
             out.emit(.write(response.encoded(keepsAlive: true)))
         } catch {
-            return refuse(error.response, to: request, context, &out)
+            return refuse(error.response, to: request, now, &out)
         }
         out.emit(.opened(isForeign: request.isFromForeignPage))
-        var session = ClientEdge.Session(
-            parser: WebSocketParser(
-                role: .server, maximumMessageBytes: context.limits.maximumMessageBytes,
-                allowsCompression: isCompressionNegotiated),
-            lastReceivedAt: context.now)
-        session.parser.feed(parser.takeRest())
-        return readFrames(session, context, &out)
+        frames = WebSocketParser(
+            role: .server, maximumMessageBytes: limits.maximumMessageBytes,
+            allowsCompression: isCompressionNegotiated)
+        frames.feed(requests.takeRest())
+        return readFrames(Session(lastReceivedAt: now), now, &out)
     }
 
     /// Emits the parts of a streamed body that have arrived.
-    private static func readBody(
-        _ responding: consuming ClientEdge.Responding, _ context: Context, _ out: inout Effects
-    ) -> Self {
+    private mutating func readBody(
+        _ responding: Responding, _ now: Instant, _ out: inout Effects
+    ) -> State {
         do {
-            while responding.parser.isStreaming {
-                switch try responding.parser.next() {
+            while requests.isStreaming {
+                switch try requests.next() {
                 case .part(let bytes): out.emit(.part(bytes))
                 case .end: out.emit(.bodyEnd)
                 case .needsBytes, .expectsContinue, .request: return .responding(responding)
@@ -164,26 +143,26 @@ extension ClientEdge.State {
             return .responding(responding)
         } catch {
             let text = "\(error.status.reason): \(error.explanation)."
-            return refuse(.problem(error.status, text, closes: true), to: nil, context, &out)
+            return refuse(.problem(error.status, text, closes: true), to: nil, now, &out)
         }
     }
 
-    private static func responding(
-        _ responding: consuming ClientEdge.Responding, _ event: EdgeEvent, _ context: Context,
+    mutating func responding(
+        _ responding: consuming Responding, _ event: EdgeEvent, _ now: Instant,
         _ out: inout Effects
-    ) -> Self {
+    ) -> State {
         switch event {
         case .received(let bytes):
-            responding.parser.feed(bytes)
-            responding.lastReceivedAt = context.now
-            if responding.parser.isStreaming { return readBody(responding, context, &out) }
+            requests.feed(bytes)
+            responding.lastReceivedAt = now
+            if requests.isStreaming { return readBody(responding, now, &out) }
             // `wantsBytes` became false long ago; a driver may overshoot by what it had already
             // read.
-            guard responding.parser.bufferedBytes <= 8 * context.limits.maximumBacklogBytes else {
+            guard requests.bufferedBytes <= 8 * limits.maximumBacklogBytes else {
                 return disconnect(&out)
             }
             return .responding(responding)
-        case .endOfStream where responding.parser.isStreaming:
+        case .endOfStream where requests.isStreaming:
             // The rest of the body will never arrive.
             return disconnect(&out)
         case .endOfStream, .close:
@@ -192,13 +171,13 @@ extension ClientEdge.State {
             return .responding(responding)
         case .memoryExhausted:
             // The current request still gets its response; pipelined requests are dropped.
-            _ = responding.parser.takeRest()
+            _ = requests.takeRest()
             responding.keepsAlive = false
             return .responding(responding)
         case .reset: return disconnect(&out)
         case .tick:
-            guard responding.parser.isStreaming,
-                context.now >= responding.lastReceivedAt + context.limits.bodyTimeout
+            guard requests.isStreaming,
+                now >= responding.lastReceivedAt + limits.bodyTimeout
             else { return .responding(responding) }
             return disconnect(&out)
         case .unreadable, .refuse: return .responding(responding)
@@ -206,61 +185,64 @@ extension ClientEdge.State {
             out.emit(.write(bytes))
             responding.remainingBodyBytes -= bytes.count
             return responding.remainingBodyBytes > 0
-                ? .responding(responding) : finishResponse(responding, context, &out)
-        case .respond(let response):
-            // If the response precedes the end of the request body, close the connection after it.
-            responding.keepsAlive =
-                responding.keepsAlive && !response.closes && !responding.parser.isStreaming
-            let isSeparate =
-                response.body.count >= separateBodyBytes && !responding.isHead
-                && !response.status.forbidsBody
-            out.emit(
-                .write(
-                    response.encoded(
-                        keepsAlive: responding.keepsAlive, version: responding.version,
-                        omitsBody: responding.isHead || isSeparate)))
-            if isSeparate { out.emit(.write(response.body)) }
-            if let length = response.length, !responding.isHead, length > response.body.count {
-                responding.remainingBodyBytes = length - response.body.count
-                return .responding(responding)
-            }
-            return finishResponse(responding, context, &out)
+                ? .responding(responding) : finishResponse(responding, now, &out)
+        case .respond(let response): return write(response, HTTPFields(), [], responding, now, &out)
         }
     }
 
-    /// Called when the response is complete. Reads the next request or closes the connection.
-    private static func finishResponse(
-        _ responding: consuming ClientEdge.Responding, _ context: Context, _ out: inout Effects
-    ) -> Self {
-        guard responding.keepsAlive else {
-            let isSending = responding.parser.isStreaming || responding.parser.bufferedBytes > 0
-            return isSending ? linger(context, &out) : disconnect(&out)
+    mutating func write(
+        _ response: HTTPResponse, _ common: HTTPFields, _ buffer: consuming [UInt8],
+        _ responding: consuming Responding, _ now: Instant, _ out: inout Effects
+    ) -> State {
+        // If the response precedes the end of the request body, close the connection after it.
+        if response.closes || requests.isStreaming { responding.keepsAlive = false }
+        let isSeparate =
+            !responding.isHead && response.body.count >= Self.separateBodyBytes
+            && !response.status.forbidsBody
+        response.encode(
+            into: &buffer, adding: common, keepsAlive: responding.keepsAlive, responding.version,
+            omitsBody: responding.isHead || isSeparate)
+        out.emit(.write(buffer))
+        if isSeparate { out.emit(.write(response.body)) }
+        if let length = response.length, !responding.isHead, length > response.body.count {
+            responding.remainingBodyBytes = length - response.body.count
+            return .responding(responding)
         }
-        let timeout =
-            responding.parser.isIdle
-            ? context.limits.keepAliveTimeout : context.limits.handshakeTimeout
-        let reading = ClientEdge.Reading(
-            parser: responding.parser, deadline: context.now + timeout, isFirst: false)
-        return readRequests(reading, context, &out)
+        return finishResponse(responding, now, &out)
+    }
+
+    /// Called when the response is complete. Reads the next request or closes the connection.
+    private mutating func finishResponse(
+        _ responding: Responding, _ now: Instant, _ out: inout Effects
+    ) -> State {
+        guard responding.keepsAlive else {
+            let isSending = requests.isStreaming || requests.bufferedBytes > 0
+            return isSending ? linger(now, &out) : disconnect(&out)
+        }
+        guard !requests.isIdle else {
+            return .reading(Reading(deadline: now + limits.keepAliveTimeout, isFirst: false))
+        }
+        let reading = Reading(deadline: now + limits.handshakeTimeout, isFirst: false)
+        return readRequests(reading, now, &out)
     }
 
     // MARK: WebSocket
 
-    private static func open(
-        _ session: consuming ClientEdge.Session, _ event: EdgeEvent, _ context: Context,
+    mutating func open(
+        _ session: consuming Session, _ event: EdgeEvent, _ now: Instant,
         _ out: inout Effects
-    ) -> Self {
+    ) -> State {
         switch event {
         case .received(let bytes):
-            session.lastReceivedAt = context.now
+            session.lastReceivedAt = now
             session.pingSentAt = nil
-            session.parser.feed(bytes)
-            return readFrames(session, context, &out)
+            frames.feed(bytes)
+            return readFrames(session, now, &out)
         case .endOfStream, .reset:
             out.emit(.closed(.abnormal))
             return disconnect(&out)
         case .tick:
-            guard context.now >= session.deadline(context.limits) else { return .open(session) }
+            guard now >= session.deadline(limits) else { return .open(session) }
             guard session.pingSentAt == nil else {
                 out.mark(.silentClientDropped)
                 let reason = "pong timeout"
@@ -269,33 +251,31 @@ extension ClientEdge.State {
                 return disconnect(&out)
             }
             out.mark(.silentClientPinged)
-            session.pingSentAt = context.now
+            session.pingSentAt = now
             out.emit(.write(WebSocketFrame.encoded(.ping, [])))
             return .open(session)
         case .close(let code, let reason):
             out.emit(.write(WebSocketFrame.close(code, reason: reason)))
             out.emit(.closed(code))
-            return .closing(
-                ClientEdge.Closing(
-                    parser: session.parser, deadline: context.now + context.limits.closeTimeout))
-        case .unreadable(let error): return fail(error, context, &out)
+            return .closing(until: now + limits.closeTimeout)
+        case .unreadable(let error): return fail(error, now, &out)
         case .memoryExhausted:
             let code = WebSocketCloseCode.tryAgainLater
             let reason = "the node holds too many unfinished messages"
             out.emit(.write(WebSocketFrame.close(code, reason: reason)))
             out.emit(.closed(code))
-            return linger(context, &out)
+            return linger(now, &out)
         case .respond, .respondPart, .refuse: return .open(session)
         }
     }
 
-    private static func readFrames(
-        _ session: consuming ClientEdge.Session, _ context: Context, _ out: inout Effects
-    ) -> Self {
+    private mutating func readFrames(
+        _ session: Session, _ now: Instant, _ out: inout Effects
+    ) -> State {
         var pongs = 0
         var latestPing: [UInt8]?
         do {
-            while let input = try session.parser.next() {
+            while let input = try frames.next() {
                 switch input {
                 case .text(let message): out.emit(.text(message))
                 case .binary(let message): out.emit(.binary(message))
@@ -303,7 +283,7 @@ extension ClientEdge.State {
                 case .ping(let payload):
                     // Answer the first few pings in order. In a flood, answer only the latest of
                     // the rest, as RFC 6455, 5.5.3 allows.
-                    if pongs < context.limits.maximumPongsPerBatch {
+                    if pongs < limits.maximumPongsPerBatch {
                         pongs += 1
                         out.emit(.write(WebSocketFrame.encoded(.pong, payload)))
                     } else {
@@ -317,74 +297,74 @@ extension ClientEdge.State {
                 }
             }
         } catch {
-            return fail(error, context, &out)
+            return fail(error, now, &out)
         }
         if let latestPing { out.emit(.write(WebSocketFrame.encoded(.pong, latestPing))) }
         return .open(session)
     }
 
     /// Fails the connection after a protocol violation by the client (RFC 6455, 7.1.7).
-    private static func fail(
-        _ error: WebSocketError, _ context: Context, _ out: inout Effects
-    ) -> Self {
+    private func fail(
+        _ error: WebSocketError, _ now: Instant, _ out: inout Effects
+    ) -> State {
         out.mark(.junkRefused)
         out.emit(.write(WebSocketFrame.close(error.closeCode, reason: error.explanation)))
         out.emit(.closed(error.closeCode))
-        return linger(context, &out)
+        return linger(now, &out)
     }
 
-    private static func closing(
-        _ closing: consuming ClientEdge.Closing, _ event: EdgeEvent, _ context: Context,
+    mutating func closing(
+        _ deadline: Instant, _ event: EdgeEvent, _ now: Instant,
         _ out: inout Effects
-    ) -> Self {
+    ) -> State {
         switch event {
         case .received(let bytes):
-            closing.parser.feed(bytes)
+            frames.feed(bytes)
             do {
-                while let input = try closing.parser.next() {
+                while let input = try frames.next() {
                     if case .close = input { return disconnect(&out) }
                 }
             } catch {
                 return disconnect(&out)
             }
-            return .closing(closing)
+            return .closing(until: deadline)
         case .endOfStream, .reset, .memoryExhausted: return disconnect(&out)
         case .tick:
-            return context.now >= closing.deadline ? disconnect(&out) : .closing(closing)
-        case .close, .respond, .respondPart, .unreadable, .refuse: return .closing(closing)
+            return now >= deadline ? disconnect(&out) : .closing(until: deadline)
+        case .close, .respond, .respondPart, .unreadable, .refuse: return .closing(until: deadline)
         }
     }
 
     // MARK: Closing
 
-    private static func lingering(
-        _ deadline: Instant, _ event: EdgeEvent, _ context: Context, _ out: inout Effects
-    ) -> Self {
+    func lingering(
+        _ deadline: Instant, _ event: EdgeEvent, _ now: Instant, _ out: inout Effects
+    ) -> State {
         switch event {
         case .endOfStream, .reset: return disconnect(&out)
         case .tick:
-            return context.now >= deadline ? disconnect(&out) : .lingering(until: deadline)
+            return now >= deadline ? disconnect(&out) : .lingering(until: deadline)
         case .received, .close, .respond, .respondPart, .unreadable, .memoryExhausted, .refuse:
             return .lingering(until: deadline)
         }
     }
 
-    private static func refuse(
-        _ response: HTTPResponse, to head: HTTPRequest?, _ context: Context, _ out: inout Effects
-    ) -> Self {
+    private func refuse(
+        _ response: HTTPResponse, to head: HTTPRequest?, _ now: Instant, _ out: inout Effects
+    ) -> State {
         out.mark(.junkRefused)
-        if context.limits.reportsHeads, let head { out.emit(.refusing(head)) }
+        if limits.reportsHeads, let head { out.emit(.refusing(head)) }
         out.emit(.write(response.encoded(keepsAlive: false)))
         out.emit(.refused(response.status))
-        return linger(context, &out)
+        return linger(now, &out)
     }
 
-    private static func linger(_ context: Context, _ out: inout Effects) -> Self {
+    private func linger(_ now: Instant, _ out: inout Effects) -> State {
         out.emit(.endOutput)
-        return .lingering(until: context.now + context.limits.lingerTimeout)
+        return .lingering(until: now + limits.lingerTimeout)
     }
 
-    private static func disconnect(_ out: inout Effects) -> Self {
+    private func disconnect(_ out: inout Effects) -> State {
         out.emit(.disconnect)
         return .finished
     }

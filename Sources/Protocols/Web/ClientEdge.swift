@@ -16,76 +16,91 @@
 public struct ClientEdge: Equatable, Sendable {
     public let kind: EdgeKind
     public let limits: EdgeLimits
+    /// What the driver needs to know between steps.
+    public private(set) var status = ConnectionStatus()
     private var state: State
-    private let passing = PassedByAddress()
+    /// The parsers are not part of `state`, because an enum's payload cannot be modified in place.
+    var requests: HTTP1Parser
+    var frames = WebSocketParser(role: .server, maximumMessageBytes: 0)
 
     /// `now` is the time at which the connection was accepted.
     public init(kind: EdgeKind, limits: EdgeLimits = EdgeLimits(), at now: Instant) {
         self.kind = kind
         self.limits = limits
-        state = .reading(
-            Reading(
-                parser: HTTP1Parser(limits: limits.http), deadline: now + limits.handshakeTimeout,
-                isFirst: true))
+        requests = HTTP1Parser(limits: limits.http)
+        state = .reading(Reading(deadline: now + limits.handshakeTimeout, isFirst: true))
+        enter(state)
     }
 
     /// True while WebSocket messages may be sent.
-    public var isOpen: Bool {
-        if case .open = state { true } else { false }
-    }
+    public var isOpen: Bool { status.isOpen }
 
     /// True if the WebSocket is open and messages may be sent compressed.
     public var allowsCompression: Bool { status.allowsCompression }
 
     /// True after `disconnect` or `upgradePeer`, when the machine can be discarded.
-    public var isFinished: Bool {
-        if case .finished = state { true } else { false }
-    }
+    public var isFinished: Bool { status.isFinished }
 
     /// When the connection next needs a tick.
     public var deadline: Instant? { status.deadline }
 
-    /// Computed with a single switch over the state.
-    @inline(__always)
-    public var status: ConnectionStatus {
-        var status = ConnectionStatus()
+    public mutating func step(
+        _ event: EdgeEvent, at now: Instant, into out: inout Outbox<EdgeEffect>
+    ) {
+        switch state {
+        case .reading(let state): enter(reading(state, event, now, &out))
+        case .responding(let state): enter(responding(state, event, now, &out))
+        case .open(let session): enter(open(session, event, now, &out))
+        case .closing(let deadline): enter(closing(deadline, event, now, &out))
+        case .lingering(let deadline): enter(lingering(deadline, event, now, &out))
+        case .finished: break
+        }
+    }
+
+    /// Like the event `respond`, but adds `common` to the response's fields, and writes into the
+    /// storage of an empty `buffer`.
+    package mutating func respond(
+        _ response: HTTPResponse, adding common: HTTPFields, buffer: consuming [UInt8],
+        at now: Instant, into out: inout Outbox<EdgeEffect>
+    ) {
+        guard case .responding(let state) = state else { return }
+        enter(write(response, common, buffer, state, now, &out))
+    }
+
+    private mutating func enter(_ next: State) {
+        (state, status) = (next, ConnectionStatus())
         switch state {
         case .reading(let reading):
-            status.heldBytes = reading.parser.heldBytes
+            status.heldBytes = requests.heldBytes
             status.deadline = reading.deadline
         case .responding(let responding):
-            status.wantsBytes = responding.parser.bufferedBytes < limits.maximumBacklogBytes
-            status.heldBytes = responding.parser.heldBytes
-            if responding.parser.isStreaming {
+            status.wantsBytes = requests.bufferedBytes < limits.maximumBacklogBytes
+            status.heldBytes = requests.heldBytes
+            if requests.isStreaming {
                 status.deadline = responding.lastReceivedAt + limits.bodyTimeout
             }
         case .open(let session):
             status.isOpen = true
-            status.allowsCompression = session.parser.allowsCompression
-            status.heldBytes = session.parser.heldBytes
+            status.allowsCompression = frames.allowsCompression
+            status.heldBytes = frames.heldBytes
             status.deadline = session.deadline(limits)
-        case .closing(let closing):
-            status.heldBytes = closing.parser.heldBytes
-            status.deadline = closing.deadline
+        case .closing(let deadline):
+            status.heldBytes = frames.heldBytes
+            status.deadline = deadline
         case .lingering(let deadline): (status.isLingering, status.deadline) = (true, deadline)
         case .finished: (status.isFinished, status.wantsBytes) = (true, false)
         }
-        return status
-    }
-
-    public mutating func step(
-        _ event: EdgeEvent, at now: Instant, into out: inout Outbox<EdgeEffect>
-    ) {
-        // Move the state out, so that its parser's buffers are modified in place.
-        let current = exchange(&state, with: .finished)
-        state = current.nextState(event, in: Context(kind: kind, limits: limits, now: now), &out)
+        if status.isLingering || status.isFinished {
+            // Free the incomplete input.
+            requests = HTTP1Parser(limits: limits.http)
+            frames = WebSocketParser(role: .server, maximumMessageBytes: 0)
+        }
     }
 }
 
 extension ClientEdge {
     /// A request is being received. Can transition to any state except `closing`.
     struct Reading: Equatable, Sendable {
-        var parser: HTTP1Parser
         var deadline: Instant
         /// True until the first request of the connection is complete.
         var isFirst: Bool
@@ -96,7 +111,6 @@ extension ClientEdge {
     /// The node is handling a request. Can transition to `reading`, `responding`, `lingering` or
     /// `finished`.
     struct Responding: Equatable, Sendable {
-        var parser: HTTP1Parser
         var isHead: Bool
         var version: HTTPVersion
         var keepsAlive: Bool
@@ -108,7 +122,6 @@ extension ClientEdge {
 
     /// The WebSocket is open. Can transition to `closing`, `lingering` or `finished`.
     struct Session: Equatable, Sendable {
-        var parser: WebSocketParser
         var lastReceivedAt: Instant
         /// When a ping was sent, if nothing has arrived since.
         var pingSentAt: Instant?
@@ -118,25 +131,13 @@ extension ClientEdge {
         }
     }
 
-    /// The server's close frame was sent, and the client's has not arrived yet. Can transition to
-    /// `finished`.
-    struct Closing: Equatable, Sendable {
-        var parser: WebSocketParser
-        var deadline: Instant
-    }
-
-    /// What a transition may read besides the state itself.
-    struct Context {
-        let kind: EdgeKind
-        let limits: EdgeLimits
-        let now: Instant
-    }
-
     enum State: Equatable, Sendable {
         case reading(Reading)
         case responding(Responding)
         case open(Session)
-        case closing(Closing)
+        /// The server's close frame was sent, and the client's has not arrived yet. Can transition
+        /// to `finished`.
+        case closing(until: Instant)
         /// The last response or close frame was sent, and input is discarded. Can transition to
         /// `finished`.
         case lingering(until: Instant)

@@ -3,9 +3,7 @@ extension EdgeEffect {
     public var heldBytes: Int {
         switch self {
         case .request(let request), .head(let request, _), .refusing(let request):
-            request.fields.pairs.reduce(request.target.utf8.count + request.body.count) {
-                $0 + $1.name.utf8.count + $1.value.utf8.count
-            }
+            request.target.utf8.count + request.fields.textBytes + request.body.count
         case .part(let bytes), .text(let bytes), .binary(let bytes), .compressed(_, let bytes):
             // Include the overhead of the effect and its array.
             bytes.count + 96

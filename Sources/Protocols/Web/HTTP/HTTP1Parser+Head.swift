@@ -2,21 +2,23 @@
 extension HTTP1Parser {
     /// Reads `method SP target SP version` (RFC 9112, 3).
     mutating func parseRequestLine(_ line: Range<Int>) throws(HTTP1Error) {
-        guard let first = buffer[line].firstIndex(of: 0x20),
-            let last = buffer[line].lastIndex(of: 0x20), first < last
-        else { throw .badRequestLine }
-        let methodBytes = buffer[line.lowerBound..<first]
-        guard methodBytes.allSatisfy(HTTP1Parser.isTokenByte) else { throw .badRequestLine }
-        let version = try Self.parseVersion(buffer[(last + 1)..<line.upperBound])
-        guard let method = HTTPMethod(methodBytes) else { throw .unknownMethod }
+        let first = buffer.endOfRun(in: line, while: HTTP1Parser.isTokenByte)
+        let last = line.upperBound - 9
+        guard first < last, buffer[first] == 0x20, buffer[last] == 0x20 else {
+            throw .badRequestLine
+        }
+        let version = try Self.parseVersion(buffer, at: last + 1)
+        guard let method = HTTPMethod(buffer, in: line.lowerBound..<first) else {
+            throw .unknownMethod
+        }
         draft.method = method
         draft.version = version
         try parseTarget((first + 1)..<last)
     }
 
-    static func parseVersion(_ bytes: ArraySlice<UInt8>) throws(HTTP1Error) -> HTTPVersion {
-        let base = bytes.startIndex
-        guard bytes.count == 8, bytes.prefix(5).elementsEqual("HTTP/".utf8),
+    /// Reads the eight bytes at `base`.
+    static func parseVersion(_ bytes: [UInt8], at base: Int) throws(HTTP1Error) -> HTTPVersion {
+        guard bytes.equals("HTTP/", in: base..<base + 5),
             HTTP1Parser.isDigit(bytes[base + 5]), bytes[base + 6] == UInt8(ascii: "."),
             HTTP1Parser.isDigit(bytes[base + 7])
         else { throw .badRequestLine }
@@ -26,14 +28,14 @@ extension HTTP1Parser {
 
     /// Accepts origin form, absolute form and, for OPTIONS, `*` (RFC 9112, 3.2).
     private mutating func parseTarget(_ range: Range<Int>) throws(HTTP1Error) {
-        let bytes = buffer[range]
-        guard bytes.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "#") }),
-            let first = bytes.first
-        else { throw .badTarget }
+        let valid = buffer.endOfRun(in: range) { $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "#") }
+        guard valid == range.upperBound, !range.isEmpty else { throw .badTarget }
+        let first = buffer[range.lowerBound]
         if first == UInt8(ascii: "/") {
-            draft.target = String(decoding: bytes, as: UTF8.self)
+            draft.target = buffer.text(in: range)
             return
         }
+        let bytes = buffer[range]
         if first == UInt8(ascii: "*") {
             guard bytes.count == 1, draft.method == .options else { throw .badTarget }
             draft.target = "*"
@@ -54,7 +56,11 @@ extension HTTP1Parser {
 
     /// Consumes a field line. Returns empty ranges at the end of the section, and nil if the line
     /// is incomplete.
+    @inline(__always)
     mutating func nextField() throws(HTTP1Error) -> (name: Range<Int>, value: Range<Int>)? {
+        // One pass usually both validates the line and finds its end.
+        let checked = searched > start ? start : buffer.firstControl(in: start..<buffer.count)
+        searched = max(searched, checked)
         guard
             let line = try nextLine(
                 limit: limits.maximumFieldBytes - chargedBytes, else: .fieldsTooLarge)
@@ -63,21 +69,21 @@ extension HTTP1Parser {
         chargedBytes += line.count
         chargedLines += 1
         guard chargedLines <= limits.maximumFields else { throw .tooManyFields }
-        return try parseField(line)
+        return try parseField(line, mayHaveControls: checked < line.upperBound)
     }
 
     /// Reads `name ":" OWS value OWS` (RFC 9112, 5); no space may precede the colon.
+    @inline(__always)
     func parseField(
-        _ line: Range<Int>
+        _ line: Range<Int>, mayHaveControls: Bool = true
     ) throws(HTTP1Error) -> (name: Range<Int>, value: Range<Int>) {
         guard buffer[line.lowerBound] != 0x20, buffer[line.lowerBound] != 0x09 else {
             throw .foldedField
         }
-        var colon = line.lowerBound
-        while colon < line.upperBound, HTTP1Parser.isTokenByte(buffer[colon]) { colon += 1 }
+        let colon = buffer.endOfRun(in: line, while: HTTP1Parser.isTokenByte)
         guard colon > line.lowerBound, colon < line.upperBound, buffer[colon] == UInt8(ascii: ":")
         else { throw .badField }
-        guard buffer.hasNoControls(in: colon..<line.upperBound) else { throw .badField }
+        if mayHaveControls, !buffer.hasNoControls(in: line) { throw .badField }
         return (
             line.lowerBound..<colon, HTTPFields.trimmed(buffer, (colon + 1)..<line.upperBound)
         )
@@ -85,11 +91,12 @@ extension HTTP1Parser {
 
     /// Determines the body's framing (RFC 9112, 6.3). Returns true if the client expects `100
     /// Continue`.
-    mutating func finishHead() throws(HTTP1Error) -> Bool {
+    mutating func finishHead(streams: Bool) throws(HTTP1Error) -> Bool {
         try checkHost()
-        let hasBody = try chooseFraming()
+        let hasBody = try chooseFraming(streams: streams)
         chargedBytes = 0
         chargedLines = 0
+        guard draft.fields.contains("expect") else { return false }
         let expectations = draft.fields.tokens(of: "expect")
         guard !expectations.isEmpty, draft.version == .http11 else { return false }
         guard expectations == ["100-continue"] else { throw .unknownExpectation }
@@ -99,23 +106,34 @@ extension HTTP1Parser {
     }
 
     private mutating func checkHost() throws(HTTP1Error) {
-        let count = draft.fields.count(of: "host")
-        guard count == 1 || (count == 0 && draft.version == .http10) else { throw .badHost }
-        guard let range = draft.fields.firstValueRange(of: "host") else { return }
-        let value = draft.fields.bytes[range]
-        guard HTTP1Parser.isHost(value) else { throw .badHost }
-        if draft.host.isEmpty { draft.host = String(decoding: value, as: UTF8.self) }
+        guard let value = try onlyValue(of: "host", else: .badHost) else {
+            guard draft.version == .http10 else { throw .badHost }
+            return
+        }
+        guard HTTP1Parser.isHost(draft.fields.bytes[value]) else { throw .badHost }
+        if draft.host.isEmpty { draft.host = draft.fields.text(in: value) }
+    }
+
+    /// The value of a field that must not be repeated.
+    @inline(__always)
+    private func onlyValue(of name: String, else repeated: HTTP1Error) throws(HTTP1Error) -> Range<
+        Int
+    >? {
+        guard let value = draft.fields.firstValueRange(of: name) else { return nil }
+        guard draft.fields.firstValueRange(of: name, from: value.upperBound) == nil else {
+            throw repeated
+        }
+        return value
     }
 
     /// Enters the phase that reads the body. Returns true if there is a body.
-    mutating func chooseFraming() throws(HTTP1Error) -> Bool {
-        let lengths = draft.fields.count(of: "content-length")
-        guard draft.fields.count(of: "transfer-encoding") > 0 else {
-            let length = lengths == 0 ? 0 : try contentLength(fields: lengths)
+    mutating func chooseFraming(streams: Bool) throws(HTTP1Error) -> Bool {
+        guard draft.fields.contains("transfer-encoding") else {
+            let length = try contentLength(limit: streams ? Int.max / 16 : limits.maximumBodyBytes)
             phase = .fixedBody(remaining: length)
             return length > 0
         }
-        guard lengths == 0 else { throw .conflictingLength }
+        if draft.fields.contains("content-length") { throw .conflictingLength }
         let codings = draft.fields.tokens(of: "transfer-encoding")
         guard draft.version == .http11, codings.last == "chunked",
             !codings.dropLast().contains("chunked")
@@ -129,17 +147,18 @@ extension HTTP1Parser {
         return true
     }
 
-    private func contentLength(fields count: Int) throws(HTTP1Error) -> Int {
-        guard count == 1, let range = draft.fields.firstValueRange(of: "content-length"),
-            !range.isEmpty, draft.fields.bytes[range].allSatisfy(HTTP1Parser.isDigit)
+    @inline(__always)
+    private func contentLength(limit: Int) throws(HTTP1Error) -> Int {
+        guard let value = try onlyValue(of: "content-length", else: .badContentLength) else {
+            return 0
+        }
+        guard !value.isEmpty,
+            draft.fields.bytes.endOfRun(in: value, while: HTTP1Parser.isDigit) == value.upperBound
         else { throw .badContentLength }
         var length = 0
-        let maxLength = shouldStreamBody ? Int.max / 16 : limits.maximumBodyBytes
-        for digit in draft.fields.bytes[range] {
-            length = length * 10 + Int(digit - 0x30)
-            guard length <= maxLength else {
-                throw .bodyTooLarge
-            }
+        for index in value {
+            length = length * 10 + Int(draft.fields.bytes[index] - 0x30)
+            guard length <= limit else { throw .bodyTooLarge }
         }
         return length
     }
@@ -150,11 +169,14 @@ extension HTTP1Parser {
     @inline(__always)
     static func isTokenByte(_ byte: UInt8) -> Bool {
         switch byte {
-        case 0x30...0x39, 0x41...0x5A, 0x61...0x7A: true
+        case _ where isLetter(byte), 0x30...0x39: true
         case 0x21, 0x23...0x27, 0x2A, 0x2B, 0x2D, 0x2E, 0x5E, 0x5F, 0x60, 0x7C, 0x7E: true
         default: false
         }
     }
+
+    @inline(__always)
+    static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- 0x61 < 26 }
 
     @inline(__always)
     static func isDigit(_ byte: UInt8) -> Bool { byte >= 0x30 && byte <= 0x39 }
@@ -183,7 +205,7 @@ extension HTTP1Parser {
     /// True for the characters of a registered name (RFC 3986, 3.2.2).
     private static func isHostByte(_ byte: UInt8) -> Bool {
         switch byte {
-        case 0x30...0x39, 0x41...0x5A, 0x61...0x7A: true
+        case _ where isLetter(byte), 0x30...0x39: true
         case 0x2D, 0x2E, 0x5F, 0x7E: true  // - . _ ~
         case 0x21, 0x24, 0x25, 0x26, 0x27, 0x28, 0x29, 0x2A, 0x2B, 0x3B, 0x3D: true
         default: false

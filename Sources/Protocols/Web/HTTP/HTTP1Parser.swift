@@ -63,7 +63,11 @@ public struct HTTP1Parser: Equatable, Sendable {
 
     /// True if no byte of the next request has arrived.
     public var isIdle: Bool {
-        phase == .requestLine(skippedEmptyLine: false) && start == buffer.count
+        if case .requestLine(skippedEmptyLine: false) = phase {
+            start == buffer.count
+        } else {
+            false
+        }
     }
 
     /// True if the head of a request is complete and its body is not.
@@ -79,7 +83,7 @@ public struct HTTP1Parser: Equatable, Sendable {
 
     /// `bufferedBytes` plus the fields and body of the incomplete request.
     public var heldBytes: Int {
-        bufferedBytes + draft.fields.bytes.count + draft.body.count
+        bufferedBytes + draft.fields.textBytes + draft.body.count
     }
 
     public mutating func feed(_ bytes: [UInt8]) {
@@ -128,7 +132,7 @@ public struct HTTP1Parser: Equatable, Sendable {
     private mutating func advance() throws(HTTP1Error) -> Step? {
         switch phase {
         case .requestLine(let skipped): return try readRequestLine(skippedEmptyLine: skipped)
-        case .fields: return try readFieldLine()
+        case .fields: return try readFields()
         case .fixedBody(let remaining): return readFixedBody(remaining)
         case .chunkSize: return try readChunkSize()
         case .chunkData(let remaining): return readChunkData(remaining)
@@ -161,29 +165,31 @@ public struct HTTP1Parser: Equatable, Sendable {
         return nil
     }
 
-    private mutating func readFieldLine() throws(HTTP1Error) -> Step? {
-        guard let (name, value) = try nextField() else { return .needsBytes }
-        if !name.isEmpty {
+    private mutating func readFields() throws(HTTP1Error) -> Step? {
+        while true {
+            guard let (name, value) = try nextField() else { return .needsBytes }
+            if name.isEmpty { break }
             draft.fields.append(name: name, value: value, in: buffer)
-            return nil
         }
         if response != nil { return try finishResponseHead() }
         // Some clients can only send POST, and put the intended method in this field.
         if limits.streamsPatches, draft.method == .post,
             let range = draft.fields.firstValueRange(of: "x-http-method-override"),
-            let method = HTTPMethod(draft.fields.bytes[range]), [.patch, .delete].contains(method)
+            let method = HTTPMethod(draft.fields.bytes, in: range),
+            [.patch, .delete].contains(method)
         {
             draft.method = method
         }
         let streams = shouldStreamBody
-        let expects = try finishHead()
+        let expects = try finishHead(streams: streams)
         guard !streams else { return beginStreaming() }
         return expects ? .expectsContinue : bodyIsEmpty ? finishRequest() : nil
     }
 
-    var bodyIsEmpty: Bool { phase == .fixedBody(remaining: 0) }
+    var bodyIsEmpty: Bool { if case .fixedBody(remaining: 0) = phase { true } else { false } }
 
-    var shouldStreamBody: Bool {
+    @inline(__always)
+    private var shouldStreamBody: Bool {
         guard limits.streamsPatches else { return false }
         // The edit of a chat message is an ordinary request.
         if draft.method == .patch { return !draft.target.hasPrefix("/rooms/") }
@@ -303,7 +309,7 @@ public struct HTTP1Parser: Equatable, Sendable {
             // Most of a long body arrives in buffers that hold nothing else, and need no copy.
             draft.body = buffer
         } else {
-            draft.body.append(contentsOf: buffer[start..<start + count])
+            draft.body.append(bytes: buffer, in: start..<start + count)
         }
         consume(count)
         return count

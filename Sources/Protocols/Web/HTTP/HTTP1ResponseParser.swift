@@ -85,7 +85,7 @@ extension HTTP1Parser {
             buffer.hasNoControls(in: line)
         else { throw .badStatusLine }
         do {
-            draft.version = try Self.parseVersion(buffer[line.lowerBound..<line.lowerBound + 8])
+            draft.version = try Self.parseVersion(buffer, at: line.lowerBound)
         } catch {
             throw error == .unsupportedVersion ? error : .badStatusLine
         }
@@ -114,14 +114,14 @@ extension HTTP1Parser {
         }
         if head.isForHead || head.status.forbidsBody { return finishRequest() }
         guard
-            draft.fields.count(of: "content-length") > 0
-                || draft.fields.count(of: "transfer-encoding") > 0
+            draft.fields.contains("content-length")
+                || draft.fields.contains("transfer-encoding")
         else {
             response?.isCloseDelimited = true
             phase = .closeDelimitedBody
             return nil
         }
-        _ = try chooseFraming()
+        _ = try chooseFraming(streams: false)
         chargedBytes = 0
         chargedLines = 0
         return bodyIsEmpty ? finishRequest() : nil

@@ -8,13 +8,15 @@ extension HTTPFields {
 
     /// The values of all fields with this name in any spelling, in order.
     package func values(spelled name: Spelling) -> [String] {
+        guard mayContain(initial: name.letters[0]) else { return [] }
         var values: [String] = []
-        for span in spans where span.name.count >= name.letters.count {
-            guard Self.folded(bytes[span.name.lowerBound]) == name.letters[0],
+        forEachSpan { span in
+            guard span.name.count >= name.letters.count,
+                Self.folded(bytes[span.name.lowerBound]) == name.letters[0],
                 bytes[span.name].lazy.filter(Self.isLetter).map(Self.folded).elementsEqual(
                     name.letters)
-            else { continue }
-            values.append(String(decoding: bytes[span.value], as: UTF8.self))
+            else { return }
+            values.append(text(in: span.value))
         }
         return values
     }

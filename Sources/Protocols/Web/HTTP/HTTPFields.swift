@@ -1,143 +1,170 @@
 /// The header fields of one HTTP message, in the order in which they were sent (RFC 9110, 5).
 ///
-/// All names and values share one array, so a request costs two allocations however many fields it
+/// All names and values share one array, so a request costs one allocation however many fields it
 /// has. Names are compared case-insensitively (ASCII only).
 public struct HTTPFields: Equatable, Sendable {
-    struct Span: Equatable, Sendable {
-        var nameStart: UInt32
-        var valueStart: UInt32
-        var valueEnd: UInt32
-
-        /// The range of the name in `bytes`.
-        var name: Range<Int> { Int(nameStart)..<Int(valueStart) }
-        /// The range of the value in `bytes`.
-        var value: Range<Int> { Int(valueStart)..<Int(valueEnd) }
+    /// Where a field is in `bytes`.
+    struct Span {
+        let name: Range<Int>
+        let value: Range<Int>
     }
 
-    private(set) var bytes: [UInt8] = []
-    private(set) var spans: [Span] = []
-    /// A bit set of the name lengths. It rejects most lookups of absent fields, which are the
-    /// common case.
-    private var lengths: UInt64 = 0
+    /// For each field: the lengths of its name and value in four bytes each, the name, the value.
+    @usableFromInline private(set) var bytes: [UInt8] = []
+    /// Bit sets of the names' lengths and first letters. They reject most lookups of absent fields,
+    /// which are the common case.
+    @usableFromInline var lengths: UInt32 = 0
+    private var initials: UInt32 = 0
+    private var fieldCount: UInt32 = 0
+    /// A value has a control character other than a tab.
+    private(set) var hasControls = false
 
     public init() {}
 
     /// The number of fields; a repeated name counts each time.
-    public var count: Int { spans.count }
+    public var count: Int { Int(fieldCount) }
+
+    /// The size of all names and values.
+    var textBytes: Int { bytes.count - 8 * count }
 
     public mutating func append(_ name: String, _ value: String) {
-        var (name, value) = (name, value)
-        name.withUTF8 { name in value.withUTF8 { append(name, $0) } }
-    }
-
-    /// Appends a field whose name and value are ranges of `line`.
-    mutating func append(name: Range<Int>, value: Range<Int>, in line: [UInt8]) {
-        line.withUnsafeBufferPointer {
-            append(.init(rebasing: $0[name]), .init(rebasing: $0[value]))
+        name.withBytes { name in value.withBytes { append(name, $0, expecting: 128) } }
+        if !bytes.hasNoControls(in: bytes.count - value.utf8.count..<bytes.count) {
+            hasControls = true
         }
     }
 
+    /// Appends a validated field whose name and value are ranges of `input`.
+    @inline(__always)
+    mutating func append(name: Range<Int>, value: Range<Int>, in input: [UInt8]) {
+        let expected = min(input.count - name.lowerBound + 48, 960)
+        input.withBytes(in: name) { name in
+            input.withBytes(in: value) { append(name, $0, expecting: expected) }
+        }
+    }
+
+    /// The first field reserves `totalBytes`.
     private mutating func append(
-        _ name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>
+        _ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, expecting totalBytes: Int
     ) {
-        if spans.isEmpty {
-            bytes.reserveCapacity(192)
-            spans.reserveCapacity(6)
+        bytes.append(atMost: max(8 + name.count + value.count, count == 0 ? totalBytes : 0)) {
+            $0.put(fixed: UInt32(name.count))
+            $0.put(fixed: UInt32(value.count))
+            $0.put(name)
+            $0.put(value)
         }
-        lengths |= 1 &<< UInt64(name.count)
-        let start = UInt32(bytes.count)
-        bytes.append(contentsOf: name)
-        let middle = UInt32(bytes.count)
-        bytes.append(contentsOf: value)
-        spans.append(Span(nameStart: start, valueStart: middle, valueEnd: UInt32(bytes.count)))
+        lengths |= 1 &<< name.count
+        initials |= 1 &<< (name.first ?? 0)
+        fieldCount += 1
     }
 
-    public func count(of name: String) -> Int {
-        var (count, position) = (0, 0)
-        while let (next, _) = findField(of: name, from: position) {
-            (count, position) = (count + 1, next + 1)
-        }
-        return count
-    }
+    @inlinable @inline(__always)
+    package func contains(_ name: String) -> Bool { firstValueRange(of: name) != nil }
+
+    public func count(of name: String) -> Int { valueRanges(of: name).count }
 
     /// The value of the first field with this name. Invalid UTF-8 is replaced with U+FFFD.
-    public subscript(name: String) -> String? {
-        guard let range = firstValueRange(of: name) else { return nil }
-        return String(decoding: bytes[range], as: UTF8.self)
+    @inlinable public subscript(name: String) -> String? {
+        @inline(__always) get { firstValueRange(of: name).map { text(in: $0) } }
+    }
+
+    /// Lends the value of the first field with this name.
+    @inlinable @inline(__always)
+    package func withValue<Result>(
+        of name: String, _ body: (UnsafeRawBufferPointer) -> Result
+    ) -> Result? {
+        firstValueRange(of: name).map { bytes.withBytes(in: $0, body) }
     }
 
     /// The names with their values in order, for encoders and traces.
     public var pairs: [(name: String, value: String)] {
-        spans.map {
-            (
-                String(decoding: bytes[$0.name], as: UTF8.self),
-                String(decoding: bytes[$0.value], as: UTF8.self)
-            )
-        }
+        var pairs: [(name: String, value: String)] = []
+        forEachSpan { pairs.append((text(in: $0.name), text(in: $0.value))) }
+        return pairs
     }
 
     /// True if a comma-separated list in a field with this name contains the token (RFC 9110,
     /// 5.6.1).
     public func contains(token: String, in name: String) -> Bool {
-        let tokens = tokens(of: name)
-        return !tokens.isEmpty && tokens.contains(HTTPFields.lowercased(token.utf8))
+        var isFound = false
+        forEachToken(of: name) { range in
+            if token.withBytes({ bytes.equalsIgnoringCase($0, in: range) }) { isFound = true }
+        }
+        return isFound
     }
 
     /// The lowercased elements of the comma-separated lists in all fields with this name, in order.
     public func tokens(of name: String) -> [String] {
-        guard mayContain(name) else { return [] }
         var found: [String] = []
-        for value in valueRanges(of: name) {
-            for part in bytes[value].split(separator: UInt8(ascii: ",")) {
-                let trimmed = HTTPFields.trimmed(bytes, part.startIndex..<part.endIndex)
-                guard !trimmed.isEmpty else { continue }
-                found.append(HTTPFields.lowercased(bytes[trimmed]))
+        forEachToken(of: name) { found.append(HTTPFields.lowercased(bytes[$0])) }
+        return found
+    }
+
+    @inline(__always)
+    private func forEachToken(of name: String, _ body: (Range<Int>) -> Void) {
+        var offset = 0
+        while let value = firstValueRange(of: name, from: offset) {
+            var start = value.lowerBound
+            offset = value.upperBound
+            while start < offset {
+                let end = bytes.endOfRun(in: start..<offset) { $0 != UInt8(ascii: ",") }
+                let token = HTTPFields.trimmed(bytes, start..<end)
+                if !token.isEmpty { body(token) }
+                start = end + 1
             }
         }
-        return found
     }
 
     func values(of name: String) -> [ArraySlice<UInt8>] { valueRanges(of: name).map { bytes[$0] } }
 
-    /// The range in `bytes` of the first value with this name.
-    func firstValueRange(of name: String) -> Range<Int>? { findField(of: name, from: 0)?.value }
-
     /// The ranges in `bytes` of all values with this name.
     private func valueRanges(of name: String) -> [Range<Int>] {
         var found: [Range<Int>] = []
-        var position = 0
-        while let (next, value) = findField(of: name, from: position) {
+        while let value = firstValueRange(of: name, from: found.last?.upperBound ?? 0) {
             found.append(value)
-            position = next + 1
         }
         return found
     }
 
-    @inline(__always)
-    private func mayContain(_ name: String) -> Bool { lengths & 1 &<< UInt64(name.utf8.count) != 0 }
-
-    /// The first field with this name at or after position `start`.
-    @inline(__always)
-    private func findField(of name: String, from start: Int) -> (position: Int, value: Range<Int>)?
-    {
-        mayContain(name) ? search(name, from: start) : nil
+    /// The range in `bytes` of the first value with this name. `offset` is 0 or the end of a value.
+    @inlinable @inline(__always)
+    func firstValueRange(of name: String, from offset: Int = 0) -> Range<Int>? {
+        lengths & 1 &<< name.utf8.count != 0 && offset < bytes.count
+            ? search(name, from: offset) : nil
     }
 
-    private func search(_ name: String, from start: Int) -> (position: Int, value: Range<Int>)? {
-        var name = name
-        // Reading from a contiguous buffer is ten times as fast as reading from `name.utf8`.
+    @usableFromInline
+    func search(_ name: String, from offset: Int) -> Range<Int>? {
+        var (name, offset) = (name, offset)
         return name.withUTF8 { name in
-            for position in start..<spans.count where spans[position].name.count == name.count {
-                let first = spans[position].name.lowerBound
-                if name.indices.allSatisfy({
-                    Self.folded(bytes[first + $0]) == Self.folded(name[$0])
-                }) {
-                    return (position, spans[position].value)
-                }
+            guard mayContain(initial: name.first ?? 0) else { return nil }
+            while let span = nextSpan(at: &offset) {
+                if bytes.equalsIgnoringCase(.init(name), in: span.name) { return span.value }
             }
             return nil
         }
     }
+
+    /// The shift uses only the low five bits, which are the same in both cases of a letter.
+    func mayContain(initial: UInt8) -> Bool { initials & 1 &<< initial != 0 }
+
+    @inline(__always)
+    func forEachSpan(_ body: (Span) -> Void) {
+        var offset = 0
+        while let span = nextSpan(at: &offset) { body(span) }
+    }
+
+    @inline(__always)
+    private func nextSpan(at offset: inout Int) -> Span? {
+        let start = offset + 8
+        guard start <= bytes.count else { return nil }
+        let middle = start + Int(bytes.load32(at: offset))
+        offset = middle + Int(bytes.load32(at: offset + 4))
+        return Span(name: start..<middle, value: middle..<offset)
+    }
+
+    @usableFromInline
+    func text(in range: Range<Int>) -> String { bytes.text(in: range) }
 
     /// Lowercases an ASCII letter and leaves any other byte unchanged.
     @inline(__always)

@@ -11,9 +11,17 @@ public enum HTTPMethod: String, Equatable, Sendable, CaseIterable {
     /// The name on the wire, which is case-sensitive.
     public var name: String { rawValue }
 
-    init?(_ bytes: ArraySlice<UInt8>) {
-        guard bytes.count <= 7 else { return nil }
-        self.init(rawValue: String(decoding: bytes, as: UTF8.self))
+    init?(_ bytes: [UInt8], in range: Range<Int>) {
+        switch range.count {
+        case 3 where bytes.equals("GET", in: range): self = .get
+        case 3 where bytes.equals("PUT", in: range): self = .put
+        case 4 where bytes.equals("POST", in: range): self = .post
+        case 4 where bytes.equals("HEAD", in: range): self = .head
+        case 5 where bytes.equals("PATCH", in: range): self = .patch
+        case 6 where bytes.equals("DELETE", in: range): self = .delete
+        case 7 where bytes.equals("OPTIONS", in: range): self = .options
+        default: return nil
+        }
     }
 }
 
@@ -51,11 +59,8 @@ public struct HTTPRequest: Equatable, Sendable {
 
     /// True when the connection may serve another request after this one (RFC 9112, 9.3).
     public var keepsAlive: Bool {
-        let options = fields.tokens(of: "connection")
-        switch version {
-        case .http11: return !options.contains("close")
-        case .http10: return options.contains("keep-alive") && !options.contains("close")
-        }
+        !fields.contains(token: "close", in: "connection")
+            && (version == .http11 || fields.contains(token: "keep-alive", in: "connection"))
     }
 
     /// True for a cross-site request from a browser. Browsers send forms and plain text to any host
@@ -72,7 +77,7 @@ public struct HTTPRequest: Equatable, Sendable {
     /// True for a GET from a browser. Without TLS, browsers do not reveal which page caused it.
     /// PowerShell's user agent also starts with `Mozilla/`, but it sends no `Accept-Language`.
     public var isBrowsersGet: Bool {
-        method == .get && fields["accept-language"] != nil
+        method == .get && fields.contains("accept-language")
             && fields["user-agent"]?.hasPrefix("Mozilla/") == true
     }
 
@@ -92,9 +97,13 @@ public struct HTTPRequest: Equatable, Sendable {
 
     /// True if the query has the parameter `access_token` (RFC 6750, 2.3).
     package var hasTokenInQuery: Bool {
-        let query = target.utf8.drop { $0 != UInt8(ascii: "?") }.dropFirst()
-        return query.split(separator: UInt8(ascii: "&")).contains {
-            $0.starts(with: "access_token=".utf8)
+        target.withBytes { target in
+            var separator = UInt8(ascii: "?")
+            for (index, byte) in target.enumerated() where byte == separator {
+                if target.dropFirst(index + 1).starts(with: "access_token=".utf8) { return true }
+                separator = UInt8(ascii: "&")
+            }
+            return false
         }
     }
 

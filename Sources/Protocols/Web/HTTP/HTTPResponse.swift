@@ -117,38 +117,42 @@ public struct HTTPResponse: Equatable, Sendable {
     public func encoded(
         keepsAlive: Bool, version: HTTPVersion = .http11, omitsBody: Bool = false
     ) -> [UInt8] {
+        var bytes: [UInt8] = []
+        encode(
+            into: &bytes, adding: HTTPFields(), keepsAlive: keepsAlive, version,
+            omitsBody: omitsBody)
+        return bytes
+    }
+
+    /// `common` follows the response's own fields.
+    func encode(
+        into bytes: inout [UInt8], adding common: HTTPFields, keepsAlive: Bool,
+        _ version: HTTPVersion, omitsBody: Bool
+    ) {
         let hasBody = !omitsBody && !status.forbidsBody
         // The status line and the encoder's own fields take less than 160 bytes.
-        let capacity = 160 + fields.bytes.count + 4 * fields.count + (hasBody ? body.count : 0)
-        return [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
-            var out = Cursor(buffer: buffer)
+        let size = 160 + fields.bytes.count + common.bytes.count + (hasBody ? body.count : 0)
+        bytes.append(atMost: size) { out in
             out.put("HTTP/1.1 ")
-            out.put(number: Int(status.code))
+            out.put(decimal: UInt64(status.code), width: 3)
             out.put(" ")
-            var reason = status.reason
-            reason.withUTF8 { out.put($0) }
+            out.put(utf8: status.reason)
             out.put("\r\n")
-            fields.bytes.withUnsafeBufferPointer { bytes in
-                for span in fields.spans {
-                    out.put(
-                        field: .init(rebasing: bytes[span.name]), .init(rebasing: bytes[span.value])
-                    )
-                }
-            }
+            fields.putLines(&out)
+            common.putLines(&out)
             putConnection(keepsAlive: keepsAlive, version, &out)
             if !status.forbidsBody {
                 out.put("Content-Length: ")
-                out.put(number: length ?? body.count)
+                out.put(decimal: UInt64(length ?? body.count))
                 out.put("\r\n")
             }
             out.put("\r\n")
-            if hasBody { body.withUnsafeBufferPointer { out.put($0) } }
-            count = out.count
+            if hasBody { out.put(body) }
         }
     }
 
-    private func putConnection(keepsAlive: Bool, _ version: HTTPVersion, _ out: inout Cursor) {
-        let upgrades = fields.firstValueRange(of: "upgrade") != nil
+    private func putConnection(keepsAlive: Bool, _ version: HTTPVersion, _ out: inout ByteCursor) {
+        let upgrades = fields.contains("upgrade")
         let isFinal = status != .switchingProtocols && status != .continue
         let option: StaticString? =
             !isFinal ? nil : !keepsAlive ? "close" : version == .http10 ? "keep-alive" : nil
@@ -160,49 +164,31 @@ public struct HTTPResponse: Equatable, Sendable {
     }
 }
 
-/// Writes into a buffer that is known to be large enough. Appending to an array would check
-/// uniqueness and capacity for every piece.
-private struct Cursor {
-    let buffer: UnsafeMutableBufferPointer<UInt8>
-    var count = 0
-
-    @inline(__always)
-    mutating func put(_ bytes: UnsafeBufferPointer<UInt8>) {
-        precondition(bytes.count <= buffer.count - count, "the response exceeds its computed size")
-        guard let source = bytes.baseAddress, let start = buffer.baseAddress else { return }
-        (start + count).initialize(from: source, count: bytes.count)
-        count += bytes.count
-    }
-
-    @inline(__always)
-    mutating func put(_ text: StaticString) {
-        put(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
-    }
-
-    mutating func put(number: Int) {
-        if number >= 10 { put(number: number / 10) }
-        withUnsafePointer(to: 0x30 + UInt8(number % 10)) {
-            put(UnsafeBufferPointer(start: $0, count: 1))
-        }
-    }
-
-    mutating func put(field name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>) {
-        // Skip the three fields that the encoder controls.
-        let owned =
-            switch name.count {
-            case 10: "connection"
-            case 14: "content-length"
-            case 17: "transfer-encoding"
-            default: ""
+extension HTTPFields {
+    /// Writes at most `bytes.count` bytes.
+    fileprivate func putLines(_ out: inout ByteCursor) {
+        forEachSpan { span in
+            guard !isSetByEncoder(span.name) else { return }
+            out.put(bytes, in: span.name)
+            out.put(": ")
+            if hasControls {
+                out.put(bytes[span.value].map { $0 < 0x20 && $0 != 0x09 || $0 == 0x7F ? 0x20 : $0 })
+            } else {
+                out.put(bytes, in: span.value)
             }
-        if !owned.isEmpty, name.lazy.map(HTTPFields.folded).elementsEqual(owned.utf8) { return }
-        put(name)
-        put(": ")
-        put(value)
-        for index in count - value.count..<count {
-            let byte = buffer[index]
-            if byte < 0x20 && byte != 0x09 || byte == 0x7F { buffer[index] = 0x20 }
+            out.put("\r\n")
         }
-        put("\r\n")
+    }
+
+    @inline(__always)
+    private func isSetByEncoder(_ name: Range<Int>) -> Bool {
+        let candidate: StaticString
+        switch name.count {
+        case 10: candidate = "connection"
+        case 14: candidate = "content-length"
+        case 17: candidate = "transfer-encoding"
+        default: return false
+        }
+        return candidate.withUTF8Buffer { bytes.equalsIgnoringCase(.init($0), in: name) }
     }
 }
