@@ -60,14 +60,14 @@ class HandlerLoop:
                 finished, self._finished = self._finished, None
                 if not (delivery := await cluster.ask_async(self._worker.take, finished)):
                     return
-                self._finished = await self._handle(delivery)
+                self._finished = await self._handle(delivery, task)
 
-    async def _handle(self, delivery: Delivery) -> Finished:
-        if delivery.lease.lost:
+    async def _handle(self, delivery: Delivery, task: asyncio.Task[object]) -> Finished:
+        if delivery.lease.lost.is_set():
             return Finished.unstarted(delivery)
         current_job.set(delivery)
         try:
-            with LeaseGuard(delivery.lease) as guard:
+            with LeaseGuard(delivery.lease, task) as guard:
                 result = self._handler(delivery, guard)
                 if inspect.isawaitable(result):
                     result = await result

@@ -271,12 +271,13 @@ class Parley(BaseClient):
         `replace`, takes the place of the waiting job or follows the running one. `at` is an
         absolute time with a time zone, instead of `delay`.
         """
-        options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
-        options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
-        options |= {"limit": limit, "at": at}
-        options |= {"key": key if _queues.is_given(key) else None, "replace": replace or None}
+        options: dict[str, Parameter] = {
+            "delay": delay, "priority": priority, "attempts": attempts, "group": group,
+            "keep": keep, "time_limit": time_limit, "backoff": backoff, "limit": limit, "at": at,
+            "key": key if _queues.is_given(key) else None, "replace": replace or None,
+        }  # fmt: skip
         request = _queues.send_request(queue, self._core.body(data), dedup, options)
-        if _queues.is_given(dedup) or _queues.is_given(key):
+        if not request.has_own_dedup:
             return self._core.run(_queues.send_deduplicated, request)
         return JobID(self._core.cluster.request(request).json()["id"])
 

@@ -62,7 +62,7 @@ def _operation(request: Request) -> bytes:
     text = f'{{"method":"{request.method}","path":"{request.target}"'.encode()
     if request.headers:
         text += b',"headers":' + encode(request.headers)
-    return b'%b,"body":%b}' % (text, request.body) if request.body else text + b"}"
+    return text + b',"body":' + request.body + b"}" if request.body else text + b"}"
 
 
 async def attempt_together(

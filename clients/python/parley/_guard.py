@@ -11,8 +11,8 @@ from ._leases import Lease
 class LeaseGuard:
     """Works like `asyncio.timeout`: the cancellation becomes `LeaseLost` when the block exits."""
 
-    def __init__(self, lease: Lease) -> None:
-        task = asyncio.current_task()
+    def __init__(self, lease: Lease, task: asyncio.Task[object] | None = None) -> None:
+        task = task or asyncio.current_task()
         assert task
         self._task = task
         self._lease = lease
@@ -23,7 +23,7 @@ class LeaseGuard:
 
     def __enter__(self) -> Self:
         self._lease.on_lost = self._check_soon
-        if self._lease.lost:
+        if self._lease.lost.is_set():
             raise self._lease.error()
         return self
 

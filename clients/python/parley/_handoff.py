@@ -10,7 +10,8 @@ import contextvars
 import threading
 from collections import deque
 from collections.abc import Callable
-from typing import Any, NamedTuple
+from dataclasses import dataclass
+from typing import Any
 
 from ._threads import Waiter
 
@@ -63,7 +64,8 @@ class Mailbox:
             self._target.call_soon_threadsafe(self.drain, context=self._context)
 
 
-class Bridge(NamedTuple):
+@dataclass(slots=True)
+class Bridge:
     """The mailboxes between a caller's event loop and the background loop."""
 
     loop: asyncio.AbstractEventLoop

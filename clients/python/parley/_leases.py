@@ -132,7 +132,7 @@ class Lease:
             raise LeaseLost(f"The lease of {self._subject} has already been released.")
 
     def end(self) -> None:
-        if not self.lost:
+        if not self.lost.is_set():
             self.lost.at = math.inf
         self.is_ended = True
         if self._renewal_task:

@@ -7,7 +7,7 @@ import time
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from decimal import Decimal
-from typing import Any, NamedTuple
+from typing import Any
 from urllib.parse import quote
 
 from ._arguments import BYTES, JSONDefault, json_body, seconds
@@ -134,9 +134,9 @@ class Answer:
             return True
         if self.media_type != JSON:
             return False
-        if is_head or not isinstance(self._decoded, dict):
+        if is_head or not isinstance(decoded := self._decoded, dict):
             return is_head or request.accepts_invalid_json
-        return not request.signature or request.signature in self._decoded
+        return not request.signature or request.signature in decoded
 
     def is_error(self, *statuses: int) -> bool:
         """True if this is a node's error response with one of these statuses."""
@@ -206,11 +206,13 @@ def encode(value: object) -> bytes:
 
 
 def _quote(text: str) -> str:
-    is_plain = (text.isascii() and text.isalnum()) or _is_unreserved(text)
+    # Bytes are checked without Unicode's tables.
+    is_plain = (text.isascii() and text.encode().isalnum()) or _is_unreserved(text)
     return text if is_plain else quote(text, safe="")
 
 
-class _Template(NamedTuple):
+@dataclass(slots=True)
+class _Template:
     """What `build_request` needs to know about a route."""
 
     method: str
@@ -280,9 +282,9 @@ def _ack_template(queue: str) -> Request:
 def ack_request(queue: str, receipt: str) -> Request:
     """A shortcut for the request that a worker builds for nearly every job."""
     ack, body = _ack_template(queue), b'{"receipt":%b}' % encode(receipt)
-    return Request(
-        ack.method, ack.path, {}, {}, body, JSON, ack.signature, is_shareable=True, is_mutation=True
-    )
+    request = Request(ack.method, ack.path, {}, {}, body, JSON, ack.signature)
+    request.is_shareable = request.is_mutation = True
+    return request
 
 
 def parameter_text(value: Parameter) -> str:

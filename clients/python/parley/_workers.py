@@ -199,7 +199,7 @@ class Worker:
         if delivery not in self._held:
             return None
         # A handler that was told to stop may return with half of its work done.
-        if error is None and delivery.lease.lost and not delivery.is_committed:
+        if error is None and delivery.lease.lost.is_set() and not delivery.is_committed:
             error = delivery.lease.error()
             outcome = error_fields(error)
         delay = None if error is None or delivery.is_committed else postponement(error)
@@ -429,7 +429,7 @@ class Worker:
             return
         is_stopping = self._stopping.is_set()
         for delivery in self._order.take_all() if is_stopping else self._order.take_due():
-            if is_stopping or delivery.lease.lost:
+            if is_stopping or delivery.lease.lost.is_set():
                 self._drop(delivery)
                 self._spawn(self._settle(delivery.refund(), None, 1))
             else:
