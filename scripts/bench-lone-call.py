@@ -10,6 +10,7 @@ import contextlib
 import http.client
 import json
 import os
+import socket
 import statistics
 import tempfile
 import time
@@ -47,6 +48,22 @@ def http_sends(node: str) -> Iterator[Run]:
 
 
 @contextlib.contextmanager
+def socket_sends(node: str) -> Iterator[Run]:
+    """Leaves out nearly all of the client's time, by not parsing the response."""
+
+    def send() -> None:
+        head = f"POST /queue/lone?dedup={os.urandom(16).hex()} HTTP/1.1\r\nHost: {node}\r\n"
+        connection.sendall(head.encode() + b'Content-Length: 7\r\n\r\n{"n":1}')
+        # A node writes a short response at once.
+        if not (response := connection.recv(4096)).startswith(b"HTTP/1.1 200"):
+            raise RuntimeError(f"The send has failed: {response!r}")
+
+    host, _, port = node.rpartition(":")
+    with socket.create_connection((host, int(port))) as connection:
+        yield timed(send)
+
+
+@contextlib.contextmanager
 def syncs(directory: str, files: int) -> Iterator[Run]:
     def run(_: int) -> list[float]:
         def append() -> None:
@@ -77,6 +94,7 @@ def main() -> None:
             "Parley.send, to the leader": timed(lambda: parley.send("lone", {"n": 1})),
             "http.client, to the leader": stack.enter_context(http_sends(nodes["leader"])),
             "http.client, to a follower": stack.enter_context(http_sends(nodes["follower"])),
+            "a bare socket, to the leader": stack.enter_context(socket_sends(nodes["leader"])),
             "one append and fdatasync": stack.enter_context(syncs(arguments.directory, 1)),
             "the same, three at a time": stack.enter_context(syncs(arguments.directory, 3)),
         }
@@ -89,9 +107,10 @@ def main() -> None:
     print(f"{'A lone blocking send':32}{'ms':>10}")
     for title, seconds in medians.items():
         print(f"{title:32}{seconds * 1e3:10.2f}")
-    library, plain, _, one, three = medians.values()
+    library, plain, _, bare, one, three = medians.values()
     print(f"Parley.send takes {library / plain:.2f} times as long as http.client.")
     print(f"That takes {plain / one:.1f} times as long as one sync, {plain / three:.1f} as three.")
+    print(f"A bare socket takes {bare / one:.1f} times as long as one sync.")
 
 
 if __name__ == "__main__":
