@@ -1,4 +1,10 @@
 extension Array {
+    /// Lends an element. Reading `self[index]` would copy it, and retain each of its references.
+    @inlinable @inline(__always)
+    package mutating func withElement(at index: Int, _ body: (inout Element) -> Void) {
+        body(&self[index])
+    }
+
     /// Moves each element out, first to last, and keeps the capacity.
     @inlinable @inline(__always)
     package mutating func drain(_ body: (consuming Element) -> Void) {

@@ -44,6 +44,7 @@ public struct TextKey: Comparable, Sendable {
         text.withBytes { TextKey.compare($0, bytes) }
     }
 
+    @inline(__always)
     private static func compare(_ a: String, _ b: String) -> Int {
         // The first 16 bytes are equal. If the shorter string ends there, the length decides.
         let (left, right) = (a.utf8.count, b.utf8.count)

@@ -120,7 +120,7 @@ package struct BackupReplay: Sendable {
 
     /// Applies all entries. The store has the snapshot's blocks, and gets those that change.
     package mutating func run(with store: inout some BlockStore) throws {
-        var effects: [StateEffect] = []
+        var effects = EntryEffects()
         while let entry = entries.popLast() {
             guard entry.index == state.applied.index.next, !entry.isEvicted else {
                 throw BackupDefect.damaged
@@ -129,7 +129,6 @@ package struct BackupReplay: Sendable {
             defer { ApplyProbe.observer?(.zero) }
             if state.services.blockSizes.evicted > 0 { try loadBlocks(for: entry, from: &store) }
             state.apply(entry, into: &effects)
-            effects.removeAll(keepingCapacity: true)
             if loadedBytes > cacheBytes { try evictBlocks(to: &store) }
             peakLoadedBytes = max(peakLoadedBytes, loadedBytes)
         }

@@ -208,7 +208,6 @@ public struct Node: Machine {
             }
             if entry.kind == .membership { onMembersChanged() }
             performEffects(charging: &report.charges)
-            effects.removeAll()
             core.finishWork(report)
             if report.changed.contains(where: { $0.service == Members.number }) {
                 core.revalidatePeers()
@@ -224,14 +223,17 @@ public struct Node: Machine {
     }
 
     private mutating func performEffects(charging charges: inout [Work.Charge]) {
-        let events = effects.roomEvents
+        var events: [RoomEvent] = []
+        effects.swapEvents(with: &events)
         for position in effects.list.indices {
-            onStateEffect(effects.list[position], events)
+            onStateEffect(effects.list[position], &events)
             let work = exchange(&core.workSinceTick.deliveries, with: 0)
             if work > 0, let index = charges.firstIndex(where: { $0.effects.contains(position) }) {
                 charges[index].deliveries += work
             }
         }
+        effects.swapEvents(with: &events)
+        effects.removeAll()
     }
 
     private mutating func onMembersChanged() {
@@ -239,7 +241,8 @@ public struct Node: Machine {
         agents.images.onMembersChanged(AgentContext(core))
     }
 
-    private mutating func onStateEffect(_ effect: EntryEffects.Effect, _ events: [RoomEvent]) {
+    private mutating func onStateEffect(_ effect: EntryEffects.Effect, _ events: inout [RoomEvent])
+    {
         switch effect {
         case .outcome(let ticket, let outcome):
             guard core.mayAwait(ticket) else { return }
@@ -260,7 +263,10 @@ public struct Node: Machine {
             } else {
                 core.withContext { agents.chat.onPeerSessionEnded(&$0) }
             }
-        case .event(let index): core.withContext { agents.chat.onStateEvent(events[index], &$0) }
+        case .event(let index):
+            events.withElement(at: index) { event in
+                core.withContext { agents.chat.onStateEvent(event, &$0) }
+            }
         }
     }
 

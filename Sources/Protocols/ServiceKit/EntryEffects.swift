@@ -1,10 +1,12 @@
 /// What applying an entry reports to the node. Its buffers are reused, so that a command needs no
 /// allocation for its answer or its events.
 public struct EntryEffects: Equatable, Sendable {
-    /// A `StateEffect` whose content is in the buffers.
+    /// One report. Its answer or event is in the buffers.
     public enum Effect: Equatable, Sendable {
+        /// A duplicate gets the outcome of its first execution.
         case outcome(Ticket, PackedOutcome)
         case nodeSessionOpened(node: NodeID, boot: Boot, SessionID)
+        /// The session expired or was superseded by a later boot. Its room memberships ended too.
         case nodeSessionEnded(node: NodeID, SessionID)
         case event(index: Int)
     }

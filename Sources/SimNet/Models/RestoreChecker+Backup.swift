@@ -83,12 +83,15 @@ extension ReplicatedState {
     ) -> Outcome? {
         let command = Command(
             session: session, sequence: sequence, acknowledgedBelow: 0, operation: operation)
-        var effects: [StateEffect] = []
+        var effects = EntryEffects()
         apply(
             Entry(
                 index: applied.index.next, term: applied.term, stamp: stamp, kind: .command,
                 payload: command.encoded()), into: &effects)
-        for case .outcome(session, sequence, let outcome) in effects { return outcome }
+        let ticket = Ticket(session: session, sequence: sequence)
+        for case .outcome(ticket, let outcome) in effects.list {
+            return outcome.unpacked(from: effects.answers.bytes)
+        }
         return nil
     }
 }

@@ -47,7 +47,7 @@ enum MicroMachines {
     /// A replicated state with one node session, one room and one user in it.
     private struct StateFixture {
         var state = ReplicatedState()
-        var effects: [StateEffect] = []
+        var effects = EntryEffects()
         var session = SessionID(0)
         var sequence: UInt64 = 0
         let connection = ConnectionID(slot: 0, generation: 0)
@@ -124,12 +124,11 @@ enum MicroMachines {
             name: "state: apply a message of 200 B, with a key", operations: operations
         ) {
             let entries = fixture.sends(operations)
-            fixture.effects.removeAll(keepingCapacity: true)
             let start = monotonicNanoseconds()
             fixture.apply(entries)
             let end = monotonicNanoseconds()
             // Each entry yields an outcome and a message, unless it was rejected.
-            precondition(fixture.effects.count == 2 * operations, "every message is new")
+            precondition(fixture.effects.list.count == 2, "the last message is new")
             return end - start
         }
     }
@@ -147,7 +146,6 @@ enum MicroMachines {
                 draft: MessageDraft(content: "a message of forty bytes, or thereabouts"),
                 at: WallTime(milliseconds: 0))
             fixture.apply(.send(submission))
-            fixture.effects.removeAll(keepingCapacity: true)
         }
         return fixture.state
     }

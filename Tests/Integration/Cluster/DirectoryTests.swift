@@ -120,7 +120,7 @@ extension Live {
         var snapshot = opened.snapshot
         var state = try ReplicatedState(
             taking: &snapshot, keepsChunks: true, Services.empty, configuration(1))
-        var effects: [StateEffect] = []
+        var effects = EntryEffects()
         for entry in opened.entries + more { state.apply(entry, into: &effects) }
         #expect(state.clusterVersion == FirstVersion.number)
         let command = Command(

@@ -21,6 +21,16 @@ struct BoxTests {
         #expect(copy?.value == 11 && box?.value == 12)
     }
 
+    @Test("a change to a type-erased box does not affect its copies")
+    func erased() {
+        var box = AnyBox()
+        box.update(default: 10) { $0 += 1 }
+        var copy = box
+        box.update(default: 20) { $0 += 1 }
+        let values: [Int] = [copy.update(default: 0) { $0 }, box.update(default: 0) { $0 }]
+        #expect(values == [11, 12])
+    }
+
     @Test("an outbox hands over its effects in order", arguments: 0...3)
     func drain(count: Int) {
         var (outbox, drained) = (Outbox<Int>(), [Int]())

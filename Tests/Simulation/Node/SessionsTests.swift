@@ -1,6 +1,7 @@
 import Protocols
 import Testing
 
+@testable import ParleyCore
 @testable import SimulationSupport
 
 @Suite("Sessions")

@@ -48,7 +48,7 @@ extension ReplicatedState {
         let hasExpiredAnswer = sessions.tickets.nextExpiry.map { $0 <= stamp } ?? false
         let keySweep = services.chat.rooms.dueKeySweep(at: stamp)
         guard hasExpiredAnswer || keySweep != nil else { return }
-        var (next, effects) = (self, [StateEffect]())
+        var (next, effects) = (self, EntryEffects())
         let empty = Entry(
             index: applied.index.next, term: applied.term, stamp: stamp, kind: .noop, payload: [])
         next.apply(empty, into: &effects)

@@ -100,17 +100,13 @@ public struct ReplicatedState: Equatable, Sendable {
     // MARK: - Applying
 
     /// Applies the next entry; entries must come one by one, in the order of the log.
+    ///
+    /// Replaces `effects`. With `isMetered`, the report includes what a `StateLedger` needs.
     @discardableResult
-    public mutating func apply(_ logged: Entry, into effects: inout [StateEffect]) -> ApplyReport {
-        var packed = EntryEffects()
-        defer { effects += packed.unpacked() }
-        return apply(logged, into: &packed, isMetered: false)
-    }
-
-    /// `effects` must be empty. With `isMetered`, the report includes what a `StateLedger` needs.
-    package mutating func apply(
-        _ logged: Entry, into effects: inout EntryEffects, isMetered: Bool
+    public mutating func apply(
+        _ logged: Entry, into effects: inout EntryEffects, isMetered: Bool = false
     ) -> ApplyReport {
+        if !effects.list.isEmpty { effects.removeAll() }
         let logged =
             clusterVersion == FirstVersion.number
             ? FirstVersion.translate(logged, &self) : logged

@@ -15,8 +15,7 @@ struct Witness: Sendable {
         if case .giveUp(.payloads(let block))? = commands.first?.operation {
             choices.givenUpJobs = state.services.jobs(inBlock: block)
         }
-        effects.removeAll()
-        let report = state.apply(entry, into: &effects, isMetered: false)
+        let report = state.apply(entry, into: &effects)
         hasSealedJobs = hasSealedJobs || report.marks.contains(.payloadsSealed)
         choices.hasSealedJobs = hasSealedJobs
         choices.reachesWorkLimit =
