@@ -56,6 +56,21 @@ public struct OrderedMap<Key: Comparable, Value> {
             self.keys = keys
             self.values = values
         }
+
+        @inlinable @inline(__always)
+        mutating func insert(_ key: Key, _ value: consuming Value, at offset: Int) {
+            keys.append(key)
+            values.append(value)
+            guard offset < keys.count - 1 else { return }
+            keys.moveLast(to: offset)
+            values.moveLast(to: offset)
+        }
+
+        @inlinable @inline(__always)
+        mutating func remove(at offset: Int) -> Value {
+            keys.remove(at: offset)
+            return MemoryLayout<Value>.size == 0 ? values.removeLast() : values.remove(at: offset)
+        }
     }
 
     /// All keys of block `i` are less than `separators[i]`, and no key of block `i + 1` is. No
@@ -103,16 +118,18 @@ public struct OrderedMap<Key: Comparable, Value> {
             return blocks[position.block].values[position.offset]
         }
         set {
-            guard let newValue else {
-                removeValue(forKey: key)
-                return
-            }
-            let position = lowerBound(of: key)
-            if hasKey(key, at: position) {
-                blocks[position.block].values[position.offset] = newValue
-            } else {
-                insert(key, newValue, at: position)
-            }
+            if let value = consume newValue { set(key, value) } else { removeValue(forKey: key) }
+        }
+    }
+
+    /// Inserts or replaces a value, without copying it.
+    @inlinable
+    package mutating func set(_ key: Key, _ value: consuming Value) {
+        let position = lowerBound(of: key)
+        if hasKey(key, at: position) {
+            blocks[position.block].values[position.offset] = value
+        } else {
+            insert(key, value, at: position)
         }
     }
 
@@ -182,13 +199,13 @@ public struct OrderedMap<Key: Comparable, Value> {
     @inlinable @discardableResult
     public mutating func removeValue(forKey key: Key) -> Value? {
         guard let position = find(key) else { return nil }
-        return remove(at: position).value
+        return remove(at: position)
     }
 
     /// Removes and returns the pair with the smallest key.
     @inlinable @discardableResult
     public mutating func popFirst() -> Element? {
-        isEmpty ? nil : remove(at: (block: 0, offset: 0))
+        isEmpty ? nil : (blocks[0].keys[0], remove(at: (block: 0, offset: 0)))
     }
 
     @inlinable
@@ -268,7 +285,7 @@ public struct OrderedMap<Key: Comparable, Value> {
 
     /// Inserts a key that is absent and returns its position.
     @inlinable @discardableResult
-    mutating func insert(_ key: Key, _ value: Value, at target: Position) -> Position {
+    mutating func insert(_ key: Key, _ value: consuming Value, at target: Position) -> Position {
         var position = target
         total += 1
         if blocks.isEmpty {
@@ -276,24 +293,16 @@ public struct OrderedMap<Key: Comparable, Value> {
         } else if blocks[position.block].keys.count >= blockLimit {
             position = makeRoom(for: key, at: position)
         }
-        if position.offset == blocks[position.block].keys.count {
-            // `append` costs a quarter of an `insert` at the end.
-            blocks[position.block].keys.append(key)
-            blocks[position.block].values.append(value)
-        } else {
-            blocks[position.block].keys.insert(key, at: position.offset)
-            blocks[position.block].values.insert(value, at: position.offset)
-        }
+        blocks[position.block].insert(key, value, at: position.offset)
         return position
     }
 
     @inlinable
-    mutating func remove(at position: Position) -> Element {
+    mutating func remove(at position: Position) -> Value {
         total -= 1
-        let key = blocks[position.block].keys.remove(at: position.offset)
-        let value = blocks[position.block].values.remove(at: position.offset)
+        let value = blocks[position.block].remove(at: position.offset)
         let size = blocks[position.block].keys.count
-        if isEmpty, blocks[0].keys.capacity <= 16 { return (key, value) }
+        if blocks.count == 1, size > 0 || blocks[0].keys.capacity <= 16 { return value }
         if size == 0 {
             blocks.remove(at: position.block)
             if !separators.isEmpty { separators.remove(at: Swift.max(0, position.block - 1)) }
@@ -302,7 +311,7 @@ public struct OrderedMap<Key: Comparable, Value> {
             if position.block + 1 < blocks.count { merge(position.block) }
             if position.block > 0 { merge(position.block - 1) }
         }
-        return (key, value)
+        return value
     }
 
     /// Merges a block with the next one if the result is small enough.
@@ -431,5 +440,19 @@ extension OrderedMap: Equatable where Value: Equatable {
             }
         }
         return true
+    }
+}
+
+extension Array {
+    /// With `append`, this replaces `insert`, which copies its element.
+    @inlinable
+    mutating func moveLast(to index: Int) {
+        precondition(indices.contains(index))
+        withUnsafeMutableBufferPointer {
+            let (slot, distance) = ($0.baseAddress! + index, $0.count - 1 - index)
+            let last = (slot + distance).move()
+            (slot + 1).moveInitialize(from: slot, count: distance)
+            slot.initialize(to: last)
+        }
     }
 }

@@ -93,4 +93,24 @@ struct OrderedMapTests {
         for key in 0..<5_120 where key % 256 != 0 { map[key] = nil }
         #expect(map.map(\.key) == (0..<20).map { $0 * 256 } && map.blocks.count == 1)
     }
+
+    @Test(
+        "a map keeps exactly its own values alive, while copies come and go",
+        arguments: [2, 5, 256])
+    func ownership(blockLength: Int) {
+        final class Object {}
+        var objects = (0..<40).map { _ in Object() }
+        var prng = Prng(seed: 1)
+        var map = OrderedMap<UInt8, Object>()
+        map.shrinkBlocks(to: blockLength)
+        for round in 0..<1_000 {
+            let key = Int(prng.below(40))
+            withExtendedLifetime(round % 3 == 0 ? map : nil) {
+                map[UInt8(key)] = round % 5 == 0 ? nil : objects[key]
+                if round % 4 == 0 { map.popFirst() }
+            }
+            let shared = (0..<40).filter { !isKnownUniquelyReferenced(&objects[$0]) }
+            #expect(shared == map.map { Int($0.key) })
+        }
+    }
 }
