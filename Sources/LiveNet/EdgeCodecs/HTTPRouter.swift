@@ -1,13 +1,13 @@
 /// What the router needs from a node, apart from its services.
-public protocol HTTPHost {
-    /// Parses request bodies.
-    var reader: JSONReader { get }
+public protocol HTTPHost: AnyObject {
+    /// Reads the requests of this thread.
+    var routeRequest: RouteRequest { get }
     var requiresTokens: Bool { get }
     /// The origins whose pages may use the node.
     var allowedOrigins: AllowedOrigins { get }
     /// The cached permissions, if the previous request on this connection had the same
     /// `Authorization` field; otherwise nil.
-    func access(cachedFor field: String) -> Access?
+    func access(cachedFor fields: HTTPFields) -> Access?
     /// The permissions that a token grants; nil if the node does not require tokens. Throws if the
     /// token is missing or invalid.
     func access(by token: HTTPToken?) throws(HTTPProblem) -> Access?
@@ -50,6 +50,7 @@ public enum HTTPRouter {
     public static func access(
         forBodyOf head: HTTPRequest, at host: any HTTPHost
     ) throws(HTTPProblem) -> Access? {
+        if let access = host.access(cachedFor: head.fields) { return access }
         var head = head
         return try access(of: &head, host, isRequired: true)
     }
@@ -62,8 +63,9 @@ public enum HTTPRouter {
         let subject = subject(of: request, isRPCPort: isRPCPort, at: host)
         if let problem = request.codingProblem { return (.respond(problem), subject, nil) }
         do throws(HTTPProblem) {
-            guard host.requiresTokens else {
-                return (try action(of: request, isRPCPort, subject, host), subject, nil)
+            let cached = host.access(cachedFor: request.fields)
+            if cached.isSome || !host.requiresTokens {
+                return (try action(of: request, isRPCPort, subject, host), subject, cached)
             }
             var request = request
             let access = try access(of: &request, host)
@@ -77,9 +79,6 @@ public enum HTTPRouter {
     private static func access(
         of request: inout HTTPRequest, _ host: any HTTPHost, isRequired: Bool = false
     ) throws(HTTPProblem) -> Access? {
-        if let field = request.fields["authorization"], let access = host.access(cachedFor: field) {
-            return access
-        }
         let token = request.takeToken()
         do throws(HTTPProblem) {
             return try host.access(by: token)
@@ -94,7 +93,14 @@ public enum HTTPRouter {
     private static func action(
         of request: HTTPRequest, _ isRPCPort: Bool, _ subject: HTTPSubject, _ host: any HTTPHost
     ) throws(HTTPProblem) -> HTTPAction {
-        if !isRPCPort, let action = try ImageEdge.transfer(request, at: host) { return action }
+        let read = host.routeRequest
+        read.context.host = host
+        defer { read.reset() }
+        if subject == .images || subject == .upload,
+            let action = try ImageEdge.transfer(request, into: read)
+        {
+            return action
+        }
         if subject == .page, request.method == .options,
             let preflight = AllowedOrigins.answer(toPreflight: request)
         {
@@ -106,7 +112,7 @@ public enum HTTPRouter {
         }
         if isRPCPort, ![.get, .head].contains(request.method) { return try calls(request, host) }
         if isRPCPort, ChatEdge.serves(request) { throw wrongPortProblem }
-        let action = try action(of: request, host)
+        let action = try action(of: request, into: read, host)
         try check(action, request, isRPCPort: isRPCPort, isCrossOrigin: isCrossOrigin)
         // Any page may use images, but it must not use up the idempotency keys that programs need.
         if subject == .images, case .service(let serviceRequest) = action,
@@ -186,9 +192,10 @@ public enum HTTPRouter {
     // MARK: Routes
 
     private static func action(
-        of request: HTTPRequest, _ host: any HTTPHost
+        of request: HTTPRequest, into read: RouteRequest, _ host: any HTTPHost
     ) throws(HTTPProblem) -> HTTPAction {
-        let target = try HTTPTarget(sent: request.target)
+        try read.target.parse(sent: request.target)
+        let target = read.target
         if request.mayBeRebound, isForOperators(request.method, target.segments.first) {
             throw HTTPProblem(
                 HTTPStatus(403), "Forbidden",
@@ -197,14 +204,13 @@ public enum HTTPRouter {
         if request.method == .get, target.segments.count == 1, target.segments[0] == "backup" {
             return .queryNode(.backup)
         }
-        let found = try ServiceRoutes.match(
-            request, target, in: RouteRequest.Context(host.reader, at: host))
-        if var serviceRequest = found.request {
+        if var serviceRequest = try ServiceRoutes.match(request, target, into: read) {
             if let job = try QueueEdge.job(in: request.fields) { serviceRequest.job = job }
-            guard serviceRequest.nodeRequest != nil else {
+            guard !serviceRequest.isStaleRead else {
                 return .queryNode(.staleRead(serviceRequest))
             }
-            guard request.method == .post, ImageEdge.isAddressed(by: request),
+            guard request.method == .post, serviceRequest.service == ImageEdge.service,
+                ImageEdge.isAddressed(by: request),
                 ImageEdge.hasBytes(request.fields)
             else { return .service(serviceRequest) }
             return .createImage(
@@ -216,7 +222,7 @@ public enum HTTPRouter {
         if nodeMethods.contains(where: { $0.serves(request.method) }) {
             return .queryNode(.status(request, path: path))
         }
-        let allowed = found.allowed + nodeMethods
+        let allowed = ServiceRoutes.methods(at: target) + nodeMethods
         guard !allowed.isEmpty else {
             throw HTTPProblem(
                 .notFound, "No such resource",
@@ -252,7 +258,12 @@ extension HTTPTarget {
 
     /// Decodes a client's target. Its segments are short enough to be compared (`String.asName`).
     init(sent target: String) throws(HTTPProblem) {
-        guard let decoded = try? HTTPTarget(target) else {
+        self.init()
+        try parse(sent: target)
+    }
+
+    mutating func parse(sent target: String) throws(HTTPProblem) {
+        guard (try? parse(target)) != nil else {
             throw HTTPProblem(
                 .badRequest, "Bad request target",
                 "The path or the query cannot be decoded. Write a percent sign as %25, and encode text as UTF-8."
@@ -260,10 +271,9 @@ extension HTTPTarget {
         }
         guard
             target.utf8.count <= Self.maxSegmentBytes
-                || decoded.segments.allSatisfy({ $0.utf8.count <= Self.maxSegmentBytes })
+                || segments.allSatisfy({ $0.utf8.count <= Self.maxSegmentBytes })
         else {
             throw .invalid("name", "A name in the path is too long. It must have 1 to 255 bytes.")
         }
-        self = decoded
     }
 }

@@ -1,5 +1,5 @@
 /// Counts what is slow to parse in one request, including the operations of its batches.
-public final class ParseCounts {
+struct ParseCounts {
     /// For each, the node reads a zone file and searches for the first run.
     var schedules = 0
     private var names = 0
@@ -8,7 +8,7 @@ public final class ParseCounts {
     static let maxNames = 5_000
 
     /// Counts a name that is not in its documented spelling.
-    func addName() throws(HTTPProblem) {
+    mutating func addName() throws(HTTPProblem) {
         names += 1
         guard names > Self.maxNames else { return }
         throw .invalid("body", "A request may have up to \(Self.maxNames) undocumented fields.")

@@ -34,7 +34,8 @@ extension ServiceRequest {
         if case .signal(let signal)? = query.chatQuery?.subject {
             return .chat(.postSignal(signal))
         }
-        let isStale = request[CommonFields.consistency] == "stale"
+        let isStale =
+            request.has(CommonFields.consistency) && request[CommonFields.consistency] == "stale"
         guard let known = request[CommonFields.index] else {
             return isStale ? nil : .service(query, request: nil)
         }
@@ -44,9 +45,9 @@ extension ServiceRequest {
     /// The answer as an HTTP response, which lists the ignored names.
     public func response(_ answer: ServiceMessage, in context: ResponseContext) -> HTTPResponse {
         if service == Bulk.service { return BulkEdge.response(answer, to: operations, in: context) }
+        guard !unknownParameters.isEmpty else { return plainResponse(answer, in: context) }
         var response = plainResponse(answer, in: context)
-        guard !unknownParameters.isEmpty,
-            response.fields["content-type"]?.hasSuffix("json") == true,
+        guard response.fields["content-type"]?.hasSuffix("json") == true,
             response.body.last == UInt8(ascii: "}")
         else { return response }
         response.body.removeLast()
@@ -60,10 +61,9 @@ extension ServiceRequest {
     ) -> HTTPResponse {
         let edge = edge(of: service)
         guard let keyedCommand else {
+            if knownTag == nil, requiredTag == nil { return edge.response(answer, in: context) }
             let response = edge.response(answer, in: context)
-            guard knownTag != nil || requiredTag != nil, response.status == .ok,
-                let tag = response.fields["etag"]
-            else { return response }
+            guard response.status == .ok, let tag = response.fields["etag"] else { return response }
             return .conditional(on: tag, ifMatch: requiredTag, ifNoneMatch: knownTag) ?? response
         }
         var context = context

@@ -497,8 +497,8 @@ extension ClientConnection: ConversationCodec {
     }
 
     func defers(_ request: HTTPRequest) -> Bool {
-        guard !server.settings.providers.isEmpty, !request.isPublic,
-            request.fields["authorization"].flatMap({ access(cachedFor: $0) }) == nil,
+        guard !server.settings.providers.isEmpty, access(cachedFor: request.fields) == nil,
+            !request.isPublic,
             let token = request.token
         else { return false }
         return server.deferUntilKeysLoaded(for: token.text) { [weak self] in
@@ -556,11 +556,14 @@ extension ClientConnection: ConversationCodec {
 }
 
 extension ClientConnection: HTTPHost {
-    var reader: JSONReader { server.reader }
+    var routeRequest: RouteRequest { server.routeRequest }
     func timeZoneFile(named name: String) -> [UInt8]? { SystemTimeZones.file(named: name) }
     var allowedOrigins: AllowedOrigins { server.settings.pages }
-    func access(cachedFor field: String) -> Access? {
-        guard let cachedToken, cachedToken.field == field,
+    func access(cachedFor fields: HTTPFields) -> Access? {
+        guard let cachedToken,
+            fields.withValue(
+                of: "authorization",
+                { sent in cachedToken.field.withBytes { TextKey.compare($0, sent) } }) == 0,
             !cachedToken.access.isExpired(at: server.loop.wallTime)
         else {
             return nil

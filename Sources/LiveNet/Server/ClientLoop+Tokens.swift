@@ -71,6 +71,7 @@ extension ClientLoop {
     /// because it reveals the configured providers.
     func refusal(ofRevocation action: HTTPAction, by access: Access?) -> HTTPProblem? {
         guard case .service(let request) = action,
+            request.service == RevocationEdge.service || request.service == BatchEdge.service,
             access.map({ $0.write.contains { $0.kind == "*" || $0.kind == Permission.node } })
                 ?? (settings.access == .watch)
         else { return nil }

@@ -24,6 +24,7 @@ final class ClientLoop {
     let messageRequest: MessageRequest
     /// The buffer for encoding WebSocket replies. Empty between them; kept for its storage.
     var spareText: [UInt8] = []
+    private(set) lazy var routeRequest = RouteRequest(reader)
     /// Verifies clients' tokens.
     let keys: AccessKeys
     let keyWaiters: KeyWaiters

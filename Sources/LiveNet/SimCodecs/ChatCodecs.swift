@@ -81,13 +81,13 @@ private let httpCodecs = HTTPCodecs(
     })
 
 /// A node whose clients use only its services.
-private struct SimulatedHost: HTTPHost {
-    let reader = JSONReader()
+private final class SimulatedHost: HTTPHost {
+    let routeRequest = RouteRequest(JSONReader())
 
     // The simulated node authorizes its clients itself.
     let requiresTokens = false
     let allowedOrigins = AllowedOrigins.on(hosts: [])
-    func access(cachedFor field: String) -> Access? { nil }
+    func access(cachedFor fields: HTTPFields) -> Access? { nil }
     func access(by token: HTTPToken?) -> Access? { nil }
     func methods(at path: [String]) -> [HTTPMethod] { [] }
     func calls(in body: [UInt8]) -> RPCRequest {

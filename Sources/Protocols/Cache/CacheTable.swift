@@ -75,7 +75,7 @@ struct CacheTable: Equatable, Sendable {
         var writer = ByteWriter(capacity: reader.remaining + 24)
         writer.write(kind: CacheAnswer.valueKind, version, value.expiry)
         writer.write(count: reader.remaining)
-        writer.bytes.append(contentsOf: reader.bytes[reader.offset..<reader.end])
+        writer.bytes.append(bytes: reader.bytes, in: reader.offset..<reader.end)
         return writer.bytes
     }
 
@@ -99,7 +99,7 @@ struct CacheTable: Equatable, Sendable {
         }
         let old = small.set(key, expiry: value.end, capacity: 10 + value.bytes.count) {
             $0.write(value.version)
-            $0.bytes.append(contentsOf: value.bytes)
+            $0.bytes.append(bytes: value.bytes)
         } old: {
             Shape(key, $0)
         }

@@ -67,32 +67,31 @@ public struct ServiceRequest: Equatable, Sendable {
         var job: JobLease?
     }
 
-    /// Boxed in a one-element array: a request is copied a dozen times, and each copy then retains
-    /// one reference instead of ten.
-    private var fields: [Fields]
+    private var fields: Box<Fields>
 
     /// The command or query.
-    public var message: ServiceMessage { fields[0].message }
+    public var message: ServiceMessage { fields.value.message }
     /// The number of the service whose edge encodes the response.
-    public var service: UInt8 { fields[0].service }
+    public var service: UInt8 { fields.value.service }
     /// The command itself, if `message` is a batch only to carry an idempotency key.
-    public var keyedCommand: ServiceMessage? { fields[0].keyedCommand }
+    public var keyedCommand: ServiceMessage? { fields.value.keyedCommand }
     /// The request for the node; nil if a stale local read is enough.
-    public var nodeRequest: ClientRequest? { fields[0].nodeRequest }
+    public var nodeRequest: ClientRequest? { fields.value.nodeRequest }
+    package var isStaleRead: Bool { !fields.value.nodeRequest.isSome }
     /// The client may have asked to wait, so the response time does not measure the node's latency.
-    public var waits: Bool { fields[0].waits }
+    public var waits: Bool { fields.value.waits }
     /// The entity tag that the client has. A response with the same tag is not sent again.
-    public var knownTag: String? { fields[0].knownTag }
+    public var knownTag: String? { fields.value.knownTag }
     /// The `If-Match` of a read.
-    public var requiredTag: String? { fields[0].requiredTag }
+    public var requiredTag: String? { fields.value.requiredTag }
     /// Unknown parameter names.
-    public var unknownParameters: [String] { fields[0].unknownParameters }
+    public var unknownParameters: [String] { fields.value.unknownParameters }
     /// The operations of a bulk, or why they are invalid; empty for other requests.
-    public var operations: [Result<ServiceRequest, HTTPProblem>] { fields[0].operations }
+    public var operations: [Result<ServiceRequest, HTTPProblem>] { fields.value.operations }
     /// The job whose handler makes the request.
     public var job: JobLease? {
-        get { fields[0].job }
-        set { fields[0].job = newValue }
+        get { fields.value.job }
+        set { fields.value.job = newValue }
     }
 
     public init(
@@ -101,12 +100,11 @@ public struct ServiceRequest: Equatable, Sendable {
         requiredTag: String? = nil,
         unknownParameters: [String] = []
     ) {
-        fields = [
+        fields = Box(
             Fields(
                 message: message, service: service, keyedCommand: keyedCommand,
                 nodeRequest: nodeRequest, waits: waits,
-                knownTag: knownTag, requiredTag: requiredTag, unknownParameters: unknownParameters)
-        ]
+                knownTag: knownTag, requiredTag: requiredTag, unknownParameters: unknownParameters))
     }
 
     /// A bulk of these operations.
@@ -117,7 +115,7 @@ public struct ServiceRequest: Equatable, Sendable {
         }
         let message = ServiceMessage(Bulk(items))
         self.init(message, service: Bulk.service, nodeRequest: .service(message, request: nil))
-        fields[0].operations = operations
+        fields.value.operations = operations
     }
 }
 

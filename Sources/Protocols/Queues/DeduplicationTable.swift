@@ -5,23 +5,23 @@ struct DeduplicationTable: Equatable, Sendable {
         var expiries = OrderedMap<QueueIndex.Expiry, TextKey>()
     }
 
-    private var tables = Boxed<Tables>()
+    private var tables: Box<Tables>?
 
     static func == (a: DeduplicationTable, b: DeduplicationTable) -> Bool { a.records == b.records }
 
     var records: OrderedMap<TextKey, DeduplicationRecord> {
-        tables.read { $0.records } ?? OrderedMap()
+        tables?.value.records ?? OrderedMap()
     }
 
-    @inline(__always) var count: Int { tables.read { $0.records.count } ?? 0 }
-    @inline(__always) var isEmpty: Bool { tables.read { $0.records.isEmpty } ?? true }
+    @inline(__always) var count: Int { tables?.value.records.count ?? 0 }
+    @inline(__always) var isEmpty: Bool { tables?.value.records.isEmpty ?? true }
 
     /// The ID that expires next. The expiry has the number of its message.
     @inline(__always) var firstExpiry: (key: QueueIndex.Expiry, value: TextKey)? {
-        tables.read { $0.expiries.first }
+        tables?.value.expiries.first
     }
 
-    subscript(id: TextKey) -> DeduplicationRecord? { tables.read { $0.records[id] } }
+    subscript(id: TextKey) -> DeduplicationRecord? { tables?.value.records[id] }
 
     mutating func insert(_ id: TextKey, _ sent: DeduplicationRecord) {
         tables.update(default: Tables()) {
@@ -37,7 +37,7 @@ struct DeduplicationTable: Equatable, Sendable {
             $0.records[id] = nil
             $0.expiries[.init(time: sent.expiresAt, number: sent.message)] = nil
         }
-        if isEmpty { tables.removeValue() }
+        if isEmpty { tables = nil }
         return true
     }
 }

@@ -73,12 +73,12 @@ public struct DeliveryDetails: Wire {
     public var options: JobOptions
     public var origin: JobOrigin?
     /// Empty for none.
-    public var name = ""
+    public var name: String
+}
 
+extension DeliveryDetails {
     public init(attempts: Int, options: JobOptions = JobOptions(), origin: JobOrigin? = nil) {
-        self.attempts = attempts
-        self.options = options
-        self.origin = origin
+        self.init(attempts: attempts, options: options, origin: origin, name: "")
     }
 
     public func write(to writer: inout ByteWriter) {
@@ -88,9 +88,9 @@ public struct DeliveryDetails: Wire {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(attempts: try reader.read(), options: try reader.read())
-        if reader.hasAddedFields() { name = try reader.read() }
-        origin = try reader.read()
+        let (attempts, options): (Int, JobOptions) = try (reader.read(), reader.read())
+        let name = reader.hasAddedFields() ? try reader.string() : ""
+        self.init(attempts: attempts, options: options, origin: try reader.read(), name: name)
     }
 }
 

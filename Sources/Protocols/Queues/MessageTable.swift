@@ -9,14 +9,14 @@ struct MessageTable: Sendable {
     typealias Iterator = MergedIterator<UInt64, QueuedMessage>
 
     private var loose = OrderedMap<UInt64, QueuedMessage>()
-    private var packed = Boxed<PackedMap<UInt64>>()
+    private var packed: Box<PackedMap<UInt64>>?
 
     /// How many messages stay loose, besides those in flight.
     static let shortLength = 16
     /// With this many loose messages, even those in flight are packed.
     static let maxLooseCount = 1_024
 
-    @inline(__always) var packedCount: Int { packed.read { $0.count } ?? 0 }
+    @inline(__always) var packedCount: Int { packed?.value.count ?? 0 }
     @inline(__always) var count: Int { loose.count + packedCount }
     @inline(__always) var isEmpty: Bool { count == 0 }
 
@@ -27,28 +27,28 @@ struct MessageTable: Sendable {
     }
 
     var lastNumber: UInt64? {
-        guard let last = packed.read({ $0.lastKey }) else { return loose.lastKey }
+        guard let last = packed?.value.lastKey else { return loose.lastKey }
         return Swift.max(last, loose.lastKey ?? last)
     }
 
     func contains(_ number: UInt64) -> Bool {
-        loose.contains(number) || packed.read { $0[number] } != nil
+        loose.contains(number) || packed?.value[number] != nil
     }
 
     subscript(number: UInt64) -> QueuedMessage? {
-        loose[number] ?? packed.read { $0[number] }.map(QueuedMessage.init)
+        loose[number] ?? packed?.value[number].map(QueuedMessage.init)
     }
 
     /// Calls `body` with a message, without copying a loose one. Returns nil if there is none.
     @inline(__always)
     func read<Result>(_ number: UInt64, _ body: (borrowing QueuedMessage) -> Result) -> Result? {
         if let result = loose.read(number, body) { return result }
-        guard let value = packed.read({ $0[number] }) else { return nil }
+        guard let value = packed?.value[number] else { return nil }
         return body(QueuedMessage(value))
     }
 
     func state(of number: UInt64) -> QueuedMessage.State? {
-        loose.read(number) { $0.state } ?? packed.read { $0[number] }.map(QueuedMessage.state)
+        loose.read(number) { $0.state } ?? packed?.value[number].map(QueuedMessage.state)
     }
 
     // MARK: - Changes
@@ -59,12 +59,12 @@ struct MessageTable: Sendable {
     }
 
     /// Adds a message whose number is not in the table.
-    mutating func insert(_ message: QueuedMessage, _ number: UInt64, inFlight: Int) {
+    mutating func insert(_ message: consuming QueuedMessage, _ number: UInt64, inFlight: Int) {
         let length = loose.shrunkBlockLength
         if Self.staysLoose(message, others: loose.count, inFlight: inFlight, length) {
-            loose[number] = message
-            return
+            return loose.set(number, message)
         }
+        let message = consume message
         packed.update(default: PackedMap()) {
             if let length { $0.shrinkBlocks(to: length) }
             _ = $0.set(number, expiry: nil, capacity: (message.body.bytes?.count ?? 0) + 64) {
@@ -97,7 +97,7 @@ struct MessageTable: Sendable {
         let message = packed.update(default: PackedMap()) {
             $0.remove(number, old: QueuedMessage.init)
         }
-        if packedCount == 0 { packed.removeValue() }
+        if packedCount == 0 { packed = nil }
         return message
     }
 
@@ -117,7 +117,7 @@ extension MessageTable: Sequence {
 
     /// The messages whose number is greater than or equal to `number`, in ascending order.
     func elements(from number: UInt64) -> Iterator {
-        let blocks = packed.read { copy $0 } ?? PackedMap()
+        let blocks = packed?.value ?? PackedMap()
         return Iterator(blocks.elements(from: number), loose.elements(from: number))
     }
 }
@@ -127,6 +127,6 @@ extension MessageTable: Equatable {
     static func == (a: MessageTable, b: MessageTable) -> Bool {
         guard a.count == b.count else { return false }
         guard a.loose == b.loose else { return a.elementsEqual(b) { $0 == $1 } }
-        return a.packed.read { copy $0 } == b.packed.read { copy $0 }
+        return a.packed?.value == b.packed?.value
     }
 }

@@ -43,18 +43,23 @@ enum Payload: Wire {
 
 /// Gets the payloads for an answer, and notes the blocks that it needs.
 struct PayloadReader {
-    /// Nil to only find the blocks.
-    private let store: PayloadStore?
+    /// Nil to only find the blocks, or if there are none.
+    private let store: Box<PayloadStore>?
     private(set) var blocks: [UInt64] = []
 
-    init(_ store: PayloadStore? = nil) { self.store = store }
+    init() { store = nil }
+
+    @inline(__always)
+    init(_ store: borrowing PayloadStore) {
+        self.store = store.blocks.isEmpty ? nil : Box(copy store)
+    }
 
     /// Nil if the payload is evicted or gone.
     @inline(__always)
     mutating func read(_ payload: Payload) -> [UInt8]? {
         guard let span = payload.span else { return payload.bytes }
         for block in span.blocks where !blocks.contains(block) { blocks.append(block) }
-        return store?[span]
+        return store?.value[span]
     }
 
     /// The size of an answer with `bytes` of content, or that of the blocks for it if that is more.

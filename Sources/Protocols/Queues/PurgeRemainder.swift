@@ -11,7 +11,7 @@ struct PurgeRemainder: Sendable {
     var size = QueueSize()
 }
 
-extension Boxed<PurgeRemainder> {
+extension Box<PurgeRemainder>? {
     @inline(__always)
     mutating func set(_ message: borrowing QueuedMessage, _ number: UInt64, isPresent: Bool) {
         if message.hasDetails, let hold = message.hold { set(hold, number, isPresent: isPresent) }
@@ -41,6 +41,6 @@ extension Boxed<PurgeRemainder> {
             if isPresent { $0.size += size } else { $0.size -= size }
             return $0.expiries.isEmpty
         }
-        if isEmpty { removeValue() }
+        if isEmpty { self = nil }
     }
 }

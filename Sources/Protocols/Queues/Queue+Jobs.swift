@@ -88,12 +88,12 @@ extension Queue {
     mutating func purge(_ entry: inout AppliedEntry) -> QueueAnswer {
         var rest = Queue()
         (rest.control, rest.scheduleCount, rest.sourceCount) = (control, scheduleCount, sourceCount)
-        if let kept = remainder.read({ copy $0 }) {
+        if let kept = remainder?.value {
             (rest.consumers, rest.holds, rest.tableSize) = (consumers, kept.holds, kept.size)
             (rest.index.expiries, rest.index.groups) = (kept.expiries, kept.groups)
             (rest.index.byTicket, rest.remainder) = (kept.byTicket, remainder)
         }
-        if let count = blocks.read({ $0.uses.count }) {
+        if let count = blocks?.value.uses.count {
             rest.blocks = blocks
             rest.blocks.update(default: QueueBlocks()) { $0.removeAll() }
             entry.work += count * Work.item

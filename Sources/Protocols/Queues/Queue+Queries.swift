@@ -80,15 +80,12 @@ extension QueuedMessage {
 }
 
 extension MessageTable {
-    /// Fills in a stored delivery; nil if the client no longer holds the message.
-    func finalize(_ delivery: Delivery, _ reader: inout PayloadReader) -> Delivery? {
-        read(delivery.receipt.message) { message -> Delivery? in
-            guard case .inFlight(delivery.receipt.delivery, _, _) = message.state else {
-                return nil
-            }
-            var delivery = delivery
+    /// Fills in a stored delivery, unless the client no longer holds the message.
+    @inline(__always)
+    func finalize(_ delivery: inout Delivery, _ reader: inout PayloadReader) {
+        _ = read(delivery.receipt.message) { message in
+            guard case .inFlight(delivery.receipt.delivery, _, _) = message.state else { return }
             (delivery.body, delivery.details) = (reader.read(message.body), message.deliveryDetails)
-            return delivery
-        } ?? nil
+        }
     }
 }

@@ -9,16 +9,17 @@ extension Queue {
     @inline(__always)
     func state(of number: UInt64) -> QueuedMessage.State? { messages.state(of: number) }
 
-    mutating func add(_ message: QueuedMessage, _ number: UInt64) {
-        if case .done = message.state {
-            finished.insert(message, number, inFlight: 0)
-        } else {
-            messages.insert(message, number, inFlight: index.active.count)
-        }
+    mutating func add(_ message: consuming QueuedMessage, _ number: UInt64) {
+        let inFlight = index.active.count
         tableSize += message.size
         countPayloads(of: message, number, 1)
         index.set(message, number, isPresent: true)
         remainder.set(message, number, isPresent: true)
+        if message.jobState == .done {
+            finished.insert(message, number, inFlight: 0)
+        } else {
+            messages.insert(message, number, inFlight: inFlight)
+        }
     }
 
     @discardableResult

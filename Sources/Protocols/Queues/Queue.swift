@@ -21,11 +21,11 @@ struct Queue: Equatable, Sendable {
     var sourceCount = 0
 
     var index = QueueIndex()
-    var remainder = Boxed<PurgeRemainder>()
+    var remainder: Box<PurgeRemainder>?
     /// The messages that have payloads to seal, and the size of those.
     var unsealed = OrderedMap<UInt64, Nothing>()
     var unsealedBytes = 0
-    var blocks = Boxed<QueueBlocks>()
+    var blocks: Box<QueueBlocks>?
     /// The size of the items in the tables.
     var tableSize = QueueSize()
 
@@ -170,7 +170,7 @@ struct Queue: Equatable, Sendable {
         let number = entry.increment(&work.lastNumber)
         var message = QueuedMessage(new, origin: origin, at: entry.stamp)
         if let group = message.group { join(group, &message, as: number, after: predecessor) }
-        add(message, number)
+        add(consume message, number)
         work.hasNewPayload = true
         if !new.deduplicationID.isEmpty {
             let end = entry.stamp + entry.limits.deduplicationWindow
@@ -222,12 +222,14 @@ struct Queue: Equatable, Sendable {
                 if hasJobs { message.startedAt = stamp }
                 message.lease(receipt.delivery, to: ticket, until: leaseEnd)
                 message.isProvisional = options.isProvisional
-                var delivery = Delivery(receipt: receipt, count: Int(message.deliveries), body: nil)
-                delivery.isProvisional = options.isProvisional
                 let body = reader.read(message.body)
-                if options.isFinal { (delivery.body, delivery.span) = (body, message.body.span) }
-                if options.isFinal, hasJobs { delivery.details = message.deliveryDetails }
-                found.append(delivery)
+                found.append(
+                    Delivery(
+                        receipt: receipt, count: Int(message.deliveries),
+                        body: options.isFinal ? body : nil,
+                        details: options.isFinal && hasJobs ? message.deliveryDetails : nil,
+                        isProvisional: options.isProvisional,
+                        span: options.isFinal ? message.body.span : nil))
                 bytes += message.body.count
             }
             if options.isFinal { complete(number, &entry, &work) }

@@ -63,6 +63,10 @@ public enum QueueAnswer: Wire {
     /// Nothing was received, because the next job is not in `ReceiveOptions.readBlocks`.
     case unread
 
+    /// The first bytes of `received` and `job`.
+    static let receivedKind: UInt8 = 2
+    static let jobKind: UInt8 = 13
+
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .sent(let message, let isRepeated): writer.write(kind: 0, message, isRepeated)
@@ -150,21 +154,21 @@ public struct Delivery: Wire {
     /// Filled in together with the body. Nil for dead letters.
     public var details: DeliveryDetails?
     /// The worker must confirm it before it starts; see `ReceiveOptions.isProvisional`.
-    public var isProvisional = false
+    public var isProvisional: Bool
     /// Where `Queues.finalize` finds the sealed body of a message that its delivery has removed.
     var span: PayloadSpan?
+}
 
+extension Delivery {
     public init(receipt: QueueReceipt, count: Int, body: [UInt8]?) {
-        self.receipt = receipt
-        self.count = count
-        self.body = body
+        self.init(receipt: receipt, count: count, body: body, isProvisional: false)
     }
 
     /// One byte has the flags of the optional fields, so that a delivery without details is
     /// encoded as in older cluster versions.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: receipt, count)
-        let flags: UInt8 = (body == nil ? 0 : 1) | (details == nil ? 0 : 2) | (span == nil ? 0 : 8)
+        let flags: UInt8 = (body.isSome ? 1 : 0) | (details.isSome ? 2 : 0) | (span.isSome ? 8 : 0)
         writer.write(byte: isProvisional ? flags | 4 : flags)
         if let body { writer.write(body) }
         details?.write(to: &writer)
@@ -172,13 +176,13 @@ public struct Delivery: Wire {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(receipt: try reader.read(), count: try reader.read(), body: nil)
+        let (receipt, count): (QueueReceipt, Int) = try (reader.read(), reader.read())
         let flags = try reader.byte()
         guard flags < 16 else { throw .malformed }
-        isProvisional = flags & 4 != 0
-        if flags & 1 != 0 { body = try reader.byteString() }
-        if flags & 2 != 0 { details = try DeliveryDetails(from: &reader) }
-        if flags & 8 != 0 { span = try PayloadSpan(from: &reader) }
+        try self.init(
+            receipt: receipt, count: count, body: flags & 1 != 0 ? reader.byteString() : nil,
+            details: flags & 2 != 0 ? DeliveryDetails(from: &reader) : nil,
+            isProvisional: flags & 4 != 0, span: flags & 8 != 0 ? PayloadSpan(from: &reader) : nil)
     }
 }
 

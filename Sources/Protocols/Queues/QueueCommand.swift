@@ -62,6 +62,8 @@ public enum QueueCommand: Wire {
     /// lease, and counts from now for later ones.
     case extendBlocked(QueueReceipt, Interval)
 
+    /// The first byte of `receive`.
+    static let receiveKind: UInt8 = 1
     /// The first byte of the commands from `complete` on.
     static let firstJobKind: UInt8 = 9
     /// The first byte of `putSource`.
@@ -91,6 +93,10 @@ public enum QueueCommand: Wire {
             .cancelNamed, .releaseJobs, .runSource, .allowSourceJobs:
             return self
         }
+    }
+
+    public var encodedSizeHint: Int {
+        if case .send(let message) = self { 56 + message.body.count } else { 56 }
     }
 
     public func write(to writer: inout ByteWriter) {
@@ -197,8 +203,11 @@ public struct NewMessage: Wire {
     private static let optionsMarker = -64
     /// The same for `jobKey`, `replaces` and `at`, which precede the options.
     private static let jobKeyMarker = -63
+}
 
-    public init(_ body: [UInt8]) { self.body = body }
+// The extension keeps the memberwise initializer. Any other ends with a copy of the whole message.
+extension NewMessage {
+    public init(_ body: [UInt8]) { self.init(body: body) }
 
     func validate() throws(FieldError) {
         try ensure("priority", priority, in: Queues.priorities)
@@ -248,13 +257,12 @@ public struct NewMessage: Wire {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        body = try reader.read()
-        priority = try reader.read()
+        let body = try reader.byteString()
+        var priority: Int = try reader.read()
+        var (jobKey, replaces, at, options) = ("", false, nil as WallTime?, JobOptions())
         if priority == Self.jobKeyMarker {
-            jobKey = try reader.read()
-            replaces = try reader.read()
-            at = try reader.read()
-            guard hasAddedFields else { throw .malformed }
+            (jobKey, replaces, at) = try (reader.string(), reader.flag(), WallTime?(from: &reader))
+            guard !jobKey.isEmpty || replaces || at != nil else { throw .malformed }
             priority = try reader.read()
         }
         if priority == Self.optionsMarker {
@@ -262,10 +270,10 @@ public struct NewMessage: Wire {
             guard !options.isDefault else { throw .malformed }
             priority = try reader.read()
         }
-        delay = try reader.read()
-        attempts = try reader.read()
-        limit = try reader.read()
-        deduplicationID = try reader.read()
+        try self.init(
+            body: body, priority: priority, delay: reader.read(), attempts: reader.read(),
+            limit: reader.read(), deduplicationID: reader.read(), options: options, jobKey: jobKey,
+            replaces: replaces, at: at)
     }
 }
 

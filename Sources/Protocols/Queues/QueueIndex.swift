@@ -41,7 +41,7 @@ struct QueueIndex: Sendable {
     /// so the most common messages need only this one index.
     private var fresh = OrderedMap<Turn, Nothing>()
     private var other = OtherReady()
-    private var labeled = Boxed<Labeled>()
+    private var labeled: Box<Labeled>?
 
     private(set) var delayed = OrderedMap<UInt64, Nothing>()
     private(set) var active = OrderedMap<UInt64, Nothing>()
@@ -86,21 +86,20 @@ struct QueueIndex: Sendable {
 
     /// The unfinished jobs with a name, oldest first.
     func jobs(named name: String) -> [UInt64] {
-        labeled.read { $0.names.secondKeys(of: TextKey(name), from: 0) } ?? []
+        labeled?.value.names.secondKeys(of: TextKey(name), from: 0) ?? []
     }
 
-    func successor(of number: UInt64) -> UInt64? { labeled.read { $0.successors[number] } }
+    func successor(of number: UInt64) -> UInt64? { labeled?.value.successors[number] }
 
     /// The earliest absolute time, and the number of its job.
     @inline(__always) var firstWallTime: Pair<WallTime, UInt64>? {
-        labeled.read { $0.times.first?.key }
+        labeled?.value.times.first?.key
     }
 
     mutating func set(_ message: borrowing QueuedMessage, _ number: UInt64, isPresent: Bool) {
         let mark: Nothing? = isPresent ? Nothing() : nil
-        let group = message.group
         switch message.state {
-        case .ready where group == nil:
+        case .ready where !message.hasDetails || message.group == nil:
             fresh[Turn(priority: message.priority, position: number)] = mark
         case .ready: setReady(message, number, since: message.sentAt, isPresent: isPresent)
         case .requeued(let start): setReady(message, number, since: start, isPresent: isPresent)
@@ -118,7 +117,10 @@ struct QueueIndex: Sendable {
             expiries[Expiry(time: end, number: number)] = mark
             return
         }
-        if let group { groups[Pair(group, message.details.order)] = isPresent ? number : nil }
+        guard message.hasDetails else { return }
+        if let group = message.group {
+            groups[Pair(group, message.details.order)] = isPresent ? number : nil
+        }
         let (name, time) = (message.name, message.at)
         guard !name.isEmpty || time != nil else { return }
         let predecessor = message.details.predecessor
@@ -128,7 +130,7 @@ struct QueueIndex: Sendable {
             if let time { labeled.times[Pair(time, number)] = mark }
             return labeled.names.isEmpty && labeled.times.isEmpty
         }
-        if isEmpty { labeled.removeValue() }
+        if isEmpty { labeled = nil }
     }
 
     private mutating func setReady(
@@ -217,7 +219,7 @@ extension QueueIndex {
             if let other = message.details.predecessor { expected.successors[other] = number }
             expected.names[Pair(TextKey(message.name), number)] = Nothing()
         }
-        let actual = labeled.read { copy $0 } ?? Labeled()
+        let actual = labeled?.value ?? Labeled()
         check(
             "exactly the unfinished jobs are indexed by name and time",
             actual.names == expected.names && actual.times == expected.times

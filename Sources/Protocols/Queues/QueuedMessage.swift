@@ -5,8 +5,8 @@
 struct QueuedMessage: Equatable, Sendable {
     var body: Payload
     let sentAt: ClusterTime
-    /// At most one element; empty for a plain message that has never failed.
-    private var boxedDetails: [JobDetails] = []
+    /// Nil for a plain message that has never failed.
+    private var boxedDetails: Box<JobDetails>?
     /// When the latest delivery began. Not recorded before `Queues.jobsSince`.
     var startedAt: ClusterTime?
     let priority: Int16
@@ -67,46 +67,51 @@ struct QueuedMessage: Equatable, Sendable {
             }
         }
     }
+}
 
+extension QueuedMessage {
     /// The message must be valid.
-    init(_ new: NewMessage, origin: JobOrigin?, at stamp: ClusterTime) {
-        body = .inline(new.body)
-        priority = Int16(new.priority)
-        attempts = Int16(new.attempts)
-        sentAt = stamp
-        if new.delay > .zero { state = .delayed(until: stamp + new.delay) }
+    @inline(__always)
+    init(_ new: __shared NewMessage, origin: JobOrigin?, at stamp: ClusterTime) {
         let at = new.delay > .zero ? new.at : nil
+        var details: Box<JobDetails>?
         if !new.options.isDefault || origin != nil || !new.jobKey.isEmpty || at != nil {
-            boxedDetails = [
-                JobDetails(options: new.options, origin: origin, name: new.jobKey, at: at)
-            ]
+            details = Box(
+                JobDetails(options: new.options, origin: origin, name: new.jobKey, at: at))
         }
+        self.init(
+            body: .inline(new.body), sentAt: stamp, boxedDetails: details,
+            priority: Int16(new.priority), attempts: Int16(new.attempts),
+            state: new.delay > .zero ? .delayed(until: stamp + new.delay) : .ready)
     }
 
-    var hasDetails: Bool { !boxedDetails.isEmpty }
+    var hasDetails: Bool { boxedDetails.isSome }
 
     var details: JobDetails {
-        get { boxedDetails.first ?? JobDetails() }
+        get { boxedDetails?.value ?? JobDetails() }
         _modify {
-            if boxedDetails.isEmpty { boxedDetails = [JobDetails()] }
-            yield &boxedDetails[0]
+            var box = boxedDetails.take() ?? Box(JobDetails())
+            defer { boxedDetails = box }
+            yield &box.value
         }
     }
 
     /// Nil if the message belongs to no group. A name implies one, unless the sender chose another.
     var group: TextKey? {
-        guard hasDetails else { return nil }
-        if !boxedDetails[0].options.group.isEmpty { return TextKey(boxedDetails[0].options.group) }
+        guard let group = boxedDetails?.value.options.group else { return nil }
+        if !group.isEmpty { return TextKey(group) }
         return name.isEmpty ? nil : TextKey("\0" + name)
     }
 
-    @inline(__always) var name: String { hasDetails ? boxedDetails[0].name : "" }
-    @inline(__always) var at: WallTime? { hasDetails ? boxedDetails[0].at : nil }
+    @inline(__always) var name: String { boxedDetails?.value.name ?? "" }
+    @inline(__always) var at: WallTime? { boxedDetails?.value.at }
 
     /// The size of the body, and of the names and data in the details.
-    private var contentBytes: Int { body.count + (hasDetails ? boxedDetails[0].contentBytes : 0) }
+    @inline(__always) private var contentBytes: Int {
+        body.count + (boxedDetails?.value.contentBytes ?? 0)
+    }
 
-    @inline(__always) var result: Payload? { hasDetails ? boxedDetails[0].result : nil }
+    @inline(__always) var result: Payload? { boxedDetails?.value.result }
 
     /// The part of `contentBytes` that takes no memory here, because it is sealed.
     @inline(__always) private var savedBytes: Int { body.savedBytes + (result?.savedBytes ?? 0) }
@@ -119,16 +124,14 @@ struct QueuedMessage: Equatable, Sendable {
         let inline = content - savedBytes
         var size = Self.overhead + QueueSize(estimated: inline, nominal: content)
         if inline > PackedValue.maxContentBytes { size.estimated += Self.looseBytes }
-        if hasDetails { size += boxedDetails[0].overhead }
+        if let overhead = boxedDetails?.value.overhead { size += overhead }
         return size
     }
 
     /// When the latest delivery reaches the job's time limit; nil if there is none.
     var deadline: ClusterTime? {
-        guard hasDetails, boxedDetails[0].options.timeLimit > .zero else { return nil }
-        return startedAt.map {
-            max($0, boxedDetails[0].blockedAt ?? $0) + boxedDetails[0].options.timeLimit
-        }
+        guard let limit = boxedDetails?.value.options.timeLimit, limit > .zero else { return nil }
+        return startedAt.map { max($0, boxedDetails?.value.blockedAt ?? $0) + limit }
     }
 
     /// Hides the message until `end`, or until its time limit if that comes first.
@@ -137,13 +140,9 @@ struct QueuedMessage: Equatable, Sendable {
     }
 
     var deliveryDetails: DeliveryDetails {
-        guard let details = boxedDetails.first else {
-            return DeliveryDetails(attempts: Int(attempts))
-        }
-        var delivery = DeliveryDetails(
-            attempts: Int(attempts), options: details.options, origin: details.origin)
-        delivery.name = details.name
-        return delivery
+        DeliveryDetails(
+            attempts: Int(attempts), options: boxedDetails?.value.options ?? JobOptions(),
+            origin: boxedDetails?.value.origin, name: name)
     }
 
     var jobState: JobState {
@@ -167,7 +166,7 @@ struct QueuedMessage: Equatable, Sendable {
         case .delayed(let end), .inFlight(_, _, let end), .done(let end): view.dueAt = end
         case .ready, .requeued, .dead: break
         }
-        guard let details = boxedDetails.first else { return view }
+        guard let details = boxedDetails?.value else { return view }
         view.group = details.options.group
         view.origin = details.origin
         (view.name, view.at) = (details.name, details.at)
@@ -187,7 +186,7 @@ struct QueuedMessage: Equatable, Sendable {
     func write(to writer: inout ByteWriter) {
         writer.write(fields: body, Int(priority), Int(attempts), sentAt, Int(deliveries), state)
         if isProvisional { writer.write(byte: addedFieldsMarker) }
-        if isExtended { writer.write(fields: startedAt, boxedDetails.first) }
+        if isExtended { writer.write(fields: startedAt, boxedDetails?.value) }
     }
 
     init(from reader: inout ByteReader, isExtended: Bool) throws(DecodeError) {
@@ -204,7 +203,7 @@ struct QueuedMessage: Equatable, Sendable {
         guard isExtended else { return }
         isProvisional = reader.hasAddedFields()
         startedAt = try reader.read()
-        if let details = try JobDetails?(from: &reader) { boxedDetails = [details] }
+        if let details = try JobDetails?(from: &reader) { boxedDetails = Box(details) }
         guard self.isExtended, !isProvisional || jobState == .active else { throw .malformed }
     }
 }
@@ -215,7 +214,7 @@ extension QueuedMessage: Unpackable {
         writer.write(fields: state, sentAt, Int(priority), Int(attempts), Int(deliveries))
         writer.write(fields: startedAt, hasDetails)
         if case .inFlight = state { writer.write(isProvisional) }
-        if hasDetails { boxedDetails[0].write(to: &writer) }
+        boxedDetails?.value.write(to: &writer)
         body.write(to: &writer)
     }
 
@@ -230,7 +229,7 @@ extension QueuedMessage: Unpackable {
         startedAt = try reader.read()
         let hasDetails = try reader.flag()
         if case .inFlight = state { isProvisional = try reader.flag() }
-        if hasDetails { boxedDetails = [try reader.read()] }
+        if hasDetails { boxedDetails = Box(try JobDetails(from: &reader)) }
         body = try reader.read()
     }
 

@@ -77,7 +77,7 @@ extension Queues {
     /// that the client no longer holds.
     public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         var reader = PayloadReader(payloads)
-        return finalize(answer, &reader).map { answer.answered($0.encoded()) } ?? answer
+        return finalize(answer, &reader).map(answer.answered) ?? answer
     }
 
     public func payloadBlocks(readByAnswer answer: ServiceMessage) -> [UInt64] {
@@ -91,30 +91,53 @@ extension Queues {
         if case .received? = answer.answer(of: Queues.self) { true } else { false }
     }
 
-    /// Nil if the answer is complete.
-    private func finalize(_ answer: ServiceMessage, _ reader: inout PayloadReader) -> QueueAnswer? {
-        switch answer.answer(of: Queues.self) {
-        case .received(var found)?:
+    /// The encoded answer; nil if it is complete.
+    @inline(__always)
+    private func finalize(_ answer: ServiceMessage, _ reader: inout PayloadReader) -> [UInt8]? {
+        guard answer.service == Self.number, answer.isAnswer else { return nil }
+        switch answer.body.first {
+        case QueueAnswer.receivedKind?:
             let held = table.read(TextKey(answer.key)) { $0.messages }
-            for index in found.indices where found[index].body == nil {
-                if let span = found[index].span.take() {
-                    found[index].body = reader.read(.sealed(span))
-                } else if let delivery = held?.finalize(found[index], &reader) {
-                    found[index] = delivery
-                }
-            }
-            found.removeAll { $0.body == nil }
-            return found.isEmpty ? .empty : .received(found)
-        case .job(var job, let time)?:
-            let number = job.id
-            let message = table.read(TextKey(answer.key)) { $0.message(number) } ?? nil
-            job.body = message.flatMap { reader.read($0.body) }
-            if job.result == [] {
-                guard let result = message?.result else { return .notFound }
-                job.result = reader.read(result)
-            }
-            return .job(job, at: time)
+            return try? Self.finalize(received: answer.body, from: held, &reader)
+        case QueueAnswer.jobKind?: return finalize(job: answer, &reader)?.encoded()
         default: return nil
         }
+    }
+
+    private static func finalize(
+        received answer: [UInt8], from held: MessageTable?, _ reader: inout PayloadReader
+    ) throws(DecodeError) -> [UInt8] {
+        var stored = ByteReader(answer, in: 1..<answer.count)
+        var writer = ByteWriter(capacity: 200)
+        // The number of deliveries takes one byte.
+        writer.write(kind: QueueAnswer.receivedKind, 0 as UInt8)
+        for _ in 0..<(try stored.count(limit: maxMessagesPerCommand)) {
+            var delivery = try Delivery(from: &stored)
+            if !delivery.body.isSome {
+                if let span = delivery.span.take() {
+                    delivery.body = reader.read(.sealed(span))
+                } else {
+                    held?.finalize(&delivery, &reader)
+                }
+            }
+            guard delivery.body.isSome else { continue }
+            delivery.write(to: &writer)
+            writer.bytes[1] += 1
+        }
+        try stored.finish()
+        return writer.bytes[1] == 0 ? QueueAnswer.empty.encoded() : writer.bytes
+    }
+
+    private func finalize(job answer: ServiceMessage, _ reader: inout PayloadReader) -> QueueAnswer?
+    {
+        guard case .job(var job, let time)? = answer.answer(of: Queues.self) else { return nil }
+        let number = job.id
+        let message = table.read(TextKey(answer.key)) { $0.message(number) } ?? nil
+        job.body = message.flatMap { reader.read($0.body) }
+        if job.result == [] {
+            guard let result = message?.result else { return .notFound }
+            job.result = reader.read(result)
+        }
+        return .job(job, at: time)
     }
 }

@@ -21,9 +21,7 @@ extension Queues {
         }
         guard let firstCount, let last = reader.blocks.last else { return ([], []) }
         let ahead = min(1 + bytes * rivals / maximumSnapshotChunk, limit)
-        let following = queue.blocks.read {
-            $0.uses.elements(from: last + 1).prefix(ahead).map(\.key)
-        }
+        let following = queue.blocks?.value.uses.elements(from: last + 1).prefix(ahead).map(\.key)
         return (
             Array(reader.blocks[..<firstCount]),
             reader.blocks[firstCount...] + (following ?? []).filter { !reader.blocks.contains($0) }
@@ -42,10 +40,19 @@ extension Queue {
 }
 
 extension ServiceMessage {
+    /// True for a receive that asks for a single message.
+    package var receivesOne: Bool {
+        var reader = ByteReader(body)
+        return service == Queues.number && !isQuery
+            && (try? reader.byte()) == QueueCommand.receiveKind
+            && (try? reader.signed()) == 1
+    }
+
     /// Nil for other messages.
     package var finalReceive: ReceiveOptions? {
         // Looking at the kind avoids copying the body of a job.
-        guard body.first == 1, case .receive(let options)? = command(to: Queues.self),
+        guard body.first == QueueCommand.receiveKind,
+            case .receive(let options)? = command(to: Queues.self),
             options.isFinal
         else { return nil }
         return options

@@ -62,7 +62,7 @@ extension Queue {
             bytes += message.unsealedBytes
         }
         check("inline payloads can be sealed", unsealed.count == count && unsealedBytes == bytes)
-        let uses = blocks.read { $0.uses } ?? OrderedMap()
+        let uses = blocks?.value.uses ?? OrderedMap()
         check(
             "a block's payloads are counted",
             uses.elementsEqual(used.uses) { $0.key == $1.key && $0.value.count == $1.value.count })
@@ -112,7 +112,7 @@ extension Queue {
     }
 
     private func checkGroups(_ check: inout Invariants) {
-        let kept = remainder.read { copy $0 } ?? PurgeRemainder()
+        let kept = remainder?.value ?? PurgeRemainder()
         var (grouped, blocked) = (holds.count, holds.count)
         for (number, hold) in holds {
             check("a hold blocks its group", index.first(of: TextKey(hold.group)) == number)

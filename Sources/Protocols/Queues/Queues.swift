@@ -162,6 +162,10 @@ public struct Queues: Service {
             let (name, _) = expiries.popFirst(through: entry.stamp)
         {
             change(name, &entry, &work) { $0.expire(&$1, &$2) }
+            // `update` sets only a timer whose time has changed.
+            if case let next?? = table.read(name, { $0.nextExpiry }) {
+                expiries.schedule(name, at: next)
+            }
             entry.changed.append(ServiceKey(Queues.number, name))
         }
         lastNumber = work.lastNumber
@@ -186,20 +190,23 @@ public struct Queues: Service {
         func size(_ queue: inout Queue) -> QueueSize {
             queue.isEmpty ? QueueSize() : Self.overhead + queue.size
         }
-        let (result, expiry, isEmpty) = table.update(name, default: Queue()) { queue in
+        var isEmpty = false
+        let result = table.update(name, default: Queue()) { queue in
             let (before, dead) = (size(&queue), queue.index.dead.count)
             let (items, time) = (queue.itemCount, queue.index.firstWallTime?.first)
-            let hadBlocks = queue.blocks.read { _ in true } != nil
+            let (hadBlocks, oldExpiry) = (queue.blocks != nil, queue.nextExpiry)
             let result = change(&queue)
             if case let newTime = queue.index.firstWallTime?.first, newTime != time {
                 if let time { byWallTime[Pair(time, name)] = nil }
                 if let newTime { byWallTime[Pair(newTime, name)] = Nothing() }
             }
-            if queue.blocks.read({ !$0.unused.isEmpty || !$0.kept.isEmpty }) == true {
+            if queue.blocks?.value.unused.isEmpty == false
+                || queue.blocks?.value.kept.isEmpty == false
+            {
                 queue.blocks.update(default: QueueBlocks()) { payloads.settle(&$0) }
-                if queue.blocks.read({ $0.uses.isEmpty }) == true { queue.blocks.removeValue() }
+                if queue.blocks?.value.uses.isEmpty == true { queue.blocks = nil }
             }
-            if hadBlocks != (queue.blocks.read { _ in true } != nil) {
+            if hadBlocks != (queue.blocks != nil) {
                 sealedQueues[name] = hadBlocks ? nil : Nothing()
             }
             snapshotExcess += (queue.itemCount - items) * (name.text.utf8.count + 96)
@@ -207,10 +214,13 @@ public struct Queues: Service {
             tableSize += after
             tableSize -= before
             deadCount += queue.index.dead.count - dead
-            return (result, queue.nextExpiry, after == QueueSize())
+            isEmpty = after == QueueSize()
+            if case let expiry = queue.nextExpiry, expiry != oldExpiry {
+                if let expiry { expiries.schedule(name, at: expiry) } else { expiries.cancel(name) }
+            }
+            return result
         }
         if isEmpty { table.removeValue(forKey: name) }
-        if let expiry { expiries.schedule(name, at: expiry) } else { expiries.cancel(name) }
         return result
     }
 

@@ -206,7 +206,7 @@ struct BulkRouteTests {
         let request = HTTPRequest(
             method: .post, target: target, fields: fields, body: Array(body.utf8))
         return try #require(
-            try ServiceRoutes.match(request, HTTPTarget(target), JSONReader()).request)
+            try ServiceRoutes.match(request, HTTPTarget(target), JSONReader()))
     }
 
     private func operations(_ texts: String...) -> String {

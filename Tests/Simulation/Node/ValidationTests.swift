@@ -106,7 +106,7 @@ struct ValidationTests {
     ) throws -> ServiceRequest {
         var request = HTTPRequest(method: method, target: target, body: Array(body.utf8))
         request.fields = fields
-        return try #require(try ServiceRoutes.match(request, HTTPTarget(target), reader).request)
+        return try #require(try ServiceRoutes.match(request, HTTPTarget(target), reader))
     }
 
     private func problem(

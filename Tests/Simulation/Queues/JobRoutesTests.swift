@@ -9,7 +9,7 @@ private let receipt = QueueReceipt(message: 8, delivery: 9)
 @Suite("Routes for jobs")
 struct JobRoutesTests {
     private func route(_ request: HTTPRequest) throws -> ServiceMessage? {
-        try ServiceRoutes.match(request, HTTPTarget(request.target), JSONReader()).request?.message
+        try ServiceRoutes.match(request, HTTPTarget(request.target), JSONReader())?.message
     }
 
     private func command(_ method: HTTPMethod, _ path: String, _ body: String) throws
@@ -17,6 +17,30 @@ struct JobRoutesTests {
     {
         try route(HTTPRequest(method: method, target: "/queue/a" + path, body: Array(body.utf8)))?
             .command(to: Queues.self)
+    }
+
+    @Test("a request leaves nothing to the next one of its thread, even if it is refused")
+    func reusedReader() {
+        final class Host: HTTPHost {
+            let routeRequest = RouteRequest(JSONReader())
+            let requiresTokens = false
+            let allowedOrigins = AllowedOrigins.on(hosts: [])
+            func access(cachedFor fields: HTTPFields) -> Access? { nil }
+            func access(by token: HTTPToken?) -> Access? { nil }
+            func methods(at path: [String]) -> [HTTPMethod] { [] }
+            func calls(in body: [UInt8]) -> RPCRequest { preconditionFailure("no call is sent") }
+        }
+        let requests = [
+            (HTTPMethod.post, "/queue/a?priority=3", "{}"),
+            (.post, "/queue/b?delay=5&limit=x", "{}"),
+            (.post, "/queue/c/ack", #"{"receipt": "8-9", "note": 1}"#),
+            (.get, "/queue/d/stats?wait=x", ""), (.get, "/queues", ""),
+        ].map { HTTPRequest(method: $0.0, target: $0.1, body: Array($0.2.utf8)) }
+        let host = Host()
+        for request in requests.flatMap({ first in requests.flatMap { [first, $0] } }) {
+            let fresh = HTTPRouter.action(of: request, at: Host()).0
+            #expect(HTTPRouter.action(of: request, at: host).0 == fresh)
+        }
     }
 
     @Test("a command or query that is encoded as a request is routed back to itself")

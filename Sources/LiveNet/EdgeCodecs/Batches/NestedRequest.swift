@@ -108,8 +108,8 @@ struct NestedRequest {
     func routed(within outer: RouteRequest) throws(HTTPProblem) -> ServiceRequest {
         let found: ServiceRequest?
         do throws(HTTPProblem) {
-            found = try ServiceRoutes.match(http, target, in: outer.context, members: members)
-                .request
+            found = try ServiceRoutes.match(
+                http, target, into: RouteRequest(within: outer), members: members)
         } catch {
             throw ChatEdge.addingCode(to: error, of: http)
         }
@@ -118,6 +118,6 @@ struct NestedRequest {
         throw .invalid(
             "operation",
             ServiceRoutes.hint(http.method, target)
-                ?? "\(title) cannot be part of a \(outer.route.id).")
+                ?? "\(title) cannot be part of a \(outer.routeID).")
     }
 }

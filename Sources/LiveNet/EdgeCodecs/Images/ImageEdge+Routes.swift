@@ -82,10 +82,9 @@ extension ImageEdge {
         ])
 
     /// The action for a request that uploads or downloads image bytes; nil for any other request.
-    static func transfer(_ http: HTTPRequest, at host: any HTTPHost) throws(HTTPProblem)
+    static func transfer(_ http: HTTPRequest, into request: RouteRequest) throws(HTTPProblem)
         -> HTTPAction?
     {
-        guard isAddressed(by: http) else { return nil }
         if let sent = http.fields["tus-resumable"], sent != version, http.method != .options {
             throw HTTPProblem(
                 HTTPStatus(412), "Another version", "tus \(version) is the only supported version.")
@@ -96,8 +95,7 @@ extension ImageEdge {
         // A trailing slash is ignored.
         let names = target.segments.dropFirst().filter { !$0.isEmpty }
         guard names.count == 1, let id = names.first else { return nil }
-        let request = try RouteRequest(
-            http, target, to: route, in: RouteRequest.Context(host.reader, at: host))
+        try request.read(http, target, to: route)
         guard route === download else {
             return .upload(id: id, offset: request[offset], hasChecksum: request.has(checksum))
         }

@@ -99,7 +99,7 @@ public enum LockEdge: ServiceEdge {
             $0.member("lock_name", lockName) { $0.name }
             $0.member(isShared) { typeName(isShared: $0.grant.isShared) }
             $0.member("owner", "Who holds the lock.") { $0.grant.owner.unlessEmpty }
-            $0.member("token", "Renews and releases the lock.") { "\($0.grant.fence)" }
+            $0.member("token", "Renews and releases the lock.") { QuotedNumber($0.grant.fence) }
             $0.member("fence", "Higher than that of every earlier grant.") { $0.grant.fence }
             $0.member("expires_in", "Seconds until the lease ends.") { $0.grant.lease }
             $0.member("leader", leader) { $0.leader }

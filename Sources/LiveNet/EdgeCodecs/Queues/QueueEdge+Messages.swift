@@ -88,12 +88,12 @@ extension QueueEdge {
 
     static let sent = Shape<(home: Home, id: UInt64, isRepeated: Bool, replaced: UInt64?)> {
         $0.status("message produced")
-        $0.member("id", QueueShapes.id) { "\($0.id)" }
+        $0.member("id", QueueShapes.id) { QuotedNumber($0.id) }
         $0.flag(
             "duplicate", "Nothing was added, because of `dedup` or `key`. `id` is the earlier job."
         ) { $0.isRepeated }
         $0.optional("replaced", "The ID of the waiting job that this one has replaced.") {
-            $0.replaced?.description
+            $0.replaced.map(QuotedNumber.init)
         }
         $0.include(QueueShapes.home) { $0.home }
     }

@@ -105,7 +105,7 @@ extension QueueEdge {
 
     private static func delivery(in token: String) -> (queue: String, receipt: QueueReceipt)? {
         let parts = token.split(separator: "-", maxSplits: 2)
-        guard parts.count == 3, let receipt = QueueReceipt(parts[0] + "-" + parts[1]),
+        guard parts.count == 3, let receipt = QueueReceipt("\(parts[0])-\(parts[1])"),
             let queue = try? HTTPTarget(String(parts[2].replacing("~", with: "%"))).segments.first
         else { return nil }
         return (queue, receipt)

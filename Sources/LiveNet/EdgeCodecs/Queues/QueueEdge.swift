@@ -114,31 +114,49 @@ extension ServiceMessage {
     var awaitsJob: Bool {
         if case .awaitJob? = command(to: Queues.self) { true } else { false }
     }
-
-    /// True for a receive command that requests a single message.
-    fileprivate var receivesOne: Bool {
-        if case .receive(let options)? = command(to: Queues.self) {
-            options.count == 1
-        } else {
-            false
-        }
-    }
 }
 
 extension QueueReceipt {
     /// The form that clients see, such as `8-9`.
     var text: String { "\(message)-\(delivery)" }
 
-    /// The ack token. Percent-encoding leaves it unchanged, because `a:b` becomes `a~3Ab`.
-    func token(in queue: String) -> String { "\(text)-\(percentEncoded(queue, by: "~"))" }
-
     /// Parses the form of `text`.
-    init?(_ text: Substring) {
-        let (bytes, separator) = (text.utf8, UInt8(ascii: "-"))
-        guard let index = bytes.firstIndex(of: separator), bytes.lastIndex(of: separator) == index,
-            let message = UInt64(text[..<index]),
-            let delivery = UInt64(text[bytes.index(after: index)...])
-        else { return nil }
-        self.init(message: message, delivery: delivery)
+    init?(_ text: String) {
+        func number(_ bytes: Slice<UnsafeRawBufferPointer>) -> UInt64? {
+            UInt64(String(decoding: UnsafeRawBufferPointer(rebasing: bytes), as: UTF8.self))
+        }
+        let receipt = text.withBytes { bytes -> QueueReceipt? in
+            let separator = UInt8(ascii: "-")
+            guard let index = bytes.firstIndex(of: separator),
+                bytes.lastIndex(of: separator) == index,
+                let message = number(bytes[..<index]), let delivery = number(bytes[(index + 1)...])
+            else { return nil }
+            return QueueReceipt(message: message, delivery: delivery)
+        }
+        guard let receipt else { return nil }
+        self = receipt
+    }
+}
+
+/// `QueueReceipt.text` or, with a queue, the ack token. Percent-encoding leaves that unchanged,
+/// because `a:b` becomes `a~3Ab`.
+struct ReceiptText: SchemaValue {
+    static var schema: Schema { .string }
+    let receipt: QueueReceipt
+    var queue: String?
+
+    func appendJSON(to json: inout [UInt8]) {
+        let name = queue.map { percentEncoded($0, by: "~") }
+        json.append(atMost: 2 * ByteCursor.decimalLimit + 4 + (name?.utf8.count ?? 0)) {
+            $0.put("\"")
+            $0.put(decimal: receipt.message)
+            $0.put("-")
+            $0.put(decimal: receipt.delivery)
+            if let name {
+                $0.put("-")
+                $0.put(utf8: name)
+            }
+            $0.put("\"")
+        }
     }
 }

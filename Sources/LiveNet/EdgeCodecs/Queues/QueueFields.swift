@@ -34,7 +34,7 @@ enum QueueFields {
     static let receipt = Field(
         required: "receipt",
         .parsed("the receipt that came with the job", example: "8-9") {
-            QueueReceipt($0.withoutSurroundingSpace[...])
+            QueueReceipt($0.withoutSurroundingSpace)
         }, "Identifies one delivery of a job.")
 
     static let name = FieldType.label.bytes(1...TextRules.maximumName)

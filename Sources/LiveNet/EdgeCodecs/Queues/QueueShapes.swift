@@ -44,14 +44,14 @@ enum QueueShapes {
 
     static let delivery = Shape<(queue: String, job: Delivery)>(named: "Delivery") {
         $0.member("message", message) { $0.job.body.map(RawJSON.init(stored:)) }
-        $0.member("id", id) { "\($0.job.receipt.message)" }
+        $0.member("id", id) { QuotedNumber($0.job.receipt.message) }
         $0.when({ $0.job.receipt.delivery > 0 }) {
             $0.member(
                 "receipt",
                 "Identifies this delivery. Absent with `ack=auto`, and for a dead letter."
-            ) { $0.job.receipt.text }
+            ) { ReceiptText(receipt: $0.job.receipt) }
             $0.member("ack_token", "The receipt for `queue.ackToken`.") {
-                $0.job.receipt.token(in: $0.queue)
+                ReceiptText(receipt: $0.job.receipt, queue: $0.queue)
             }
         }
         $0.member("deliveries", deliveries) { $0.job.count }

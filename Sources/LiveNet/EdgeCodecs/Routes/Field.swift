@@ -11,6 +11,8 @@ public class AnyField: @unchecked Sendable {
     let expectation: String
     /// False if null means that the field is absent.
     let acceptsNull: Bool
+    /// A closure is specialized for its type. A method would look the type up for each value.
+    let parse: (RawValue) throws(HTTPProblem) -> AnyFieldValue
     fileprivate(set) var isRequired = false
     /// The default as JSON.
     fileprivate(set) var defaultText: String?
@@ -36,10 +38,9 @@ public class AnyField: @unchecked Sendable {
         schema = type.schema(description)
         expectation = type.expectation
         acceptsNull = type.acceptsNull
-    }
-
-    func parse(_ raw: RawValue) throws(HTTPProblem) -> AnyFieldValue {
-        preconditionFailure("only a Field can be created")
+        parse = { [parse = type.parse] raw throws(HTTPProblem) in
+            FieldValue(try parse(raw), of: raw.field)
+        }
     }
 
     /// A value other than the default is refused unless `other` has one too.
@@ -76,13 +77,11 @@ public class AnyField: @unchecked Sendable {
 /// A field of a request. A route lists it under the place where clients send it, and the route's
 /// handler gets its validated value as `request[field]`.
 public final class Field<Value: Equatable & Sendable>: AnyField, @unchecked Sendable {
-    private let type: FieldType<Value>
     /// The value if the field is absent; nil if it is required.
     private(set) var fallback: Value?
 
     /// A required field.
     public init(required name: String, _ type: FieldType<Value>, _ description: String) {
-        self.type = type
         super.init(name, of: type, description)
         isRequired = true
     }
@@ -113,10 +112,6 @@ public final class Field<Value: Equatable & Sendable>: AnyField, @unchecked Send
         (original, isRequired) = (other, false)
         return self
     }
-
-    override func parse(_ raw: RawValue) throws(HTTPProblem) -> AnyFieldValue {
-        FieldValue(try type.parse(raw), of: self)
-    }
 }
 
 /// The validated value of a field in one request.
@@ -135,7 +130,7 @@ final class FieldValue<Value: Equatable & Sendable>: AnyFieldValue {
     let value: Value
     override var isDefault: Bool { (field as? Field<Value>)?.fallback == value }
 
-    fileprivate init(_ value: Value, of field: Field<Value>) {
+    fileprivate init(_ value: Value, of field: AnyField) {
         self.value = value
         super.init(field: field)
     }

@@ -37,11 +37,11 @@ public final class HTTPRoute: Sendable {
     private let nameIndex: Int?
     /// The index of the second placeholder.
     private let itemIndex: Int?
+    private let allowsSlash: Bool
     /// The maximum length of the name in bytes. An ack token is longer, because it contains an
     /// encoded queue name.
     private let maxNameBytes: Int
 
-    var firstSegment: String { segments[0] }
     var title: String { "\(method.name) \(path)" }
     /// True for a change whose body can hold nothing but parameters.
     var takesOnlyParameters: Bool { if case .none = body { method != .get } else { false } }
@@ -94,6 +94,7 @@ public final class HTTPRoute: Sendable {
         self.segments = segments
         nameIndex = indexes.first
         itemIndex = indexes.dropFirst().first
+        allowsSlash = indexes.last != segments.count - 1 || segments.first == "images"
         maxNameBytes =
             template.hasSuffix("{ack_token}") ? HTTPTarget.maxSegmentBytes : TextRules.maximumName
     }
@@ -102,12 +103,11 @@ public final class HTTPRoute: Sendable {
     ///
     /// A trailing slash is ignored (`/images/`), except where it could be part of a name.
     func matches(_ requestSegments: [String]) -> Bool {
-        let hasSlash =
-            requestSegments.count == segments.count + 1 && requestSegments[segments.count].isEmpty
-        let endsInName = (itemIndex ?? nameIndex) == segments.count - 1 && firstSegment != "images"
-        guard requestSegments.count == segments.count || hasSlash && !endsInName else {
-            return false
-        }
+        guard
+            requestSegments.count == segments.count
+                || allowsSlash && requestSegments.count == segments.count + 1
+                    && requestSegments[segments.count].isEmpty
+        else { return false }
         for index in segments.indices
         where index != nameIndex && index != itemIndex && segments[index] != requestSegments[index]
         {
@@ -135,8 +135,7 @@ public final class HTTPRoute: Sendable {
 
     /// The names in a path that matches the route.
     func names(in requestSegments: [String]) throws(HTTPProblem) -> (key: String, item: String) {
-        func name(at index: Int?, _ label: String, limit: Int) throws(HTTPProblem) -> String {
-            guard let index, handler != nil else { return "" }
+        func name(at index: Int, _ label: String, limit: Int) throws(HTTPProblem) -> String {
             let name = requestSegments[index]
             // What earlier versions stored under an invalid name can still be deleted.
             let isExempt = method == .delete && index == nameIndex
@@ -148,10 +147,10 @@ public final class HTTPRoute: Sendable {
                     + (isShort ? "a control character. " : "\(name.utf8.count) bytes. ")
                     + "A name has 1 to \(limit) bytes and no control characters.")
         }
-        return (
-            try name(at: nameIndex, "name", limit: maxNameBytes),
-            try name(at: itemIndex, "id", limit: TextRules.maximumName)
-        )
+        guard let nameIndex, handler != nil else { return ("", "") }
+        let key = try name(at: nameIndex, "name", limit: maxNameBytes)
+        guard let itemIndex else { return (key, "") }
+        return (key, try name(at: itemIndex, "id", limit: TextRules.maximumName))
     }
 
     /// A field for each name in the path.

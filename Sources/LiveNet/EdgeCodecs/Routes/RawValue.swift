@@ -38,7 +38,13 @@ struct RawValue {
     func json() throws(HTTPProblem) -> [UInt8] {
         guard case .json(let bytes, let reader) = content else { throw invalid("is not JSON") }
         // The depth limit includes the enclosing object.
-        try parse([UInt8(ascii: "[")] + bytes + [UInt8(ascii: "]")], with: reader)
+        var list: [UInt8] = []
+        list.append(atMost: bytes.count + 2) { list in
+            list.put("[")
+            bytes.withUnsafeBytes { list.put($0) }
+            list.put("]")
+        }
+        try parse(list, with: reader)
         return Self.compact(bytes)
     }
 
@@ -113,7 +119,8 @@ struct RawValue {
     private static func compact(_ bytes: ArraySlice<UInt8>) -> [UInt8] {
         let copy = Array(bytes)
         let kind = JSONKind(firstByte: copy[0])
-        return kind == .array || kind == .object ? JSONScanner(copy).compact(copy.indices) : copy
+        return (kind == .array || kind == .object) && copy.contains { $0 <= 0x20 }
+            ? JSONScanner(copy).compact(copy.indices) : copy
     }
 }
 
@@ -157,8 +164,12 @@ extension String {
     /// The text without the spaces and line ends that a file or a pipe leaves around it.
     public var withoutSurroundingSpace: String {
         func isText(_ byte: UInt8) -> Bool { byte != 0x20 && !(0x09...0x0D).contains(byte) }
-        guard let first = utf8.firstIndex(where: isText), let last = utf8.lastIndex(where: isText)
-        else { return "" }
-        return String(decoding: utf8[first...last], as: UTF8.self)
+        return withBytes { bytes in
+            guard let first = bytes.firstIndex(where: isText),
+                let last = bytes.lastIndex(where: isText)
+            else { return "" }
+            return last - first + 1 == bytes.count
+                ? self : String(decoding: bytes[first...last], as: UTF8.self)
+        }
     }
 }

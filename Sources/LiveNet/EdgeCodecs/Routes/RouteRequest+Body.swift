@@ -1,9 +1,9 @@
 extension RouteRequest {
     typealias Member = (name: String, value: RawValue.Content)
 
-    func readBody(of request: HTTPRequest) throws(HTTPProblem) {
+    func readBody(of request: HTTPRequest, _ route: HTTPRoute) throws(HTTPProblem) {
         var body = request.body
-        if body.starts(with: "\u{FEFF}".utf8) { body.removeFirst(3) }
+        if body.first == 0xEF, body.starts(with: "\u{FEFF}".utf8) { body.removeFirst(3) }
         switch route.body {
         case .ignored: break
         case .bytes(let type, _) where request.fields.mediaType == type:
@@ -18,31 +18,46 @@ extension RouteRequest {
             do throws(JSONError) {
                 try context.reader.parse(body)
             } catch {
-                throw unreadable(body, request.fields, "\(error)")
+                throw unreadable(body, request.fields, route, "\(error)")
             }
-            guard context.reader.root == .object else { throw unreadable(body, request.fields) }
+            guard context.reader.root == .object else {
+                throw unreadable(body, request.fields, route)
+            }
             data = body
         case .none, .optional:
             guard !body.isEmpty, !Self.isBlank(body) else { return }
-            guard let members = members(of: body) ?? Self.form(body, request.fields) else {
-                throw unreadable(body, request.fields)
+            guard try !read(object: body, route) else { return }
+            guard let members = Self.form(body, request.fields) else {
+                throw unreadable(body, request.fields, route)
             }
-            try read(members, inBody: true)
+            try read(members.indices, route, inBody: true) { members[$0] }
         case .object(_, _, let repair):
-            guard let members = members(of: body) ?? repair?(body).flatMap(members(of:)) else {
-                throw unreadable(body, request.fields)
+            guard try !read(object: body, route) else { return }
+            guard let repaired = repair?(body), try read(object: repaired, route) else {
+                throw unreadable(body, request.fields, route)
             }
-            try read(members, inBody: true)
         }
     }
 
+    /// Returns false, without reading anything, unless the body is a JSON object.
+    private func read(object body: [UInt8], _ route: HTTPRoute) throws(HTTPProblem) -> Bool {
+        var scanner = JSONScanner(body)
+        guard let found = (try? scanner.members()) ?? nil, scanner.isAtEnd else { return false }
+        try read(found.indices, route, inBody: true) {
+            (found[$0].name, .json(body[found[$0].value], context.reader))
+        }
+        return true
+    }
+
     /// Reads the members of a body, or those of an operation.
-    func read(_ members: [Member], inBody: Bool) throws(HTTPProblem) {
+    func read(_ positions: Range<Int>, _ route: HTTPRoute, inBody: Bool, _ member: (Int) -> Member)
+        throws(HTTPProblem)
+    {
         let fields = inBody ? route.memberFields : route.operationFields
         let bodyFieldCount = inBody ? route.body.fields.count : 0
-        lazy var known = fields.map(\.memberName)
-        lazy var echoed = inBody ? echoedNames(among: members, known) : []
-        for (name, value) in members {
+        var names: (known: [String], echoed: [String])?
+        for position in positions {
+            let (name, value) = member(position)
             let isNull =
                 if case .json(let bytes, _) = value { bytes.first == UInt8(ascii: "n") } else {
                     false
@@ -50,6 +65,11 @@ extension RouteRequest {
             var index = fields.firstIndex { $0.memberName == name }
             if index == nil {
                 try context.counts.addName()
+                let known = names?.known ?? fields.map(\.memberName)
+                let echoed =
+                    names?.echoed
+                    ?? (inBody ? echoedNames(among: positions.map(member), known, route) : [])
+                names = (known, echoed)
                 let meaning = FieldNames.meaning(of: name, among: known, echoed: echoed)
                 if case .known(let name) = meaning {
                     index = known.firstIndex(of: name)
@@ -57,7 +77,7 @@ extension RouteRequest {
                     // Without the name, a request might remove all messages instead of one.
                     let isRisky = inBody && route.takesOnlyParameters && !echoed.contains(name)
                     guard meaning == .ignorable, !isRisky else {
-                        throw unknown(name, among: fields)
+                        throw unknown(name, among: fields, route)
                     }
                     ignoredNames.append(name)
                 }
@@ -70,7 +90,9 @@ extension RouteRequest {
     }
 
     /// The names that are harmless because the client has sent a response back.
-    private func echoedNames(among members: [Member], _ known: [String]) -> [String] {
+    private func echoedNames(among members: [Member], _ known: [String], _ route: HTTPRoute)
+        -> [String]
+    {
         func isSent(_ name: String) -> Bool { members.contains { $0.name == name } }
         guard let response = route.responses[0].content.first?.schema.properties else { return [] }
         // A single field of the response, such as `count`, would be meant as a parameter.
@@ -84,7 +106,9 @@ extension RouteRequest {
             + (isDelivery ? QueueShapes.delivery.properties.all.map(\.name) : [])
     }
 
-    private func unknown(_ name: String, among fields: [AnyField]) -> HTTPProblem {
+    private func unknown(_ name: String, among fields: [AnyField], _ route: HTTPRoute)
+        -> HTTPProblem
+    {
         .invalid(
             "body",
             "\"\(name.prefix(ChatJSON.maximumEcho))\" is not understood by \(route.title), and without "
@@ -101,12 +125,6 @@ extension RouteRequest {
         }
     }
 
-    private func members(of body: [UInt8]) -> [Member]? {
-        var scanner = JSONScanner(body)
-        guard let members = (try? scanner.members()) ?? nil, scanner.isAtEnd else { return nil }
-        return members.map { ($0.name, .json(body[$0.value], context.reader)) }
-    }
-
     /// The fields of a form, such as `ttl=60&owner=ann`. `curl -d` gives JSON the type of a form too.
     private static func form(_ body: [UInt8], _ headers: HTTPFields) -> [Member]? {
         guard headers.mediaType == "application/x-www-form-urlencoded",
@@ -121,7 +139,9 @@ extension RouteRequest {
     }
 
     /// Explains to the client why the body is not a JSON object.
-    private func unreadable(_ body: [UInt8], _ headers: HTTPFields, _ error: String? = nil)
+    private func unreadable(
+        _ body: [UInt8], _ headers: HTTPFields, _ route: HTTPRoute, _ error: String? = nil
+    )
         -> HTTPProblem
     {
         var reason = error

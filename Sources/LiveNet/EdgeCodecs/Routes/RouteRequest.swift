@@ -8,26 +8,27 @@
 /// Clients send the same field in the query, a header field or the body, and spell its name in many
 /// ways (`FieldNames`). Any field may restrict the request, so what cannot be read is refused. A
 /// field that is unknown but harmless, or that the handler does not use, is listed in the response.
+///
+/// A thread reads all of its requests with one instance, so a handler must not keep it.
 public final class RouteRequest {
     /// What the operations of a batch or bulk share with it.
-    struct Context {
+    final class Context {
         let reader: JSONReader
         /// The node that received the request, if there is one.
-        let host: (any HTTPHost)?
-        let counts = ParseCounts()
+        var host: (any HTTPHost)?
+        var counts = ParseCounts()
 
-        init(_ reader: JSONReader, at host: (any HTTPHost)? = nil) {
-            self.reader = reader
-            self.host = host
-        }
+        init(_ reader: JSONReader) { self.reader = reader }
     }
 
-    let route: HTTPRoute
     let context: Context
+    /// The router parses each target into this one.
+    var target = HTTPTarget()
+    private(set) var routeID = ""
     /// The name in the path, for example that of a lock.
-    let key: String
+    private(set) var key = ""
     /// The second name in the path, for example the ID of a schedule; empty if the route has none.
-    let item: String
+    private(set) var item = ""
     /// The JSON object of a route with `HTTPBody.data`.
     var data: [UInt8] = []
     /// The announced length of a body with `HTTPBody.bytes`, which is streamed later.
@@ -38,30 +39,44 @@ public final class RouteRequest {
     /// The invalid fields that matter only together with another one.
     private var deferred: [(field: AnyField, problem: HTTPProblem)] = []
 
+    public init(_ reader: JSONReader) { context = Context(reader) }
+
+    /// For an operation of a batch or bulk.
+    init(within outer: RouteRequest) { context = outer.context }
+
+    /// Reads a request that the node answers itself.
+    public convenience init(_ request: HTTPRequest, to route: HTTPRoute) throws(HTTPProblem) {
+        self.init(JSONReader())
+        try read(request, try HTTPTarget(sent: request.target), to: route)
+    }
+
     /// `members` are those of an operation of a batch or bulk, other than its method, path and body.
-    init(
-        _ request: HTTPRequest, _ target: HTTPTarget, to route: HTTPRoute, in context: Context,
+    func read(
+        _ request: HTTPRequest, _ target: HTTPTarget, to route: HTTPRoute,
         members: [RequestParameter] = []
     ) throws(HTTPProblem) {
-        self.route = route
-        self.context = context
+        routeID = route.id
         (key, item) = try route.names(in: target.segments)
-        for parameter in target.query { try read(parameter) }
+        for parameter in target.query { try read(parameter, route) }
         if !members.isEmpty {
-            try read(members.map { ($0.name, .json($0.value[...], context.reader)) }, inBody: false)
+            try read(members.indices, route, inBody: false) {
+                (members[$0].name, .json(members[$0].value[...], context.reader))
+            }
         }
-        try readBody(of: request)
-        if request.fields.count > 0 { try read(request.fields) }
-        try checkRelations()
+        try readBody(of: request, route)
+        if request.fields.count > 0 { try read(request.fields, route) }
+        try checkRelations(route)
         for (index, field) in route.pathFields {
             try add(RawValue(field: field, content: .text(target.segments[index])))
         }
     }
 
-    /// Reads a request that the node answers itself.
-    public convenience init(_ request: HTTPRequest, to route: HTTPRoute) throws(HTTPProblem) {
-        let target = try HTTPTarget(sent: request.target)
-        try self.init(request, target, to: route, in: Context(JSONReader()))
+    /// Forgets the request. It must be called before the next `read`, also after a refusal.
+    func reset() {
+        (context.host, context.counts, dataLength) = (nil, ParseCounts(), 0)
+        while !values.isEmpty { values.removeLast() }
+        if !data.isEmpty { data = [] }
+        if !ignoredNames.isEmpty || !deferred.isEmpty { (ignoredNames, deferred) = ([], []) }
     }
 
     // MARK: Values
@@ -74,7 +89,7 @@ public final class RouteRequest {
             return unsafeDowncast(found, to: FieldValue<Value>.self).value
         }
         guard let fallback = field.fallback else {
-            preconditionFailure("\(route.id) does not declare \(field.name)")
+            preconditionFailure("\(routeID) does not declare \(field.name)")
         }
         return fallback
     }
@@ -85,6 +100,7 @@ public final class RouteRequest {
     /// The names for the response's `ignored`, once the handler has run. Header fields are left out,
     /// because libraries and proxies add them to every request.
     var unusedNames: [String] {
+        guard !values.isEmpty || !ignoredNames.isEmpty else { return [] }
         var names = ignoredNames
         for (_, value) in values where !value.wasUsed && value.field.name == value.field.memberName
         {
@@ -121,7 +137,7 @@ public final class RouteRequest {
         throw .invalid("parameter", "\(subject) differ: one is \(raw.excerpt). Send only one.")
     }
 
-    private func read(_ parameter: HTTPParameter) throws(HTTPProblem) {
+    private func read(_ parameter: HTTPParameter, _ route: HTTPRoute) throws(HTTPProblem) {
         let sent = parameter.name.asName
         // Clients add names that start with `_` only to bypass caches.
         guard sent.utf8.first != UInt8(ascii: "_") else { return }
@@ -147,17 +163,18 @@ public final class RouteRequest {
                 + (isInBody ? "Send it in the body." : Self.hint(accepted: route.query)))
     }
 
-    private func read(_ headers: HTTPFields) throws(HTTPProblem) {
-        for (spelling, field) in route.headerSpellings {
-            let lines = headers.values(spelled: spelling)
+    private func read(_ headers: HTTPFields, _ route: HTTPRoute) throws(HTTPProblem) {
+        for index in route.headerSpellings.indices {
+            let lines = headers.values(spelled: route.headerSpellings[index].spelling)
             if lines.isEmpty { continue }
+            let field = route.headerSpellings[index].field
             for line in lines.count > 1 && field.isList ? [lines.joined(separator: ",")] : lines {
                 try add(RawValue(field: field, content: .text(line)))
             }
         }
     }
 
-    private func checkRelations() throws(HTTPProblem) {
+    private func checkRelations(_ route: HTTPRoute) throws(HTTPProblem) {
         func isSet(_ field: AnyField) -> Bool { value(of: field)?.isDefault == false }
         for field in route.requiredFields where value(of: field) == nil {
             guard field.isRequired || context.host?.requiresTokens == false else { continue }

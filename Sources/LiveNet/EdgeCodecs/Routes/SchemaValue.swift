@@ -20,30 +20,62 @@ extension Array: SchemaValue where Element: SchemaValue {
 
 extension NodeID: SchemaValue {
     public static var schema: Schema { .string }
-    public func appendJSON(to json: inout [UInt8]) { description.appendJSON(to: &json) }
+    public func appendJSON(to json: inout [UInt8]) {
+        guard rawValue == number else { return description.appendJSON(to: &json) }
+        json.append(atMost: ByteCursor.decimalLimit + 6) {
+            $0.put("\"node")
+            $0.put(decimal: UInt64(number))
+            $0.put("\"")
+        }
+    }
 }
 
 /// In seconds.
 extension Interval: SchemaValue {
     public static var schema: Schema { .number }
-    public func appendJSON(to json: inout [UInt8]) { json += secondsText(self).utf8 }
+    public func appendJSON(to json: inout [UInt8]) {
+        let (seconds, fraction) = milliseconds.magnitude.quotientAndRemainder(dividingBy: 1_000)
+        json.append(atMost: ByteCursor.decimalLimit + 5) {
+            if milliseconds < 0 { $0.put("-") }
+            $0.put(decimal: UInt64(seconds))
+            guard fraction > 0 else { return }
+            $0.put(".")
+            $0.put(decimal: UInt64(fraction), width: 3)
+        }
+    }
+}
+
+/// A number in quotes, such as an ID, which may be too large for a client's numbers.
+struct QuotedNumber: SchemaValue {
+    static var schema: Schema { .string }
+    private let number: UInt64
+
+    init(_ number: UInt64) { self.number = number }
+
+    func appendJSON(to json: inout [UInt8]) {
+        json.append(atMost: ByteCursor.decimalLimit + 2) {
+            $0.put("\"")
+            $0.put(decimal: number)
+            $0.put("\"")
+        }
+    }
 }
 
 /// Bytes that are JSON already.
 struct RawJSON: SchemaValue {
     static var schema: Schema { .any }
     private let bytes: [UInt8]
+    private var isChecked = true
 
     init(_ bytes: [UInt8]) { self.bytes = bytes }
     init(_ text: String) { bytes = Array(text.utf8) }
 
     /// Earlier versions stored messages and values that are not JSON. Those become a string, so that
     /// they cannot break the response.
-    init(stored bytes: [UInt8]) {
-        self.bytes =
-            JSONSyntax.isValue(bytes)
-            ? bytes : Array(Schema.literal(String(decoding: bytes, as: UTF8.self)).utf8)
-    }
+    init(stored bytes: [UInt8]) { (self.bytes, isChecked) = (bytes, false) }
 
-    func appendJSON(to json: inout [UInt8]) { json += bytes }
+    func appendJSON(to json: inout [UInt8]) {
+        if isChecked || JSONSyntax.isValue(bytes) { return json.append(bytes: bytes) }
+        json += Schema.literal(String(decoding: bytes, as: UTF8.self)).utf8
+    }
 }

@@ -7,39 +7,46 @@ public enum ServiceRoutes {
     public static let all: [Element] = serviceEdges.flatMap { edge in edge.routes.map { ($0, edge) }
     }
 
-    /// The routes by first path segment. HEAD routes come first, because GET routes also match
-    /// HEAD.
-    private static let table: [String: [Element]] = Dictionary(grouping: all) {
-        $0.route.firstSegment
-    }
-    .mapValues { $0.sorted { $0.route.method == .head && $1.route.method != .head } }
-
-    /// The routes that share the target's first segment.
-    static func candidates(_ target: HTTPTarget) -> [Element] {
-        target.segments.first.flatMap { table[$0] } ?? []
+    /// The routes by the first byte of their first segment. HEAD routes come first, because GET
+    /// routes also match HEAD.
+    private static let table: [[Element]] = (0...UInt8.max).map { byte in
+        all.filter { $0.route.segments[0].utf8.first == byte }
+            .sorted { $0.route.method == .head && $1.route.method != .head }
     }
 
-    /// Finds the service request for an HTTP request. If no route matches, returns the methods that
-    /// the path allows. `members` are those of an operation in a batch or bulk.
+    /// The routes that may match the target.
+    @inline(__always)
+    private static func candidates(_ target: HTTPTarget) -> [Element] {
+        table[Int(target.segments.first?.utf8.first ?? 0)]
+    }
+
+    /// Finds the service request for an HTTP request; nil if no route matches. `members` are those
+    /// of an operation in a batch or bulk.
     static func match(
-        _ request: HTTPRequest, _ target: HTTPTarget, in context: RouteRequest.Context,
+        _ request: HTTPRequest, _ target: HTTPTarget, into read: RouteRequest,
         members: [RequestParameter] = []
-    ) throws(HTTPProblem) -> (request: ServiceRequest?, allowed: [HTTPMethod]) {
+    ) throws(HTTPProblem) -> ServiceRequest? {
         let routes = candidates(target)
-        for (route, edge) in routes where route.method.serves(request.method) {
+        for index in routes.indices where routes[index].route.method.serves(request.method) {
+            let (route, edge) = routes[index]
             guard route.matches(target.segments), let handler = route.handler else { continue }
-            let read = try RouteRequest(request, target, to: route, in: context, members: members)
-            if edge.service == Bulk.service { return (try BulkEdge.request(read), []) }
-            return (try ServiceRequest(try handler(read), edge, read), [])
+            try read.read(request, target, to: route, members: members)
+            if edge.service == Bulk.service { return try BulkEdge.request(read) }
+            return try ServiceRequest(try handler(read), edge, read)
         }
-        return (nil, routes.map(\.route).filter { $0.matches(target.segments) }.map(\.method))
+        return nil
     }
 
     /// The same for a request that no node has received.
     public static func match(
         _ request: HTTPRequest, _ target: HTTPTarget, _ reader: JSONReader
-    ) throws(HTTPProblem) -> (request: ServiceRequest?, allowed: [HTTPMethod]) {
-        try match(request, target, in: RouteRequest.Context(reader))
+    ) throws(HTTPProblem) -> ServiceRequest? {
+        try match(request, target, into: RouteRequest(reader))
+    }
+
+    /// The methods that a path allows.
+    static func methods(at target: HTTPTarget) -> [HTTPMethod] {
+        candidates(target).map(\.route).filter { $0.matches(target.segments) }.map(\.method)
     }
 
     /// A hint for an unmatched path, if the likely cause is a name with unescaped slashes;

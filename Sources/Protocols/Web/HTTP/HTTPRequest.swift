@@ -128,15 +128,22 @@ public struct HTTPParameter: Equatable, Sendable {
 /// control characters are accepted here: the caller must check names by its own rules.
 public struct HTTPTarget: Equatable, Sendable {
     /// The path's segments; `/` has none and `/a/` ends in an empty one.
-    public var segments: [String]
+    public var segments: [String] = []
     /// The query's parameters in order; `+` stands for a space.
-    public var query: [HTTPParameter]
+    public var query: [HTTPParameter] = []
 
     /// Throws `badTarget` if the percent-encoding is invalid or does not decode to UTF-8.
     public init(_ target: String) throws(HTTP1Error) {
+        try parse(target)
+    }
+
+    package init() {}
+
+    /// Replaces the target, and reuses its arrays.
+    package mutating func parse(_ target: String) throws(HTTP1Error) {
         var target = target
-        segments = []
-        query = []
+        while !segments.isEmpty { segments.removeLast() }
+        while !query.isEmpty { query.removeLast() }
         guard target.withUTF8({ read($0) }) else { throw .badTarget }
     }
 
