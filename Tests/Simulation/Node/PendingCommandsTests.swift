@@ -12,7 +12,7 @@ struct PendingCommandsTests {
         var (table, model) = (PendingCommands(), OrderedMap<UInt64, PendingCommand>())
         var (last, differences) = (UInt64(0), 0)
         for _ in 0..<4_000 {
-            if model.count < 2 || prng.below(40) >= model.count {
+            if model.count < 2 || Int(prng.below(40)) >= model.count {
                 last += prng.below(4) == 0 ? 3 : 1
                 let command = PendingCommand(
                     operation: .keepAlive, work: Int(last), deadline: .zero)
@@ -21,12 +21,13 @@ struct PendingCommandsTests {
             } else {
                 // With an odd seed, the first command stays.
                 let numbers = Array(model.map(\.key).dropFirst(seed % 2))
-                let number = numbers[prng.below(3) == 0 ? prng.below(numbers.count) : 0]
+                let number = numbers[
+                    prng.below(3) == 0 ? Int(prng.below(UInt64(numbers.count))) : 0]
                 if table.remove(existing: number) != model.removeValue(forKey: number) {
                     differences += 1
                 }
             }
-            let probe = UInt64(max(0, Int(last) + 2 - prng.below(60)))
+            let probe = UInt64(max(0, Int(last) + 2 - Int(prng.below(60))))
             let next = model.first { $0.key > probe }?.key
             if table[probe] != model[probe] || table.number(after: probe) != next
                 || table.last?.key != model.lastKey
