@@ -3,7 +3,7 @@
 extension [UInt8] {
     @inlinable @inline(__always)
     public mutating func text(_ literal: StaticString) {
-        literal.withUTF8Buffer { append(contentsOf: $0) }
+        literal.withUTF8Buffer { append(bytes: UnsafeRawBufferPointer($0)) }
     }
 
     /// Appends a literal followed by a JSON value.
@@ -42,25 +42,5 @@ extension String {
 
     package func zeroPadded(to width: Int) -> String {
         String(repeating: "0", count: Swift.max(0, width - utf8.count)) + self
-    }
-}
-
-extension UniqueID: JSONValue {
-    public func appendJSON(to json: inout [UInt8]) {
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 38) { out in
-            out[0] = 0x22
-            write(to: UnsafeMutableBufferPointer(rebasing: out[1..<37]))
-            out[37] = 0x22
-            json.append(contentsOf: UnsafeBufferPointer(out))
-        }
-    }
-}
-
-extension WallTime: JSONValue {
-    /// Appends the time as a string: `"2026-01-02T03:04:05.678+00:00"`.
-    public func appendJSON(to json: inout [UInt8]) {
-        json.append(0x22)
-        CivilTime(self).append(to: &json)
-        json.append(0x22)
     }
 }

@@ -57,7 +57,7 @@ extension Chat {
             let new = MessageSubmission(
                 room: room, user: user, connection: .guest, id: origin.id, draft: draft,
                 at: origin.at)
-            let message = try rooms.append(new, limits: limits(of: entry), &entry)
+            let message = try rooms.append(SubmissionView(new), limits: limits(of: entry), &entry)
             return .published(id: message.id, sequence: message.sequence, at: message.at)
         case .edit(let sequence, let edit):
             return try changeMessage(sequence, in: room, edit, command, &entry)

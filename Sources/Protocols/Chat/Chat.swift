@@ -78,13 +78,37 @@ public struct Chat: Service {
     public mutating func apply(
         encoded command: EncodedCommand, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ServiceReply {
-        let decoded: ChatCommand = try command.decoded()
         let before = entry.isMetered ? byteCount : 0
-        guard case .done(let answer) = try apply(decoded, to: command.key, &entry) else {
+        guard case .done(let answer) = try execute(encoded: command, &entry)
+        else {
             return .waiting
         }
         if entry.isMetered { entry.meter(byteCount - before, of: Chat.number, keys: [TextKey("")]) }
         return entry.reply(answer, isSuccess: Chat.isSuccess(answer))
+    }
+
+    /// A message goes from the command's bytes into its room, without becoming a `ChatCommand`.
+    @inline(__always)
+    private mutating func execute(
+        encoded command: EncodedCommand, _ entry: inout AppliedEntry
+    ) throws(Refusal) -> Reply<ChatAnswer> {
+        var reader = command.body
+        guard let tag = try? reader.byte(), let kind = SubmissionView.Kind(rawValue: tag) else {
+            return try apply(command.decoded(), to: command.key, &entry)
+        }
+        let new: SubmissionView
+        do { new = try SubmissionView(kind, from: &reader) } catch { throw .malformed }
+        guard reader.isAtEnd else { throw .malformed }
+        return .done(try send(new, &entry))
+    }
+
+    @inline(__always)
+    private mutating func send(
+        _ new: borrowing SubmissionView, _ entry: inout AppliedEntry
+    ) throws(Refusal) -> ChatAnswer {
+        let feature = MessageDraft.feature(data: new.data, marksRead: new.marksRead)
+        guard feature.version <= max(entry.version, 1) else { throw .malformed }
+        return try rooms.send(new, via: entry.ticket.session, limits: limits(of: entry), &entry)
     }
 
     /// Executes a command. Only `room` uses the key; the other commands name their rooms.
@@ -119,9 +143,7 @@ public struct Chat: Service {
             if ended.count >= entry.maxEndedMemberships, let last = ended.last {
                 return .done(.left(room: last.room))
             }
-        case .send(let submission):
-            return .done(
-                try rooms.send(submission, via: session, limits: limits(of: entry), &entry))
+        case .send(let submission): return .done(try send(SubmissionView(submission), &entry))
         case .deleteRoom(let request):
             return .done(try rooms.beginDeletion(request, via: session, &entry))
         case .decideDeletion(let room, let transaction, let verdict):

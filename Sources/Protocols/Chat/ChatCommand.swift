@@ -29,12 +29,20 @@ public enum ChatCommand: Wire {
 
     func isSupported(by version: UInt32) -> Bool {
         switch self {
-        case .send(let submission): submission.draft.feature.version <= max(version, 1)
+        case .send: true  // `Chat.send` checks its fields.
         case .joinAsModerator: RoomCommand.since <= version
         case .room(let command): command.since <= version
         case .createRoom, .join, .leave, .disconnect, .deleteRoom, .decideDeletion,
             .setHistoryLimits, .federation:
             true
+        }
+    }
+
+    public var encodedSizeHint: Int {
+        switch self {
+        case .send(let new): 8 + new.maxEncodedSize + (new.draft.data?.count ?? 0)
+        case .room(let command): 120 + (command.draft?.payloadBytes ?? 0)
+        default: 56
         }
     }
 
@@ -74,22 +82,12 @@ public enum ChatCommand: Wire {
         case 2: self = try reader.read(Self.join)
         case 3: self = try reader.read(Self.leave)
         case 4: self = try reader.read(Self.disconnect)
-        case 5: self = try reader.read(Self.send)
         case 6: self = try reader.read(Self.deleteRoom)
         case 7: self = try reader.read(Self.decideDeletion)
         case 8: self = try reader.read(Self.setHistoryLimits)
         case 9: self = try reader.read(Self.federation)
-        case 10:
-            var submission = try MessageSubmission(from: &reader)
-            submission.draft.data = try reader.byteString()
-            self = .send(submission)
         case 11: self = try reader.read(Self.joinAsModerator)
         case 12: self = try reader.read(Self.room)
-        case 13:
-            var submission = try MessageSubmission(from: &reader)
-            submission.draft.data = try reader.read()
-            submission.draft.marksRead = true
-            self = .send(submission)
         case 14:
             var command = try RoomCommand(from: &reader)
             command.draft?.marksRead = true
@@ -104,7 +102,9 @@ public enum ChatCommand: Wire {
             (command.roles, command.data) = (try reader.read(), try reader.read())
             guard case .create = command.action, command.data != nil else { throw .malformed }
             self = .room(command)
-        default: throw .malformed
+        case let tag:
+            guard let kind = SubmissionView.Kind(rawValue: tag) else { throw .malformed }
+            self = .send(try SubmissionView(kind, from: &reader).decoded)
         }
     }
 }

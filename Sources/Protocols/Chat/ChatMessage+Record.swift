@@ -9,12 +9,16 @@
 // edit is deleted, or lost if its revision is 0.
 extension ChatMessage {
     @inline(__always)
-    func writeRecord(to writer: inout ByteWriter) {
+    func appendRecord(to bytes: inout [UInt8]) {
+        guard !isPlain else { return bytes.append(bytes: record) }
+        // Lend the bytes to the writer to avoid a copy.
+        var writer = ByteWriter(capacity: 0)
+        swap(&writer.bytes, &bytes)
+        defer { swap(&writer.bytes, &bytes) }
         writer.write(fields: id, at)
-        guard !isPlain else { return writer.write(fields: user, content) }
         if revision == 0, let data {
             writer.writeExtensionMarker()
-            return writer.write(fields: user, content, data)
+            return writer.write(fields: userText, contentText, data)
         }
         writer.bytes += [0x01, changedBy == nil ? 0xFE : 0xFD]
         writer.write(fields: revision, isLost ? "" : user, isDeleted ? "" : content, data, editedAt)
@@ -27,7 +31,8 @@ extension ChatMessage {
         let marker = try reader.changeMarker()
         let hasData = try reader.skipExtensionMarker()
         self.init(
-            id: id, sequence: sequence, user: try reader.string(), content: try reader.string(),
+            id: id, sequence: sequence, user: try TextSlice(from: &reader),
+            content: try reader.read(),
             at: at)
         if hasData { data = try reader.byteString() }
         guard let (revision, isByAnother) = marker else { return }

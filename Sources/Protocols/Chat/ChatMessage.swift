@@ -1,14 +1,18 @@
 /// One message of a room's history, in its current state.
+///
+/// A node only stores a message and passes it on, so it stays encoded. Reading `user` or `content`
+/// creates a string.
 public struct ChatMessage: Equatable, Sendable {
-    public var id: UniqueID
     /// The position in the room's history, from 1 and without gaps.
     public var sequence: UInt64
-    public var user: String
-    public var content: String
-    /// For display only.
-    public var at: WallTime
-    private var box: Box?
+    /// ID, time, user and content, as a `HistoryBlock` stores them for a plain message.
+    @usableFromInline private(set) var record: [UInt8] = []
+    @usableFromInline private(set) var userLength: UInt32 = 0
+    @usableFromInline private(set) var contentLength: UInt32 = 0
+    private var box: Box<Details>?
 
+    /// The size of the ID and the time.
+    @inlinable static var headerBytes: Int { 24 }
     /// The content of every deleted message.
     public static let deletedContent = "[deleted]"
     /// The user and the content of every lost message.
@@ -25,22 +29,72 @@ public struct ChatMessage: Equatable, Sendable {
         var changedBy: String?
     }
 
-    /// Keeps a plain message small: it is copied many times on its way to the clients.
-    private indirect enum Box: Equatable, Sendable {
-        case details(Details)
+    public init(id: UniqueID, sequence: UInt64, user: String, content: String, at: WallTime) {
+        self.sequence = sequence
+        setRecord(id, at, user, content)
     }
 
-    public init(id: UniqueID, sequence: UInt64, user: String, content: String, at: WallTime) {
-        self.id = id
+    @inline(__always)
+    init(id: UniqueID, sequence: UInt64, user: TextSlice, content: TextSlice, at: WallTime) {
         self.sequence = sequence
-        self.user = user
-        self.content = content
-        self.at = at
+        user.withBytes { user in content.withBytes { setRecord(id, at, user, $0) } }
     }
+
+    private mutating func setRecord(
+        _ id: UniqueID, _ at: WallTime, _ user: String, _ content: String
+    ) {
+        user.withBytes { user in content.withBytes { setRecord(id, at, user, $0) } }
+    }
+
+    private mutating func setRecord(
+        _ id: UniqueID, _ at: WallTime, _ user: UnsafeRawBufferPointer,
+        _ content: UnsafeRawBufferPointer
+    ) {
+        (userLength, contentLength) = (UInt32(user.count), UInt32(content.count))
+        record = [UInt8](atMost: Self.headerBytes + ByteCursor.varintLimit + textBytes) {
+            $0.put(id)
+            $0.put(fixed: at.milliseconds)
+            $0.put(prefixed: user)
+            $0.put(prefixed: content)
+        }
+    }
+
+    public var id: UniqueID {
+        get { UniqueID(high: record.load64(at: 0), low: record.load64(at: 8)) }
+        set { setRecord(newValue, at, user, content) }
+    }
+
+    /// For display only.
+    public var at: WallTime {
+        get { WallTime(milliseconds: Int64(bitPattern: record.load64(at: 16))) }
+        set { setRecord(id, newValue, user, content) }
+    }
+
+    public var user: String {
+        get { userText.string }
+        set { setRecord(id, at, newValue, content) }
+    }
+
+    public var content: String {
+        get { contentText.string }
+        set { setRecord(id, at, user, newValue) }
+    }
+
+    @inlinable package var userText: TextSlice {
+        let start = Self.headerBytes + ByteWriter.length(of: UInt64(userLength))
+        return TextSlice(record, in: start..<start + Int(userLength))
+    }
+
+    @inlinable package var contentText: TextSlice {
+        TextSlice(record, in: record.count - Int(contentLength)..<record.count)
+    }
+
+    /// The size of the user's name and the content.
+    @inlinable package var textBytes: Int { Int(userLength) + Int(contentLength) }
 
     fileprivate var details: Details {
-        get { if case .details(let details)? = box { details } else { Details() } }
-        set { box = newValue == Details() ? nil : .details(newValue) }
+        get { box?.value ?? Details() }
+        set { box = newValue == Details() ? nil : Box(newValue) }
     }
 
     /// True if the message has no data, and was neither edited nor deleted.
@@ -91,11 +145,11 @@ public struct ChatMessage: Equatable, Sendable {
 
     /// The message with only its current text, as other clusters receive it.
     public var plain: ChatMessage {
-        ChatMessage(id: id, sequence: sequence, user: user, content: content, at: at)
+        ChatMessage(id: id, sequence: sequence, user: userText, content: contentText, at: at)
     }
 
     /// The size of the content and the data.
-    public var payloadBytes: Int { content.utf8.count + (isPlain ? 0 : data?.count ?? 0) }
+    public var payloadBytes: Int { Int(contentLength) + (isPlain ? 0 : data?.count ?? 0) }
 
     /// True for a JSON value within the size limit. Its depth is limited too, so that a client's
     /// parser accepts the messages that contain it.
@@ -108,14 +162,39 @@ public struct ChatMessage: Equatable, Sendable {
     }
 
     private static let maximumDataDepth = 24
+
+    /// Texts with different bytes can still be equal strings.
+    public static func == (a: ChatMessage, b: ChatMessage) -> Bool {
+        a.sequence == b.sequence && a.id == b.id && a.at == b.at && a.box == b.box
+            && (a.userText == b.userText || a.user == b.user)
+            && (a.contentText == b.contentText || a.content == b.content)
+    }
+}
+
+extension ChatMessage: CustomReflectable {
+    /// Traces and failed tests show the fields instead of the record.
+    public var customMirror: Mirror {
+        let fields: KeyValuePairs<String, Any> = [
+            "id": id, "sequence": sequence, "user": user, "content": content, "at": at,
+            "details": box?.value as Any,
+        ]
+        return Mirror(self, children: fields, displayStyle: .struct)
+    }
 }
 
 extension ChatMessage: Wire {
     public func write(to writer: inout ByteWriter) {
-        guard !isPlain else { return writer.write(fields: id, sequence, user, content, at) }
+        guard !isPlain else {
+            return writer.bytes.append(atMost: record.count + ByteCursor.varintLimit) {
+                $0.put(id)
+                $0.put(varint: sequence)
+                $0.put(record, in: Self.headerBytes..<record.count)
+                $0.put(fixed: at.milliseconds)
+            }
+        }
         writer.write(fields: id, sequence)
         writer.writeExtensionMarker()
-        writer.write(fields: user, content, at, data, revision, editedAt)
+        writer.write(fields: userText, contentText, at, data, revision, editedAt)
         // This byte was only `isDeleted` before messages had `changedBy`.
         writer.write(byte: (isDeleted ? 1 : 0) | (changedBy == nil ? 0 : 2))
         if let changedBy { writer.write(changedBy) }
@@ -125,7 +204,8 @@ extension ChatMessage: Wire {
         let (id, sequence) = (try reader.uniqueID(), try reader.number())
         let hasDetails = try reader.skipExtensionMarker()
         self.init(
-            id: id, sequence: sequence, user: try reader.read(), content: try reader.read(),
+            id: id, sequence: sequence, user: try TextSlice(from: &reader),
+            content: try reader.read(),
             at: try reader.read())
         guard hasDetails else { return }
         details = Details(

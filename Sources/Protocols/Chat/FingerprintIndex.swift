@@ -50,16 +50,25 @@ struct FingerprintIndex: Sequence, Sendable {
     private func position(of item: Item) -> (bucket: Int, offset: Int) {
         let bucket = Int(item.fingerprint >> (64 - bits))
         let offset = buckets[bucket].withUnsafeBufferPointer { items in
-            // A scan loads all cache lines of a short bucket at once, and a search one by one.
-            guard items.count > 2 * maxLoad else { return items.count { $0 < item } }
-            return items.indices.partitioningIndex { items[$0] >= item }
+            guard items.count <= 2 * maxLoad else {
+                return items.indices.partitioningIndex { items[$0] >= item }
+            }
+            // The next bits predict the offset, so the search rarely leaves one cache line.
+            var offset = Int((item.fingerprint &<< bits) >> 48) * items.count / 65_536
+            while offset > 0, items[offset - 1] >= item { offset -= 1 }
+            while offset < items.count, items[offset] < item { offset += 1 }
+            return offset
         }
         return (bucket, offset)
     }
 
     private mutating func resize(bits: Int) {
-        var resized = [[Item]](repeating: [], count: 1 << bits)
-        for item in self { resized[Int(item.fingerprint >> (64 - bits))].append(item) }
-        (buckets, self.bits) = (resized, bits)
+        let items = buckets.flatMap { $0 }
+        var start = 0
+        buckets = (0..<1 << bits).map { (bucket: UInt64) in
+            let end = items[start...].prefix { $0.fingerprint >> (64 - bits) == bucket }.endIndex
+            return Array(items[exchange(&start, with: end)..<end])
+        }
+        self.bits = bits
     }
 }

@@ -41,18 +41,18 @@ public struct History: Equatable, Sendable {
     static func fits(_ message: ChatMessage) -> Bool { size(of: message) <= messageLimit }
 
     private static func size(of message: ChatMessage) -> Int {
-        message.user.utf8.count + message.payloadBytes + 40
+        Int(message.userLength) + message.payloadBytes + 40
     }
 
-    /// Appends a message, which must satisfy `fits`. Returns its sequence number and whether old
-    /// messages were dropped.
+    /// Appends a message, which must satisfy `fits` and be `unchanged`. Returns true if old messages
+    /// were dropped.
     mutating func append(
         _ message: ChatMessage, stamp: ClusterTime, limits: StateLimits
-    ) -> (sequence: UInt64, isTrimmed: Bool) {
+    ) -> Bool {
         let size = History.size(of: message)
         let limit = min(limits.historyBlockBytes, maximumSnapshotChunk)
-        if let last = blocks.last, last.length + size <= limit,
-            limits.historyAge == .zero || stamp - last.firstStamp <= limits.historyAge / 8
+        if let last = blocks.indices.last, blocks[last].length + size <= limit,
+            limits.historyAge == .zero || stamp - blocks[last].firstStamp <= limits.historyAge / 8
         {
             // There is room in the open block.
         } else {
@@ -60,12 +60,10 @@ public struct History: Equatable, Sendable {
             blocks.append(HistoryBlock(firstSequence: lastSequence + 1, at: stamp))
             byteCount += History.blockBytes
         }
-        update(blocks.count - 1) {
-            $0.append(message.isPlain ? message : message.unchanged, at: stamp)
-        }
+        update(blocks.count - 1) { $0.append(message, at: stamp) }
         lastSequence += 1
         count += 1
-        return (lastSequence, trim(limits))
+        return trim(limits)
     }
 
     /// Changes a block, and keeps the sizes up to date.
@@ -351,7 +349,7 @@ public struct History: Equatable, Sendable {
 
 extension ChatMessage {
     /// Without the revision that it may have in another history.
-    fileprivate var unchanged: ChatMessage {
+    var unchanged: ChatMessage {
         guard revision > 0 || editedAt != nil || isDeleted || changedBy != nil else { return self }
         var message = self
         (message.revision, message.editedAt) = (0, nil)

@@ -45,7 +45,7 @@ struct HistoryBlock: Equatable, Sendable {
     /// The encoded size of the messages that are in no copy.
     var tailLength: Int { length - (stored?.length ?? 0) }
     /// Estimated memory use while nothing is evicted.
-    var byteCount: Int { length + count * 4 + History.blockBytes + changeBytes }
+    @inline(__always) var byteCount: Int { length + count * 4 + History.blockBytes + changeBytes }
 
     var sizes: BlockSizes {
         BlockSizes(
@@ -95,11 +95,7 @@ struct HistoryBlock: Equatable, Sendable {
     mutating func append(_ message: ChatMessage, at stamp: ClusterTime) {
         offsets.append(UInt32(bytes.count))
         lastStamp = stamp
-        // Lend the block's bytes to the writer to avoid a copy.
-        var writer = ByteWriter(capacity: 0)
-        swap(&writer.bytes, &bytes)
-        message.writeRecord(to: &writer)
-        swap(&writer.bytes, &bytes)
+        message.appendRecord(to: &bytes)
     }
 
     /// Frees the unused capacity of a full block.
@@ -112,15 +108,15 @@ struct HistoryBlock: Equatable, Sendable {
     /// Replaces the message with the same number. The bytes are copied, because shifting them in
     /// place could leave the old text in the array's spare capacity.
     mutating func replace(_ message: ChatMessage) {
-        var record = ByteWriter()
-        message.writeRecord(to: &record)
+        var record: [UInt8] = []
+        message.appendRecord(to: &record)
         let position = position(of: message.sequence)
         let (start, end) = (offset(at: position), offset(at: position + 1))
-        let growth = record.bytes.count - (end - start)
+        let growth = record.count - (end - start)
         let old = exchange(&bytes, with: [])
         bytes.reserveCapacity(old.count + growth)
         bytes += old[..<start]
-        bytes += record.bytes
+        bytes += record
         bytes += old[end...]
         for index in position + 1..<offsets.count {
             offsets[index] = UInt32(Int(offsets[index]) + growth)

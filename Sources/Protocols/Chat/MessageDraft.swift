@@ -23,7 +23,9 @@ public struct MessageDraft: Wire {
     }
 
     /// What a cluster must support to understand all fields that are set.
-    package var feature: ClusterFeature {
+    package var feature: ClusterFeature { Self.feature(data: data, marksRead: marksRead) }
+
+    static func feature(data: [UInt8]?, marksRead: Bool) -> ClusterFeature {
         marksRead ? .readEvents : data == nil ? .chat : .roomCommands
     }
 
@@ -34,11 +36,6 @@ public struct MessageDraft: Wire {
     package var contentFault: String? { TextRules.fault(ofContent: content, data: data) }
     package var fieldFault: String? {
         TextRules.fault(ofReference: clientMessageID, in: "client_message_id")
-    }
-
-    /// True if it may be a retry of this message.
-    func matches(_ message: ChatMessage) -> Bool {
-        content == message.content && data == message.data
     }
 
     public func write(to writer: inout ByteWriter) {
@@ -74,21 +71,82 @@ public struct MessageSubmission: Wire {
         self.at = at
     }
 
-    /// What the history stores, still without a sequence number.
-    @inline(__always) var message: ChatMessage {
-        var message = ChatMessage(id: id, sequence: 0, user: user, content: draft.content, at: at)
-        if let data = draft.data { message.data = data }
-        return message
+    /// The most bytes that `write` adds.
+    var maxEncodedSize: Int {
+        64 + user.utf8.count + draft.content.utf8.count + (draft.clientMessageID?.utf8.count ?? 0)
     }
 
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: room, user, connection, id, draft.content, draft.clientMessageID, at)
+        writer.bytes.append(atMost: maxEncodedSize) {
+            $0.put(room)
+            $0.put(prefixed: user)
+            $0.put(fixed: connection.slot)
+            $0.put(fixed: connection.generation)
+            $0.put(id)
+            $0.put(prefixed: draft.content)
+            $0.put(byte: draft.clientMessageID == nil ? 0 : 1)
+            if let id = draft.clientMessageID { $0.put(prefixed: id) }
+            $0.put(fixed: at.milliseconds)
+        }
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        (room, user) = (try reader.read(), try reader.read())
-        (connection, id) = (try reader.read(), try reader.read())
-        draft = MessageDraft(content: try reader.read(), clientMessageID: try reader.read())
-        at = try reader.read()
+        self = try SubmissionView(.plain, from: &reader).decoded
+    }
+}
+
+/// A submission whose texts are still in the bytes that it was read from. Rooms take it in this form.
+struct SubmissionView: ~Copyable {
+    /// The tags of `ChatCommand.send`.
+    enum Kind: UInt8 { case plain = 5, withData = 10, marksRead = 13 }
+
+    let room: UniqueID
+    let user: TextSlice
+    let connection: ConnectionID
+    let id: UniqueID
+    let content: TextSlice
+    let clientMessageID: TextSlice?
+    let at: WallTime
+    let data: [UInt8]?
+    let marksRead: Bool
+
+    var decoded: MessageSubmission {
+        let draft = MessageDraft(
+            content: content.string, data: data, clientMessageID: clientMessageID?.string,
+            marksRead: marksRead)
+        return MessageSubmission(
+            room: room, user: user.string, connection: connection, id: id, draft: draft, at: at)
+    }
+
+    @inline(__always)
+    func message(sequence: UInt64) -> ChatMessage {
+        var message = ChatMessage(id: id, sequence: sequence, user: user, content: content, at: at)
+        if let data { message.data = data }
+        return message
+    }
+
+    /// True if it may be a retry of this message.
+    func matches(_ message: ChatMessage) -> Bool {
+        content.string == message.content && data == message.data
+    }
+}
+
+extension SubmissionView {
+    @inline(__always)
+    init(_ kind: Kind, from reader: inout ByteReader) throws(DecodeError) {
+        try self.init(
+            room: reader.read(), user: reader.read(), connection: reader.read(), id: reader.read(),
+            content: reader.read(), clientMessageID: TextSlice?(from: &reader), at: reader.read(),
+            data: (kind == .marksRead ? reader.flag() : kind == .withData)
+                ? reader.byteString() : nil,
+            marksRead: kind == .marksRead)
+    }
+
+    init(_ new: MessageSubmission) {
+        self.init(
+            room: new.room, user: TextSlice(new.user), connection: new.connection, id: new.id,
+            content: TextSlice(new.draft.content),
+            clientMessageID: new.draft.clientMessageID.map { TextSlice($0) }, at: new.at,
+            data: new.draft.data, marksRead: new.draft.marksRead)
     }
 }

@@ -1,14 +1,14 @@
 /// A message that was sent with a `client_message_id`. That id and the user form its key.
-package struct KeyedMessage: Equatable, Sendable {
-    let user: TextKey
-    let clientMessageID: TextKey
+struct KeyedMessage: Equatable, Sendable {
     let id: UniqueID
-    let sequence: UInt64
+    var sequence: UInt64
     let at: WallTime
     /// When it was sent. Its key expires a fixed time later.
     let stamp: ClusterTime
-    /// The fingerprint of the key.
-    let fingerprint: UInt64
+    /// The fingerprint and the lengths of the key, which `MessageKeys.insert` sets.
+    var fingerprint: UInt64 = 0
+    var userLength: UInt32 = 0
+    var keyLength: UInt32 = 0
 }
 
 /// Deduplicates retries by remembering a room's messages that have a `client_message_id`.
@@ -27,10 +27,10 @@ package struct MessageKeys: Sendable {
     static let keyBytes = 144
     static let collisionLimit = 8
 
-    static func fingerprint(user: String, clientMessageID: String) -> UInt64 {
+    static func fingerprint(user: TextSlice, clientMessageID: TextSlice) -> UInt64 {
         var digest = Digest()
-        digest.combine(clientMessageID)
-        digest.combine(user)
+        clientMessageID.withBytes { digest.combine($0) }
+        user.withBytes { digest.combine($0) }
         return digest.value
     }
 
@@ -41,10 +41,10 @@ package struct MessageKeys: Sendable {
     package var oldest: ClusterTime? { queue.first?.stamp }
 
     /// The result of `find`.
-    package struct Lookup {
+    struct Lookup {
         let fingerprint: UInt64
         /// The key's message, which may have expired.
-        package var message: KeyedMessage?
+        var message: KeyedMessage?
         /// How many keys have the fingerprint.
         var collisions = 0
         /// The sequence number of the oldest of them.
@@ -52,18 +52,17 @@ package struct MessageKeys: Sendable {
     }
 
     /// Looks up a key.
-    package func find(user: TextKey, clientMessageID: TextKey) -> Lookup {
+    func find(user: TextSlice, clientMessageID: TextSlice) -> Lookup {
         var lookup = Lookup(
-            fingerprint: MessageKeys.fingerprint(
-                user: user.text, clientMessageID: clientMessageID.text))
+            fingerprint: Self.fingerprint(user: user, clientMessageID: clientMessageID))
         for key in index.items(with: lookup.fingerprint) {
-            guard let message = queue[key.sequence] else {
+            guard let stored = queue[key.sequence] else {
                 preconditionFailure("an indexed key has no message")
             }
             if lookup.collisions == 0 { lookup.oldestCollision = key.sequence }
             lookup.collisions += 1
-            if message.clientMessageID == clientMessageID, message.user == user {
-                lookup.message = message
+            if stored.clientMessageID == clientMessageID, stored.user == user {
+                lookup.message = stored.message
             }
         }
         return lookup
@@ -71,17 +70,24 @@ package struct MessageKeys: Sendable {
 
     /// Adds the newest message, for which `find` returned no match. Evicts the oldest keys if there
     /// are too many.
-    mutating func insert(_ message: KeyedMessage, after lookup: Lookup, limit: Int) {
+    mutating func insert(
+        _ message: KeyedMessage, user: TextSlice, clientMessageID: TextSlice, after lookup: Lookup,
+        limit: Int
+    ) {
         guard limit > 0 else { return }
         while index.count >= limit, let oldest = queue.first { remove(oldest) }
         if lookup.collisions >= MessageKeys.collisionLimit,
-            let colliding = queue[lookup.oldestCollision]
+            let colliding = queue[lookup.oldestCollision]?.message
         {
             remove(colliding)
         }
+        var message = message
+        message.fingerprint = lookup.fingerprint
+        message.userLength = UInt32(user.count)
+        message.keyLength = UInt32(user.count + clientMessageID.count)
         index.insert(.init(fingerprint: message.fingerprint, sequence: message.sequence))
         byteCount += MessageKeys.bytes(of: message)
-        queue.append(message)
+        queue.append((message, user, clientMessageID))
     }
 
     /// Removes up to `limit` expired keys.
@@ -101,30 +107,25 @@ package struct MessageKeys: Sendable {
     /// Adds `step` to every sequence number.
     mutating func shiftSequences(by step: UInt64) {
         var raised = MessageKeys()
-        forEach { message in
-            raised.insert(
-                KeyedMessage(
-                    user: message.user, clientMessageID: message.clientMessageID, id: message.id,
-                    sequence: message.sequence + step, at: message.at, stamp: message.stamp,
-                    fingerprint: message.fingerprint),
-                after: raised.find(user: message.user, clientMessageID: message.clientMessageID),
-                limit: .max)
+        forEach { message, user, id in
+            var message = message
+            message.sequence += step
+            let lookup = raised.find(user: user, clientMessageID: id)
+            raised.insert(message, user: user, clientMessageID: id, after: lookup, limit: .max)
         }
         self = raised
     }
 
-    private static func bytes(of message: KeyedMessage) -> Int {
-        keyBytes + message.user.text.utf8.count + message.clientMessageID.text.utf8.count
-    }
+    private static func bytes(of message: KeyedMessage) -> Int { keyBytes + Int(message.keyLength) }
 
-    /// The messages, oldest first.
-    func forEach(_ body: (KeyedMessage) -> Void) { queue.forEach(body) }
+    /// The messages with their users and client message IDs, oldest first.
+    func forEach(_ body: (KeyedMessage, TextSlice, TextSlice) -> Void) { queue.forEach(body) }
 }
 
 extension MessageKeys {
     func checkInvariants(_ check: inout Invariants, lastSequence: UInt64) {
         var (sequence, stamp, total, bytes) = (0 as UInt64, ClusterTime.zero, 0, 0)
-        forEach { key in
+        forEach { key, _, _ in
             check("keys expire in message order", key.sequence > sequence && key.stamp >= stamp)
             check(
                 "a retry finds its key",
@@ -152,23 +153,54 @@ extension MessageKeys: Equatable {
 ///
 /// Blocks of 64 are shared between copies.
 private struct MessageQueue: Equatable, Sendable {
-    private var blocks: [[KeyedMessage]] = []
+    typealias Element = (message: KeyedMessage, user: TextSlice, clientMessageID: TextSlice)
+
+    private struct Block {
+        var items: [(message: KeyedMessage, keyStart: Int)] = []
+        /// The user and the client message ID of each item, concatenated.
+        var keys: [UInt8] = []
+
+        @inline(__always)
+        subscript(offset: Int) -> Element {
+            let (message, start) = items[offset]
+            let (middle, end) = (start + Int(message.userLength), start + Int(message.keyLength))
+            return (message, TextSlice(keys, in: start..<middle), TextSlice(keys, in: middle..<end))
+        }
+
+        mutating func append(_ new: Element) {
+            items.append((new.message, keys.count))
+            keys.append(atMost: Int(new.message.keyLength)) {
+                $0.put(new.user.bytes, in: new.user.range)
+                $0.put(new.clientMessageID.bytes, in: new.clientMessageID.range)
+            }
+        }
+
+        mutating func remove(at offset: Int) {
+            let (message, start) = items.remove(at: offset)
+            keys.removeSubrange(start..<start + Int(message.keyLength))
+            for later in offset..<items.count { items[later].keyStart -= Int(message.keyLength) }
+        }
+    }
+
+    private var blocks: [Block] = []
     /// The number of messages already removed from the front of the first block.
     private var head = 0
     var blockLength = 64
 
-    var first: KeyedMessage? { blocks.first.map { $0[head] } }
+    var first: KeyedMessage? { blocks.first?.items[head].message }
 
-    mutating func append(_ message: KeyedMessage) {
-        if blocks.last?.count ?? .max >= blockLength {
-            blocks.append([])
-            // Most rooms never fill their first block.
-            if blocks.count > 1 { blocks[blocks.count - 1].reserveCapacity(blockLength) }
+    mutating func append(_ new: Element) {
+        if blocks.last?.items.count ?? .max >= blockLength {
+            // Most rooms never fill their first block. Later ones are like their predecessors.
+            var block = Block()
+            block.items.reserveCapacity(blocks.isEmpty ? 0 : blockLength)
+            block.keys.reserveCapacity((blocks.last?.keys.count ?? 0) * 9 / 8)
+            blocks.append(block)
         }
-        blocks[blocks.count - 1].append(message)
+        blocks[blocks.count - 1].append(new)
     }
 
-    subscript(sequence: UInt64) -> KeyedMessage? {
+    subscript(sequence: UInt64) -> Element? {
         position(of: sequence).map { blocks[$0.block][$0.offset] }
     }
 
@@ -179,35 +211,37 @@ private struct MessageQueue: Equatable, Sendable {
         } else {
             blocks[position.block].remove(at: position.offset)
         }
-        if position.block == 0, head == blocks[0].count {
-            blocks.removeFirst()
-            head = 0
-        } else if blocks[position.block].isEmpty {
+        if offsets(in: position.block).isEmpty {
             blocks.remove(at: position.block)
+            if position.block == 0 { head = 0 }
         }
+    }
+
+    private func offsets(in block: Int) -> Range<Int> {
+        (block == 0 ? head : 0)..<blocks[block].items.count
     }
 
     private func position(of sequence: UInt64) -> (block: Int, offset: Int)? {
-        if !blocks.isEmpty, blocks[0][head].sequence == sequence { return (0, head) }
-        let blockIndex = blocks.indices.partitioningIndex {
-            blocks[$0][blocks[$0].count - 1].sequence >= sequence
+        if first?.sequence == sequence { return (0, head) }
+        let block = blocks.indices.partitioningIndex {
+            blocks[$0].items.last?.message.sequence ?? 0 >= sequence
         }
-        guard blockIndex < blocks.count else { return nil }
-        let range = (blockIndex == 0 ? head : 0)..<blocks[blockIndex].count
-        let offset = range.partitioningIndex { blocks[blockIndex][$0].sequence >= sequence }
-        guard blocks[blockIndex][offset].sequence == sequence else { return nil }
-        return (blockIndex, offset)
+        guard block < blocks.count, case let items = blocks[block].items else { return nil }
+        let offset = offsets(in: block).partitioningIndex { items[$0].message.sequence >= sequence }
+        return items[offset].message.sequence == sequence ? (block, offset) : nil
     }
 
-    func forEach(_ body: (KeyedMessage) -> Void) {
-        for (blockIndex, block) in blocks.enumerated() {
-            for message in block[(blockIndex == 0 ? head : 0)...] { body(message) }
+    func forEach(_ body: (Element) -> Void) {
+        for (index, block) in blocks.enumerated() {
+            for offset in offsets(in: index) { body(block[offset]) }
         }
     }
 
     /// Compares the messages, regardless of how they are divided into blocks.
-    static func == (a: MessageQueue, b: MessageQueue) -> Bool {
-        a.blocks.lazy.joined().dropFirst(a.head).elementsEqual(
-            b.blocks.lazy.joined().dropFirst(b.head))
+    static func == (a: MessageQueue, b: MessageQueue) -> Bool { a.contents == b.contents }
+
+    private var contents: (messages: [KeyedMessage], keys: ArraySlice<UInt8>) {
+        let start = blocks.first?.items[head].keyStart ?? 0
+        return (blocks.flatMap(\.items)[head...].map(\.message), blocks.flatMap(\.keys)[start...])
     }
 }

@@ -77,7 +77,7 @@ public struct Room: Equatable, Sendable {
     }
 
     /// Zero for a mirror, whose blocks cannot be evicted.
-    var blockSizes: BlockSizes { host == nil ? history.blockSizes : BlockSizes() }
+    var blockSizes: BlockSizes { if case .none = host { history.blockSizes } else { BlockSizes() } }
 
     /// The `Work` of finding the receivers of an event.
     var fanOutWork: Int { memberCount / 256 }
@@ -119,46 +119,46 @@ public struct Room: Equatable, Sendable {
         userConnections.shrinkBlocks(to: length)
     }
 
-    /// Appends a message, or returns the original if one was already sent with the same key.
+    /// Appends and announces a message, unless one was already sent with the same key.
     mutating func send(
-        _ submission: MessageSubmission, at stamp: ClusterTime, version: UInt32,
-        limits: StateLimits
+        _ new: borrowing SubmissionView, limits: StateLimits, _ entry: inout AppliedEntry
     ) -> Result<Sent, RoomFailure> {
-        let user = TextKey(submission.user)
-        let clientMessageID = submission.draft.clientMessageID.map { TextKey($0) }
-        let lookup = clientMessageID.map { keys.find(user: user, clientMessageID: $0) }
-        var message = submission.message
-        if let first = lookup?.message, stamp - first.stamp < limits.messageKeyLife {
+        let lookup = new.clientMessageID.map { keys.find(user: new.user, clientMessageID: $0) }
+        if let first = lookup?.message, entry.stamp - first.stamp < limits.messageKeyLife {
             // Nothing is left of content that was edited or deleted, not even a hash.
-            if version.supports(.messageIDCheck), let original = history[first.sequence],
-                original.id == first.id, original.revision == 0, !submission.draft.matches(original)
+            if entry.version.supports(.messageIDCheck), let original = history[first.sequence],
+                original.id == first.id, original.revision == 0, !new.matches(original)
             {
                 return .failure(.messageIDReused)
             }
-            (message.id, message.sequence, message.at) = (first.id, first.sequence, first.at)
-            return .success(Sent(message: message, isNew: false))
+            entry.marks.insert(.retryByMessageID)
+            return .success(
+                Sent(id: first.id, sequence: first.sequence, at: first.at, isNew: false))
         }
         // A retry is answered first: its sender must not be told that the message was refused.
-        if let failure = failure(ofPostBy: submission.user) { return .failure(failure) }
+        if let failure = failure(ofPostBy: new.user.string) { return .failure(failure) }
         if let expired = lookup?.message { keys.remove(expired) }
+        let sequence = history.lastSequence + 1
+        let message = new.message(sequence: sequence)
         guard History.fits(message) else { return .failure(.invalidRequest) }
-        let isTrimmed: Bool
-        (message.sequence, isTrimmed) = history.append(message, stamp: stamp, limits: limits)
-        if let clientMessageID, let lookup {
-            let keyed = KeyedMessage(
-                user: user, clientMessageID: clientMessageID, id: message.id,
-                sequence: message.sequence, at: message.at,
-                stamp: stamp, fingerprint: lookup.fingerprint)
-            keys.insert(keyed, after: lookup, limit: limits.messageKeyCount)
+        if history.append(message, stamp: entry.stamp, limits: limits) {
+            entry.marks.insert(.historyTrimmed)
         }
-        return .success(Sent(message: message, isTrimmed: isTrimmed))
+        if let clientMessageID = new.clientMessageID, let lookup {
+            keys.insert(
+                KeyedMessage(id: new.id, sequence: sequence, at: new.at, stamp: entry.stamp),
+                user: new.user, clientMessageID: clientMessageID, after: lookup,
+                limit: limits.messageKeyCount)
+        }
+        entry.emit(.message(room: id, message))
+        return .success(Sent(id: new.id, sequence: sequence, at: new.at, isNew: true))
     }
 
     /// The message that a submission appended, or the original for a retry.
     struct Sent {
-        let message: ChatMessage
-        var isNew = true
-        /// Old messages were dropped to make space.
-        var isTrimmed = false
+        let id: UniqueID
+        let sequence: UInt64
+        let at: WallTime
+        let isNew: Bool
     }
 }

@@ -244,8 +244,8 @@ public struct HistoryPage: Wire {
 
     /// An upper bound of a message's size in a page. JSON may escape every byte of a string.
     public static func size(of message: ChatMessage) -> Int {
-        320 + 2 * message.user.utf8.count + (message.changedBy.map { 16 + 6 * $0.utf8.count } ?? 0)
-            + message.content.utf8.count + message.payloadBytes
+        320 + 2 * message.userText.count + (message.changedBy.map { 16 + 6 * $0.utf8.count } ?? 0)
+            + message.contentText.count + message.payloadBytes
     }
 
     public func write(to writer: inout ByteWriter) {

@@ -25,7 +25,13 @@ public enum ChatAnswer: Wire {
         case .deletionBegun(let transaction): writer.write(kind: 4, transaction)
         case .joinPending: writer.write(kind: 5)
         case .sent(let room, let id, let sequence, let at):
-            writer.write(kind: 6, room, id, sequence, at)
+            writer.bytes.append(atMost: 41 + ByteCursor.varintLimit) {
+                $0.put(byte: 6)
+                $0.put(room)
+                $0.put(id)
+                $0.put(varint: sequence)
+                $0.put(fixed: at.milliseconds)
+            }
         case .room(let answer): writer.write(kind: 7, answer)
         }
     }
@@ -46,32 +52,35 @@ public enum ChatAnswer: Wire {
 }
 
 /// A change to a room, caused by a log entry. Each node notifies its own clients.
+///
+/// The cases that are larger than `message` are indirect.
 public enum RoomEvent: Writable {
     /// A message was appended to a room's history.
     case message(room: UniqueID, ChatMessage)
     /// A user joined a room through the connection `by`, or left it.
-    case member(room: UniqueID, MemberEvent, by: MemberConnection = .nobody)
+    indirect case member(room: UniqueID, MemberEvent, by: MemberConnection = .nobody)
     /// A deletion has begun.
-    case deletionBegun(room: UniqueID, transaction: UniqueID, by: MemberConnection, user: String)
+    indirect case deletionBegun(
+        room: UniqueID, transaction: UniqueID, by: MemberConnection, user: String)
     /// A room was deleted. `requester` is nil for a mirror, which its host deletes.
-    case roomDeleted(
+    indirect case roomDeleted(
         room: UniqueID, name: String, transaction: UniqueID, requester: MemberConnection?,
         without: [ClusterName])
     /// A deletion was aborted because the cluster `by` voted against it.
-    case deletionAborted(
+    indirect case deletionAborted(
         room: UniqueID, transaction: UniqueID, requester: MemberConnection, by: ClusterName,
         reason: String)
     /// The host's answer to a join.
-    case foreignJoin(by: MemberConnection, room: UniqueID, user: String, refused: Refusal?)
+    indirect case foreignJoin(by: MemberConnection, room: UniqueID, user: String, refused: Refusal?)
     /// A local user left a mirror, and the host must be notified.
-    case guestLeft(room: UniqueID, host: ClusterName, user: String, reason: LeaveReason)
+    indirect case guestLeft(room: UniqueID, host: ClusterName, user: String, reason: LeaveReason)
     /// A mirror's history skipped messages.
     case historyJumped(room: UniqueID)
     /// A message was edited or deleted.
     case messageChanged(room: UniqueID, ChatMessage)
     /// A user was removed from a private room's list. If the user had joined through
     /// `connections`, the event for the other members follows.
-    case userRemoved(room: UniqueID, MemberEvent, connections: [MemberConnection])
+    indirect case userRemoved(room: UniqueID, MemberEvent, connections: [MemberConnection])
     /// A user's read position has moved.
     case markedRead(room: UniqueID, ReadPosition)
     /// A moderator has changed the room or its list.

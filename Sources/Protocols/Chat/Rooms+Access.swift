@@ -40,8 +40,9 @@ extension Room {
     ///
     /// This binds moderators too: a member's message does not say what its token allows.
     @inline(__always)  // A call would copy the room.
-    func failure(ofPostBy user: String?) -> RoomFailure? {
-        isClosed ? .invalidState : role(of: user) == .reader ? .unauthorized : nil
+    func failure(ofPostBy user: @autoclosure () -> String?) -> RoomFailure? {
+        isClosed
+            ? .invalidState : !roles.isEmpty && role(of: user()) == .reader ? .unauthorized : nil
     }
 
     /// Why a user who is no moderator cannot change or delete what is theirs, if at all.

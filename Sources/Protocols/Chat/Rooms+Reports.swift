@@ -4,13 +4,14 @@ extension Rooms {
     /// and is not `user`.
     @inline(__always)
     func report(
-        _ kind: RoomChange.Kind, in id: UniqueID, user: String, sequence: UInt64? = nil,
+        _ kind: RoomChange.Kind, in id: UniqueID, user: @autoclosure () -> String,
+        sequence: UInt64? = nil,
         by initiator: String? = nil, _ entry: inout AppliedEntry
     ) {
         entry.report(kind) {
             table.read(id) { room in
                 var change = RoomChange(
-                    kind: kind, room: id, roomName: room.name, user: user,
+                    kind: kind, room: id, roomName: room.name, user: user(),
                     sequence: sequence ?? room.history.lastSequence, revision: room.history.revision
                 )
                 change.changedBy = initiator

@@ -61,12 +61,9 @@ extension Room {
             stream.write(count: keys.count)
             sweepAt.write(to: &stream)
         }
-        keys.forEach { message in
+        keys.forEach { message, user, id in
             writer.item {
-                $0.write(
-                    fields: message.user.text, message.clientMessageID.text, message.id,
-                    message.sequence,
-                    message.at, message.stamp)
+                $0.write(fields: user, id, message.id, message.sequence, message.at, message.stamp)
             }
         }
     }
@@ -89,17 +86,16 @@ extension Room {
         guard total == 0 || sweepAt != nil else { throw .malformed }
         var last = (sequence: 0 as UInt64, stamp: ClusterTime.zero)
         for _ in 0..<total {
-            let user = TextKey(try reader.stream.string())
-            let clientMessageID = TextKey(try reader.stream.string())
-            let lookup = keys.find(user: user, clientMessageID: clientMessageID)
+            let user = try TextSlice(from: &reader.stream)
+            let id = try TextSlice(from: &reader.stream)
+            let lookup = keys.find(user: user, clientMessageID: id)
             let message = KeyedMessage(
-                user: user, clientMessageID: clientMessageID, id: try reader.stream.uniqueID(),
-                sequence: try reader.stream.number(), at: try reader.stream.read(),
-                stamp: try reader.stream.read(), fingerprint: lookup.fingerprint)
+                id: try reader.stream.uniqueID(), sequence: try reader.stream.number(),
+                at: try reader.stream.read(), stamp: try reader.stream.read())
             guard message.sequence > last.sequence, message.sequence <= history.lastSequence,
                 message.stamp >= last.stamp, message.stamp <= stamp, lookup.message == nil
             else { throw .malformed }
-            keys.insert(message, after: lookup, limit: .max)
+            keys.insert(message, user: user, clientMessageID: id, after: lookup, limit: .max)
             last = (message.sequence, message.stamp)
         }
         guard keys.count == total else { throw .malformed }

@@ -90,8 +90,16 @@ public struct Rooms: Equatable, Sendable {
     public func isMember(_ user: String, of room: UniqueID, via connection: MemberConnection)
         -> Bool
     {
-        usersByKey.read(MembershipKey(connection, room)) { $0.containsSorted(TextKey(user)) }
-            ?? false
+        user.withBytes { isMember($0, at: MembershipKey(connection, room)) }
+    }
+
+    @inline(__always)
+    private func isMember(_ user: UnsafeRawBufferPointer, at key: MembershipKey) -> Bool {
+        usersByKey.read(key) { users in
+            // There is at least one user, and usually no other.
+            let index = (0..<users.count - 1).partitioningIndex { users[$0].compare(to: user) >= 0 }
+            return users[index].compare(to: user) == 0
+        } ?? false
     }
 
     /// The memberships of one connection, ordered by room and user.
@@ -144,7 +152,7 @@ public struct Rooms: Equatable, Sendable {
     package func original(of draft: MessageDraft, by user: String, in room: UniqueID) -> UInt64? {
         guard let id = draft.clientMessageID else { return nil }
         return table.read(room) {
-            $0.keys.find(user: TextKey(user), clientMessageID: TextKey(id)).message?.sequence
+            $0.keys.find(user: TextSlice(user), clientMessageID: TextSlice(id)).message?.sequence
         } ?? nil
     }
 
@@ -233,12 +241,13 @@ public struct Rooms: Equatable, Sendable {
 
     /// Appends a member's message to a room's history.
     mutating func send(
-        _ submission: MessageSubmission, via session: SessionID, limits: StateLimits,
+        _ submission: borrowing SubmissionView, via session: SessionID, limits: StateLimits,
         _ entry: inout AppliedEntry
     ) throws(Refusal) -> ChatAnswer {
         let connection = MemberConnection(session: session, connection: submission.connection)
         let room = submission.room
-        guard isMember(submission.user, of: room, via: connection) else {
+        guard submission.user.withBytes({ isMember($0, at: MembershipKey(connection, room)) })
+        else {
             throw table.contains(room) ? .notMember : .roomNotFound
         }
         do {
@@ -251,16 +260,15 @@ public struct Rooms: Equatable, Sendable {
 
     /// Appends a message to the history of an existing room. A retry returns the original.
     mutating func append(
-        _ submission: MessageSubmission, limits: StateLimits, _ entry: inout AppliedEntry
-    ) throws(RoomFailure) -> ChatMessage {
+        _ submission: borrowing SubmissionView, limits: StateLimits, _ entry: inout AppliedEntry
+    ) throws(RoomFailure) -> Room.Sent {
         let room = submission.room
         var sweepAt: ClusterTime?
         let sending = change(room) { stored -> Result<Room.Sent, RoomFailure> in
             // Messages to a mirror go to the room's host.
-            guard stored.host == nil else { return .failure(.invalidState) }
+            guard case .none = stored.host else { return .failure(.invalidState) }
             entry.work += stored.fanOutWork
-            let sending = stored.send(
-                submission, at: entry.stamp, version: entry.version, limits: limits)
+            let sending = stored.send(submission, limits: limits, &entry)
             if stored.sweepAt == nil, let oldest = stored.keys.oldest {
                 sweepAt = oldest + limits.messageKeyLife
                 stored.sweepAt = sweepAt
@@ -270,18 +278,12 @@ public struct Rooms: Equatable, Sendable {
         guard let sending else { preconditionFailure("a message was sent to a missing room") }
         if let sweepAt { keyExpiry.schedule(room, at: sweepAt) }
         let sent = try sending.get()
-        let message = sent.message
-        if sent.isTrimmed { entry.marks.insert(.historyTrimmed) }
-        if sent.isNew {
-            entry.emit(.message(room: room, message))
-            report(.message, in: room, user: message.user, sequence: message.sequence, &entry)
-            if submission.draft.marksRead {
-                markRead(message.sequence, in: room, by: message.user, &entry)
-            }
-        } else {
-            entry.marks.insert(.retryByMessageID)
+        guard sent.isNew else { return sent }
+        report(.message, in: room, user: submission.user.string, sequence: sent.sequence, &entry)
+        if submission.marksRead {
+            markRead(sent.sequence, in: room, by: submission.user.string, &entry)
         }
-        return message
+        return sent
     }
 
     /// Removes a few expired message keys from one room.

@@ -27,6 +27,11 @@ public struct ByteCursor: ~Copyable {
         return start + count
     }
 
+    /// A cursor for the next bytes, all of which the caller must write at once. With a constant
+    /// length, the compiler removes its checks.
+    @inline(__always)
+    mutating func part(length: Int) -> Self { Self(start: advance(by: length), limit: length) }
+
     @inlinable @inline(__always)
     public mutating func put(byte: UInt8) { advance(by: 1).storeBytes(of: byte, as: UInt8.self) }
 
@@ -90,6 +95,17 @@ public struct ByteCursor: ~Copyable {
 }
 
 extension [UInt8] {
+    /// Creates an array of what `body` writes, which must not exceed `limit` bytes.
+    @inlinable @inline(__always)
+    package init(atMost limit: Int, _ body: (inout ByteCursor) -> Void) {
+        self.init(unsafeUninitializedCapacity: limit) { space, count in
+            guard let start = space.baseAddress else { return }
+            var cursor = ByteCursor(start: start, limit: limit)
+            body(&cursor)
+            count = cursor.count
+        }
+    }
+
     /// Appends what `body` writes, which must not exceed `limit` bytes.
     @inlinable @inline(__always)
     public mutating func append(atMost limit: Int, _ body: (inout ByteCursor) -> Void) {

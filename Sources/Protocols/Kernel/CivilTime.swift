@@ -23,28 +23,21 @@ public struct CivilTime: Equatable, Sendable {
 
 extension CivilTime {
     /// Clamps `time` to the years 0001 to 9999 and splits it into its components.
+    @inline(__always)
     public init(_ time: WallTime) {
-        let total = Int(min(max(time.milliseconds, -62_135_596_800_000), 253_402_300_799_999))
-        var days = total / Self.dayMilliseconds
-        if total % Self.dayMilliseconds < 0 { days -= 1 }
-        var rest = total - days * Self.dayMilliseconds
-        millisecond = rest % 1000
-        rest /= 1000
-        second = rest % 60
-        rest /= 60
-        minute = rest % 60
-        hour = rest / 60
-        // Always positive, because the earliest time is in year 1.
-        let shifted = days + Self.daysBefore1970
-        let era = shifted / 146_097
-        let dayOfEra = shifted % 146_097
-        let yearOfEra =
-            (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let monthFromMarch = (5 * dayOfYear + 2) / 153
-        day = dayOfYear - (153 * monthFromMarch + 2) / 5 + 1
-        month = monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9
-        year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
+        let clamped = Int(min(max(time.milliseconds, -62_135_596_800_000), 253_402_300_799_999))
+        // Positive, because the earliest time is in year 1. Unsigned divisions are shorter.
+        let total = UInt(clamped + Self.daysBefore1970 * Self.dayMilliseconds)
+        let (days, rest) = total.quotientAndRemainder(dividingBy: UInt(Self.dayMilliseconds))
+        (hour, minute) = (Int(rest / 3_600_000), Int(rest / 60_000 % 60))
+        (second, millisecond) = (Int(rest / 1000 % 60), Int(rest % 1000))
+        // Counted in quarter days, a century has 146,097 on average, and one of its years 1,461.
+        let (century, inCentury) = (4 * days + 3).quotientAndRemainder(dividingBy: 146_097)
+        let (yearOfCentury, inYear) = (inCentury | 3).quotientAndRemainder(dividingBy: 1461)
+        let (monthFromMarch, inMonth) = (inYear / 4 * 5 + 2).quotientAndRemainder(dividingBy: 153)
+        day = Int(inMonth / 5 + 1)
+        month = Int(monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9)
+        year = Int(100 * century + yearOfCentury + (monthFromMarch < 10 ? 0 : 1))
     }
 
     private var wallTime: WallTime {
@@ -67,31 +60,22 @@ extension CivilTime {
     }
 
     /// Appends `text`, which is always 29 bytes long.
-    public func append(to bytes: inout [UInt8]) {
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 30) { out in
-            var end = 0
-            func put(_ value: Int, width: Int, _ after: Unicode.Scalar) {
-                end += width
-                var rest = value
-                for position in 1...width {
-                    out[end - position] = 48 + UInt8(truncatingIfNeeded: rest % 10)
-                    rest /= 10
-                }
-                out[end] = UInt8(ascii: after)
-                end += 1
-            }
-            put(year, width: 4, "-")
-            put(month, width: 2, "-")
-            put(day, width: 2, "T")
-            put(hour, width: 2, ":")
-            put(minute, width: 2, ":")
-            put(second, width: 2, ".")
-            put(millisecond, width: 3, "+")
-            put(0, width: 2, ":")
-            put(0, width: 2, " ")
-            // Drop the trailing space.
-            bytes.append(contentsOf: UnsafeBufferPointer(rebasing: out[..<29]))
+    public func append(to bytes: inout [UInt8]) { bytes.append(atMost: 29) { put(into: &$0) } }
+
+    @inline(__always)
+    func put(into cursor: inout ByteCursor) {
+        var text = cursor.part(length: 29)
+        @inline(__always) func put(_ value: Int, width: Int, _ after: StaticString) {
+            text.put(decimal: UInt64(value), width: width)
+            text.put(after)
         }
+        put(year, width: 4, "-")
+        put(month, width: 2, "-")
+        put(day, width: 2, "T")
+        put(hour, width: 2, ":")
+        put(minute, width: 2, ":")
+        put(second, width: 2, ".")
+        put(millisecond, width: 3, "+00:00")
     }
 
     /// Parses `YYYY-MM-DDThh:mm:ss` with an optional fraction and an optional `Z` or `+hh:mm` (RFC

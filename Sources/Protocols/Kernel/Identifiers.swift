@@ -164,25 +164,25 @@ extension UniqueID {
 
     /// Writes the string form into the first 36 bytes of `text`.
     public func write(to text: UnsafeMutableBufferPointer<UInt8>) {
-        /// Converts 32 bits to eight hex digits in parallel. The first digit is the lowest byte.
-        func digits(_ bits: UInt64) -> UInt64 {
-            var spread = (bits & 0xFFFF_0000) << 16 | bits & 0xFFFF
-            spread = (spread << 8 | spread) & 0x00FF_00FF_00FF_00FF
-            spread = (spread << 4 | spread) & 0x0F0F_0F0F_0F0F_0F0F
-            let letters = (spread &+ 0x0606_0606_0606_0606) >> 4 & 0x0101_0101_0101_0101
-            return (spread &+ 0x3030_3030_3030_3030 &+ letters &* 0x27).byteSwapped
+        guard let start = text.baseAddress else { return }
+        var cursor = ByteCursor(start: start, limit: text.count)
+        put(into: &cursor)
+    }
+
+    @inline(__always)
+    func put(into cursor: inout ByteCursor) {
+        var text = cursor.part(length: 36)
+        let (second, third) = (Self.digits(of: high), Self.digits(of: low >> 32))
+        @inline(__always) func putGroup(_ digits: UInt64) {
+            text.put(byte: UInt8(ascii: "-"))
+            text.put(fixed: UInt32(truncatingIfNeeded: digits))
         }
-        func put(_ digits: UInt64, _ first: Int, _ second: Int) {
-            let raw = UnsafeMutableRawBufferPointer(text)
-            let (front, back) = (UInt32(truncatingIfNeeded: digits), UInt32(digits >> 32))
-            raw.storeBytes(of: front.littleEndian, toByteOffset: first, as: UInt32.self)
-            raw.storeBytes(of: back.littleEndian, toByteOffset: second, as: UInt32.self)
-        }
-        put(digits(high >> 32), 0, 4)
-        put(digits(high), 9, 14)
-        put(digits(low >> 32), 19, 24)
-        put(digits(low), 28, 32)
-        for offset in stride(from: 8, through: 23, by: 5) { text[offset] = UInt8(ascii: "-") }
+        text.put(fixed: Self.digits(of: high >> 32))
+        putGroup(second)
+        putGroup(second >> 32)
+        putGroup(third)
+        putGroup(third >> 32)
+        text.put(fixed: Self.digits(of: low))
     }
 
     /// Parses the string form, in upper or lower case. Returns nil for anything else.
@@ -193,18 +193,38 @@ extension UniqueID {
     }
 
     package init?(reading text: UnsafeBufferPointer<UInt8>) {
-        guard text.count == 36 else { return nil }
-        var halves: (UInt64, UInt64) = (0, 0)
-        for position in 0..<36 {
-            if position == 8 || position == 13 || position == 18 || position == 23 {
-                guard text[position] == UInt8(ascii: "-") else { return nil }
-                continue
-            }
-            guard let digit = text[position].hexadecimalValue else { return nil }
-            halves.0 = halves.0 << 4 | halves.1 >> 60
-            halves.1 = halves.1 << 4 | UInt64(digit)
+        let text = UnsafeRawBufferPointer(text)
+        func group(_ offset: Int) -> UInt64 {
+            UInt64(text.loadUnaligned(fromByteOffset: offset, as: UInt32.self).littleEndian)
         }
-        self.init(high: halves.0, low: halves.1)
+        guard text.count == 36, (text[8], text[13], text[18], text[23]) == (0x2D, 0x2D, 0x2D, 0x2D),
+            let first = Self.bits(of: group(0) | group(4) << 32),
+            let second = Self.bits(of: group(9) | group(14) << 32),
+            let third = Self.bits(of: group(19) | group(24) << 32),
+            let fourth = Self.bits(of: group(28) | group(32) << 32)
+        else { return nil }
+        self.init(high: first << 32 | second, low: third << 32 | fourth)
+    }
+
+    /// Converts the low 32 bits to eight hex digits in parallel. The first digit is the lowest byte.
+    @inline(__always)
+    private static func digits(of bits: UInt64) -> UInt64 {
+        var spread = (bits & 0xFFFF_0000) << 16 | bits & 0xFFFF
+        spread = (spread << 8 | spread) & 0x00FF_00FF_00FF_00FF
+        spread = (spread << 4 | spread) & 0x0F0F_0F0F_0F0F_0F0F
+        let letters = (spread &+ 0x0606_0606_0606_0606) >> 4 & 0x0101_0101_0101_0101
+        return (spread &+ 0x3030_3030_3030_3030 &+ letters &* 0x27).byteSwapped
+    }
+
+    /// The inverse of `digits(of:)`. The bytes are hex digits if they convert back to their lower case.
+    @inline(__always)
+    private static func bits(of text: UInt64) -> UInt64? {
+        let letters = text >> 6 & 0x0101_0101_0101_0101
+        var bits = (text &+ letters &* 9).byteSwapped & 0x0F0F_0F0F_0F0F_0F0F
+        bits = (bits >> 4 | bits) & 0x00FF_00FF_00FF_00FF
+        bits = (bits >> 8 | bits) & 0x0000_FFFF_0000_FFFF
+        bits = (bits >> 16 | bits) & 0xFFFF_FFFF
+        return digits(of: bits) == text | letters << 5 ? bits : nil
     }
 }
 

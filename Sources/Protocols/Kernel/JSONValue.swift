@@ -5,23 +5,22 @@ public protocol JSONValue {
 }
 
 extension String: JSONValue {
-    public func appendJSON(to json: inout [UInt8]) {
-        var text = self
-        text.withUTF8 { json.appendQuoted($0) }
-    }
+    public func appendJSON(to json: inout [UInt8]) { withBytes { json.appendQuoted($0) } }
 }
 
 extension StaticString: JSONValue {
-    public func appendJSON(to json: inout [UInt8]) { withUTF8Buffer { json.appendQuoted($0) } }
+    public func appendJSON(to json: inout [UInt8]) {
+        withUTF8Buffer { json.appendQuoted(UnsafeRawBufferPointer($0)) }
+    }
 }
 
 extension Bool: JSONValue {
-    public func appendJSON(to json: inout [UInt8]) { json.appendLiteral(self ? "true" : "false") }
+    public func appendJSON(to json: inout [UInt8]) { json.append(literal: self ? "true" : "false") }
 }
 
 extension Optional: JSONValue where Wrapped: JSONValue {
     public func appendJSON(to json: inout [UInt8]) {
-        if let self { self.appendJSON(to: &json) } else { json.appendLiteral("null") }
+        if let self { self.appendJSON(to: &json) } else { json.append(literal: "null") }
     }
 }
 
@@ -43,70 +42,80 @@ extension UInt64: JSONValue {}
 extension JSONValue where Self: FixedWidthInteger {
     public func appendJSON(to json: inout [UInt8]) {
         if self < 0 { json.append(UInt8(ascii: "-")) }
-        // 20 digits hold every 64-bit number.
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
-            var rest = UInt64(magnitude)
-            var position = 20
-            repeat {
-                position -= 1
-                digits[position] = 48 + UInt8(truncatingIfNeeded: rest % 10)
-                rest /= 10
-            } while rest > 0
-            json.append(contentsOf: UnsafeBufferPointer(rebasing: digits[position...]))
-        }
+        json.appendDecimal(UInt64(magnitude))
+    }
+}
+
+extension UniqueID: JSONValue {
+    @inline(never)
+    public func appendJSON(to json: inout [UInt8]) {
+        json.appendQuoted(length: 36) { put(into: &$0) }
+    }
+}
+
+extension WallTime: JSONValue {
+    /// Appends the time as a string: `"2026-01-02T03:04:05.678+00:00"`.
+    @inline(never)
+    public func appendJSON(to json: inout [UInt8]) {
+        json.appendQuoted(length: 29) { CivilTime(self).put(into: &$0) }
     }
 }
 
 extension [UInt8] {
+    /// Appends `"key":`. The key must not need escaping.
+    @inlinable @inline(__always)
+    package mutating func appendKey(_ key: UnsafeRawBufferPointer, afterComma: Bool) {
+        append(atMost: key.count + 4) {
+            if afterComma { $0.put(",") }
+            $0.put("\"")
+            $0.put(key)
+            $0.put("\":")
+        }
+    }
+
+    @inline(never)
+    fileprivate mutating func appendDecimal(_ number: UInt64) {
+        append(atMost: ByteCursor.decimalLimit) { $0.put(decimal: number) }
+    }
+
     @inline(__always)
-    fileprivate mutating func appendLiteral(_ literal: StaticString) {
-        literal.withUTF8Buffer { append(contentsOf: $0) }
+    fileprivate mutating func appendQuoted(length: Int, _ body: (inout ByteCursor) -> Void) {
+        append(atMost: length + 2) {
+            $0.put("\"")
+            body(&$0)
+            $0.put("\"")
+        }
     }
 
     /// Appends UTF-8 bytes as a quoted, escaped string (RFC 8259, 7).
-    fileprivate mutating func appendQuoted(_ text: UnsafeBufferPointer<UInt8>) {
-        if text.count <= 254, Self.endOfPlainRun(text, from: 0) == text.count {
-            // One append instead of three, because the overhead of each exceeds the extra copy.
-            return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 256) { out in
-                (out[0], out[text.count + 1]) = (0x22, 0x22)
-                _ = out[1...].initialize(fromContentsOf: text)
-                append(contentsOf: UnsafeBufferPointer(rebasing: out[..<(text.count + 2)]))
-            }
-        }
+    package mutating func appendQuoted(_ text: UnsafeRawBufferPointer) {
+        var (start, end) = (0, Self.endOfPlainRun(text, from: 0))
+        guard end < text.count else { return appendQuoted(length: end) { $0.put(text) } }
         append(0x22)
-        var start = 0
         while true {
-            let end = Self.endOfPlainRun(text, from: start)
-            append(contentsOf: UnsafeBufferPointer(rebasing: text[start..<end]))
+            append(bytes: UnsafeRawBufferPointer(rebasing: text[start..<end]))
             guard end < text.count else { break }
             appendEscaped(text[end])
-            start = end + 1
+            (start, end) = (end + 1, Self.endOfPlainRun(text, from: end + 1))
         }
         append(0x22)
     }
 
     /// The offset of the first byte that needs escaping. Checks eight bytes at a time.
-    private static func endOfPlainRun(
-        _ text: UnsafeBufferPointer<UInt8>, from start: Int
-    ) -> Int {
-        let lowBits: UInt64 = 0x0101_0101_0101_0101
-        let highBits: UInt64 = 0x8080_8080_8080_8080
-        let raw = UnsafeRawBufferPointer(text)
-        var position = start
-        while position + 8 <= raw.count {
-            let word = raw.loadUnaligned(fromByteOffset: position, as: UInt64.self)
-            // Each term sets the high bit of a byte that is below 0x20, a quote or a backslash. A
-            // borrow may also set it in a later byte, which is harmless.
-            let control = (word &- lowBits &* 0x20) & ~word
-            let quote = word ^ lowBits &* 0x22
-            let slash = word ^ lowBits &* 0x5C
-            let found = control | ((quote &- lowBits) & ~quote) | ((slash &- lowBits) & ~slash)
-            if found & highBits != 0 { break }
-            position += 8
+    @inline(__always)
+    private static func endOfPlainRun(_ text: UnsafeRawBufferPointer, from start: Int) -> Int {
+        // Flipping bit 1 turns a quote into 0x20, just above the control characters.
+        @inline(__always) func isPlain(wordAt offset: Int) -> Bool {
+            let ones: UInt64 = 0x0101_0101_0101_0101
+            let word = text.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+            let borrows = ((word ^ ones &* 2) &- ones &* 0x21) | ((word ^ ones &* 0x5C) &- ones)
+            return borrows & ~word & (ones &* 0x80) == 0
         }
-        while position < raw.count {
-            let byte = raw[position]
-            if byte < 0x20 || byte == 0x22 || byte == 0x5C { break }
+        var position = start
+        let lastWord = text.count - 8
+        while position < lastWord, isPlain(wordAt: position) { position &+= 8 }
+        if lastWord >= 0, position >= lastWord, isPlain(wordAt: lastWord) { return text.count }
+        while position < text.count, text[position] ^ 2 > 0x20, text[position] != 0x5C {
             position += 1
         }
         return position
@@ -122,7 +131,7 @@ extension [UInt8] {
         case 0x0C: append(UInt8(ascii: "f"))
         case 0x0D: append(UInt8(ascii: "r"))
         default:
-            appendLiteral("u00")
+            append(literal: "u00")
             for digit in [byte >> 4, byte & 15] { append(digit < 10 ? 48 + digit : 87 + digit) }
         }
     }

@@ -29,14 +29,7 @@ public struct JSONWriter: Sendable {
 
     /// Writes the key of the next value. The key must not need escaping.
     public mutating func key(_ key: StaticString) {
-        let length = key.utf8CodeUnitCount
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: length + 4) { text in
-            (text[0], text[1]) = (UInt8(ascii: ","), UInt8(ascii: "\""))
-            key.withUTF8Buffer { _ = text[2...].initialize(fromContentsOf: $0) }
-            (text[length + 2], text[length + 3]) = (UInt8(ascii: "\""), UInt8(ascii: ":"))
-            bytes.append(
-                contentsOf: UnsafeBufferPointer(rebasing: text[(needsComma ? 0 : 1)..<length + 4]))
-        }
+        key.withUTF8Buffer { bytes.appendKey(UnsafeRawBufferPointer($0), afterComma: needsComma) }
         needsComma = false
     }
 
@@ -57,7 +50,7 @@ public struct JSONWriter: Sendable {
     /// Writes a value that is already encoded as JSON.
     public mutating func raw(_ json: [UInt8]) {
         separate()
-        bytes.append(contentsOf: json)
+        bytes.append(bytes: json)
     }
 
     public mutating func field(_ key: StaticString, _ value: some JSONValue) {

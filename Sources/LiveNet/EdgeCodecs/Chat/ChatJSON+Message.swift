@@ -22,7 +22,7 @@ extension ChatJSON {
         case .failed(let error): failed(error, cause ?? "\(error.explanation)", &out)
         }
         if let limit { out.text(#","limit":"#, limit.rawValue) }
-        out.text("}}")
+        out.append(literal: "}}")
     }
 
     /// Appends a message without its two closing braces, as do the functions below.
@@ -30,9 +30,11 @@ extension ChatJSON {
         _ reply: ChatReply, in cluster: () -> Cluster, _ cause: String?, _ out: inout [UInt8]
     ) {
         switch reply {
-        case .newMessage(let room, let message): newMessage(room, message, &out)
+        case .newMessage(let room, let message):
+            out.append(literal: #"{"type":"new_message","data":{"#)
+            RoomShapes.message.appendMembers(of: (room, message), to: &out)
         case .messageSent(let room, let id, let sequence, let at, let name):
-            out.text(#"{"type":"message_sent","data":{"#)
+            out.append(literal: #"{"type":"message_sent","data":{"#)
             RoomShapes.sent.appendMembers(of: (room, id, sequence, at, name), to: &out)
         case .messageFailed(let room, let name, let error, let away):
             let text = cause ?? error.explanationOfPost ?? explanation(of: error, away: away)
@@ -157,16 +159,6 @@ extension ChatJSON {
     }
 
     // MARK: Messages
-
-    private static func newMessage(
-        _ room: UniqueID, _ message: ChatMessage, _ out: inout [UInt8]
-    ) {
-        // Grow at most once, and geometrically, since many messages may share the array.
-        let needed = out.count + 256 + message.user.utf8.count + message.content.utf8.count
-        if out.capacity < needed { out.reserveCapacity(needed + out.count) }
-        out.text(#"{"type":"new_message","data":{"#)
-        RoomShapes.message.appendMembers(of: (room, message), to: &out)
-    }
 
     private static func memberEvent(
         _ user: String, _ count: Int, _ at: WallTime, _ out: inout [UInt8]

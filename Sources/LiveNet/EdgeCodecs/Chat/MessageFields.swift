@@ -44,8 +44,8 @@ extension RoomShapes {
     static let message = Shape<(room: UniqueID, message: ChatMessage)>(named: "Message") {
         $0.member("message_id", messageID) { $0.message.id }
         $0.room { $0.room }
-        $0.member("username", "The sender.") { $0.message.user }
-        $0.member("content", "The text; empty once it is deleted.") { $0.message.content }
+        $0.member("username", "The sender.") { $0.message.userText }
+        $0.member("content", "The text; empty once it is deleted.") { $0.message.contentText }
         $0.sequence("sequence_number", sequence) { $0.message.sequence }
         $0.member("timestamp", timestamp) { $0.message.at }
         $0.include(optional: extras) { $0.message.isPlain ? nil : $0.message }
@@ -63,6 +63,11 @@ extension RoomShapes {
         $0.flag("deleted", "Present if the message is deleted.") { $0.isDeleted }
         $0.flag("lost", "Present, with `deleted`, if it was lost to disk damage.") { $0.isLost }
     }
+}
+
+extension TextSlice: SchemaValue {
+    public static var schema: Schema { .string }
+    public func appendJSON(to json: inout [UInt8]) { withBytes { json.appendQuoted($0) } }
 }
 
 extension ReplyObject {

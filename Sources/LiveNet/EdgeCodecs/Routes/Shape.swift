@@ -85,7 +85,7 @@ extension Shape.Members {
             return describe(["\(name)": schema().describing(Part.schema).optional])
         }
         guard let part = get(value.pointee) else { return }
-        name.withUTF8Buffer { json.pointee.appendKey($0) }
+        name.withUTF8Buffer { json.pointee.appendKey(UnsafeRawBufferPointer($0)) }
         part.appendJSON(to: &json.pointee)
     }
 
@@ -101,8 +101,8 @@ extension Shape.Members {
         guard case .writing(let value, let json) = self else {
             return describe([field().name: field().schema.optional])
         }
-        guard let part = get(value.pointee), case var name = field().name else { return }
-        name.withUTF8 { json.pointee.appendKey($0) }
+        guard let part = get(value.pointee) else { return }
+        field().name.withBytes { json.pointee.appendKey($0) }
         part.appendJSON(to: &json.pointee)
     }
 
@@ -134,7 +134,7 @@ extension Shape.Members {
         guard case .writing(let value, let json) = self else {
             return describe(["\(name)": schema()])
         }
-        name.withUTF8Buffer { json.pointee.appendKey($0) }
+        name.withUTF8Buffer { json.pointee.appendKey(UnsafeRawBufferPointer($0)) }
         append(value.pointee, &json.pointee)
     }
 
@@ -147,11 +147,13 @@ extension Shape.Members {
 
     /// The same, but they are absent for nil.
     @inline(__always)
-    public func include<Part>(optional shape: Shape<Part>, _ get: (Value) -> Part?) {
+    public func include<Part>(
+        optional shape: @autoclosure () -> Shape<Part>, _ get: (Value) -> Part?
+    ) {
         guard case .writing(let value, let json) = self else {
-            return describe(shape.properties.optional)
+            return describe(shape().properties.optional)
         }
-        if let part = get(value.pointee) { shape.appendMembers(of: part, to: &json.pointee) }
+        if let part = get(value.pointee) { shape().appendMembers(of: part, to: &json.pointee) }
     }
 
     /// Members that are absent unless the condition holds.
@@ -175,15 +177,9 @@ extension Shape.Members {
 }
 
 extension [UInt8] {
-    /// Appends `,"key":` in one piece, without the comma at the start of an object.
-    fileprivate mutating func appendKey(_ key: UnsafeBufferPointer<UInt8>) {
-        let (start, end) = (last == UInt8(ascii: "{") ? 1 : 0, key.count + 4)
-        precondition(end <= 64, "the name of a member is too long")
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 64) { text in
-            (text[0], text[1]) = (UInt8(ascii: ","), UInt8(ascii: "\""))
-            _ = text[2...].initialize(fromContentsOf: key)
-            (text[end - 2], text[end - 1]) = (UInt8(ascii: "\""), UInt8(ascii: ":"))
-            append(contentsOf: UnsafeBufferPointer(rebasing: text[start..<end]))
-        }
+    /// Appends `,"key":`, without the comma at the start of an object.
+    @inline(__always)
+    fileprivate mutating func appendKey(_ key: UnsafeRawBufferPointer) {
+        appendKey(key, afterComma: last != UInt8(ascii: "{"))
     }
 }

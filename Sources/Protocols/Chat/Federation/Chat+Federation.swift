@@ -19,7 +19,8 @@ extension Chat {
             guard let visit = clusters.table[from]?.visit else { throw .malformed }
             guard !rooms.isPrivate(submission.room) else { throw .roomNotFound }
             submission.connection = .guest
-            return try rooms.send(submission, via: visit, limits: limits(of: entry), &entry)
+            return try rooms.send(
+                SubmissionView(submission), via: visit, limits: limits(of: entry), &entry)
         case .message(let position, let room, let message):
             try check(position, in: room, &entry)
             receive(message, in: room, &entry)

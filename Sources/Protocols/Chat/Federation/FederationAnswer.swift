@@ -127,7 +127,7 @@ extension FederationAnswer {
             return .refused(.invalidRequest, "The room has too many members")
         }
         let newest = messages.reversed().prefix { message in
-            bytes += message.user.utf8.count + message.content.utf8.count + 64
+            bytes += message.textBytes + 64
             return bytes <= FederationAnswer.maximumBytes
         }
         return .joined(room, members: members, messages: newest.reversed())

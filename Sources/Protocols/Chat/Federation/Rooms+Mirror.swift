@@ -70,7 +70,7 @@ extension Rooms {
         }
         change(id) { room in
             if isGap { room.history = History(after: message.sequence - 1) }
-            _ = room.history.append(message, stamp: entry.stamp, limits: limits)
+            _ = room.history.append(message.unchanged, stamp: entry.stamp, limits: limits)
         }
         if isGap { entry.emit(.historyJumped(room: id)) }
         entry.emit(.message(room: id, message))

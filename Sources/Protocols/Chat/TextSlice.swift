@@ -1,0 +1,29 @@
+/// Valid UTF-8 within a byte array, compared by its bytes. It shares the array, so do not store it.
+public struct TextSlice: Wire {
+    let bytes: [UInt8]
+    let range: Range<Int>
+
+    public init(_ bytes: [UInt8], in range: Range<Int>) {
+        (self.bytes, self.range) = (bytes, range)
+    }
+    init(_ text: String) { self.init(Array(text.utf8), in: 0..<text.utf8.count) }
+
+    @inline(__always)
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        (range, bytes) = (try reader.textRange(), reader.bytes)
+    }
+
+    var count: Int { range.count }
+    var string: String { withBytes { String(decoding: $0, as: UTF8.self) } }
+
+    @inline(__always)
+    public func withBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
+        bytes.withBytes(in: range, body)
+    }
+
+    public func write(to writer: inout ByteWriter) { withBytes { writer.write(prefixed: $0) } }
+
+    public static func == (a: TextSlice, b: TextSlice) -> Bool {
+        a.withBytes { left in b.withBytes { TextKey.compare(left, $0) == 0 } }
+    }
+}
