@@ -82,7 +82,8 @@ async def run_nats(address: str, queue: str) -> Rates:
 
 def report(sides: list[list[Rates]]) -> None:
     titles = [f"{CONCURRENCY} concurrent sends", f"worker, {CONCURRENCY} handlers"]
-    print(f"{'Lean clients, jobs per second':32}    Parley  redis-py  ratio   nats-py  ratio")
+    names = ["redis-py", "nats-py", "other"][: len(sides) - 1]
+    print(f"{'Lean clients, jobs per second':32}    Parley", *(f"{n:>9}  ratio" for n in names))
     for index, title in enumerate(titles):
         own, *others = (statistics.median(each[index] for each in rounds) for rounds in sides)
         cells = "".join(f"{other:10,.0f}{own / other:7.2f}" for other in others)
@@ -94,10 +95,13 @@ async def main() -> None:
     parser.add_argument("parley", help="the HTTP addresses of the nodes, separated by commas")
     parser.add_argument("redis", help="the local port of Redis")
     parser.add_argument("nats", help="the addresses of the NATS servers, separated by commas")
+    parser.add_argument("--other", help="the HTTP addresses of the nodes of another build")
     parser.add_argument("--rounds", type=int, default=5)
     arguments = parser.parse_args()
     sides: dict[str, Callable[[str, str], Awaitable[Rates]]]
     sides = {"parley": run_parley, "redis": run_redis, "nats": run_nats}
+    if arguments.other:
+        sides["other"] = run_parley
     results: dict[str, list[Rates]] = {name: [] for name in sides}
     for number in range(arguments.rounds):
         for name, run in sides.items():

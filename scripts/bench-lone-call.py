@@ -86,6 +86,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("nodes", help="the HTTP addresses of the nodes, separated by commas")
     parser.add_argument("directory", help="a directory on the nodes' disk")
+    parser.add_argument("--other", help="the HTTP addresses of the nodes of another build")
     parser.add_argument("--runs", type=int, default=50)
     arguments = parser.parse_args()
     nodes = {role(node): node for node in arguments.nodes.split(",")}
@@ -98,16 +99,23 @@ def main() -> None:
             "one append and fdatasync": stack.enter_context(syncs(arguments.directory, 1)),
             "the same, three at a time": stack.enter_context(syncs(arguments.directory, 3)),
         }
+        clusters = [parley]
+        if arguments.other:
+            leader = next(node for node in arguments.other.split(",") if role(node) == "leader")
+            runs["http.client, to the other leader"] = stack.enter_context(http_sends(leader))
+            clusters.append(stack.enter_context(Parley(leader)))
         latencies: dict[str, list[float]] = {title: [] for title in runs}
         for _ in range(arguments.runs):
             for title, run in runs.items():
                 latencies[title] += run()
-            parley.call("queue.purge", "lone")
+            for cluster in clusters:
+                cluster.call("queue.purge", "lone")
     medians = {title: statistics.median(values) for title, values in latencies.items()}
-    print(f"{'A lone blocking send':32}{'ms':>10}")
+    print(f"{'A lone blocking send':32}{'p50 ms':>10}{'p99 ms':>10}")
     for title, seconds in medians.items():
-        print(f"{title:32}{seconds * 1e3:10.2f}")
-    library, plain, _, bare, one, three = medians.values()
+        p99 = statistics.quantiles(latencies[title], n=100)[-1]
+        print(f"{title:32}{seconds * 1e3:10.3f}{p99 * 1e3:10.3f}")
+    library, plain, _, bare, one, three, *_ = medians.values()
     print(f"Parley.send takes {library / plain:.2f} times as long as http.client.")
     print(f"That takes {plain / one:.1f} times as long as one sync, {plain / three:.1f} as three.")
     print(f"A bare socket takes {bare / one:.1f} times as long as one sync.")

@@ -10,7 +10,8 @@ let bench = Program(
       chat      chat load over WebSocket; checks for loss, duplicates and reordering
       check     check all services on real nodes while you inject faults
       http      locks, queues and cache over HTTP; etcd and Redis for comparison
-      nats      NATS JetStream, for comparison with chat
+      fan-out   chat load that only counts deliveries
+      nats      the same load on NATS JetStream, for comparison
       idle      idle connections to one node: memory, and whether it stays responsive
       echo      a WebSocket echo server on the node's own server code
       micro     microbenchmarks of codecs and state machines
@@ -27,7 +28,8 @@ let bench = Program(
         .load("chat", ChatLoad.self),
         .load("check", CheckRun.self),
         .load("http", HTTPLoad.self),
-        .load("nats", NATSLoad.self),
+        .load("fan-out", FanOutLoad<RoomClient>.self),
+        .load("nats", FanOutLoad<NATSClient>.self),
         .load("idle", IdleLoad.self),
         .benchmark("echo", EchoServer.run),
         .benchmark("micro", Micro.run),

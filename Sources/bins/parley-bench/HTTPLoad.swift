@@ -99,9 +99,7 @@ private final class HTTPLoadConnection: LoadConnection {
         }
         // 404 is not an error: it means an empty queue or a missing key.
         let status = bytes.dropFirst(9).prefix(3)
-        if !status.elementsEqual("200".utf8), !status.elementsEqual("404".utf8) {
-            measurement.fail(String(decoding: bytes, as: UTF8.self))
-        }
+        if !status.elementsEqual("200".utf8), !status.elementsEqual("404".utf8) { fail(bytes) }
         measurement.recordResponse(sentAt: sentAt)
         sendRequest(after: UnsafeRawBufferPointer(rebasing: bytes[head...]))
         return bytes.count
@@ -109,6 +107,11 @@ private final class HTTPLoadConnection: LoadConnection {
 }
 
 extension UnsafeRawBufferPointer {
+    func hasPrefix(_ text: StaticString) -> Bool {
+        guard let baseAddress, count >= text.utf8CodeUnitCount else { return false }
+        return memcmp(baseAddress, text.utf8Start, text.utf8CodeUnitCount) == 0
+    }
+
     /// The integer that follows the first occurrence of `text`.
     func number(after text: StaticString) -> Int? {
         guard let start = position(after: text) else { return nil }

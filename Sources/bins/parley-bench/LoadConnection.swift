@@ -33,6 +33,10 @@ class LoadConnection: StreamHandler {
 
     func close() { stream?.close() }
 
+    func fail(_ reply: UnsafeRawBufferPointer) {
+        measurement.fail(String(decoding: reply, as: UTF8.self))
+    }
+
     func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
         // Nearly every read ends at a message boundary, and is parsed without a copy.
         if unconsumed.isEmpty {

@@ -3,32 +3,49 @@ import LiveNet
 import Protocols
 
 /// One connection to a NATS server, in its plain-text protocol (docs.nats.io, "Client Protocol").
-final class NATSClient: LoadConnection {
-    /// Called with a message's header line, `MSG subject sid [reply-to] length`, and its payload.
-    typealias Receive = (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void
+///
+/// Each slot of the window has its own reply subject: `ack.SLOT.PID-CLIENT`. The process ID keeps out
+/// the replies that a slow server still sends for an earlier run.
+final class NATSClient: LoadConnection, FanOutClient {
+    static let command = "nats"
 
-    private let subjects: [String]
-    private let receive: Receive
+    private unowned let load: FanOutLoad<NATSClient>
+    private let name: String
     /// The server has processed this client's subscriptions.
-    private(set) var isReady = false
+    private var isReady = false
+    private var hasStream = false
 
-    init(
-        _ measurement: Measurement, _ endpoint: Endpoint, subjects: [String],
-        receive: @escaping Receive
-    ) {
-        self.subjects = subjects
-        self.receive = receive
-        super.init(measurement, endpoint)
+    /// Retries until the stream has stored an empty message. New servers must elect a leader first,
+    /// and may silently drop messages just after they confirm the stream. Creation is idempotent.
+    static func connect(_ load: FanOutLoad<NATSClient>, to endpoints: [Endpoint]) -> [NATSClient] {
+        let clients = endpoints.enumerated().map { NATSClient(load, $1, name: "\(getpid())-\($0)") }
+        let settings = #"{"name":"bench","subjects":["bench"],"storage":"file","num_replicas":3}"#
+        let (first, timer) = (clients[0], Timer(loop: load.loop))
+        defer { timer.close() }
+        timer.start(milliseconds: 100, repeating: 500) {
+            guard clients.allSatisfy(\.isReady) else { return }
+            first.publish("$JS.API.STREAM.CREATE.bench", replyTo: "made", Array(settings.utf8))
+            first.publish("bench", replyTo: "ack.empty.\(first.name)", [])
+        }
+        load.wait(for: "the stream") { first.hasStream }
+        return clients
+    }
+
+    private init(_ load: FanOutLoad<NATSClient>, _ endpoint: Endpoint, name: String) {
+        self.load = load
+        self.name = name
+        super.init(load.measurement, endpoint)
     }
 
     override func onConnected() {
-        var text = #"CONNECT {"verbose":false,"pedantic":false}"# + "\r\n"
-        for (number, subject) in subjects.enumerated() { text += "SUB \(subject) \(number)\r\n" }
+        let connect = #"CONNECT {"verbose":false,"pedantic":false}"#
         // The PONG confirms that the server has processed everything before the PING.
-        stream?.write(Array((text + "PING\r\n").utf8))
+        stream?.write(Array("\(connect)\r\nSUB bench 0\r\nSUB ack.*.\(name) 1\r\nPING\r\n".utf8))
     }
 
-    func publish(_ subject: String, replyTo: String, _ payload: [UInt8]) {
+    func send(from slot: Int) { publish("bench", replyTo: "ack.\(slot).\(name)", load.payload) }
+
+    private func publish(_ subject: String, replyTo: String, _ payload: [UInt8]) {
         stream?.write { bytes in
             bytes += "PUB \(subject) \(replyTo) \(payload.count)\r\n".utf8
             bytes += payload
@@ -42,21 +59,37 @@ final class NATSClient: LoadConnection {
             let rest = UnsafeRawBufferPointer(rebasing: bytes[start...])
             guard var end = rest.position(after: "\r\n") else { break }
             let line = UnsafeRawBufferPointer(rebasing: rest[..<(end - 2)])
-            if line.starts(with: "MSG ".utf8) {
+            if line.hasPrefix("MSG ") {
                 let payload = end
                 end += Self.lastNumber(line) + 2
                 guard end <= rest.count else { break }
-                receive(line, UnsafeRawBufferPointer(rebasing: rest[payload..<(end - 2)]))
-            } else if line.starts(with: "PING".utf8) {
+                onMessage(line, UnsafeRawBufferPointer(rebasing: rest[payload..<(end - 2)]))
+            } else if line.hasPrefix("PING") {
                 stream?.write(Array("PONG\r\n".utf8))
-            } else if line.starts(with: "PONG".utf8) {
+            } else if line.hasPrefix("PONG") {
                 isReady = true
-            } else if line.starts(with: "-ERR".utf8) {
-                measurement.fail(String(decoding: line, as: UTF8.self))
+            } else if line.hasPrefix("-ERR") {
+                fail(line)
             }
             start += end
         }
         return start
+    }
+
+    /// `line` is `MSG subject sid [reply-to] length`.
+    private func onMessage(_ line: UnsafeRawBufferPointer, _ payload: UnsafeRawBufferPointer) {
+        if line.hasPrefix("MSG bench ") {
+            if !payload.isEmpty { load.delivered += 1 }
+            return
+        }
+        let isSuccess = payload.position(after: #""error""#) == nil
+        if line.hasPrefix("MSG ack.empty.") {
+            hasStream = hasStream || isSuccess
+        } else if isSuccess {
+            load.onAcknowledged(line.number(after: "MSG ack.") ?? -1)
+        } else {
+            fail(payload)
+        }
     }
 
     private static func lastNumber(_ line: UnsafeRawBufferPointer) -> Int {

@@ -30,11 +30,11 @@ struct BenchLoadTests {
 
     @Test("an acknowledgement from outside the window fails the NATS load")
     func foreignAcknowledgement() throws {
-        let options = NATSOptions(endpoints: [endpoint], receivers: 0, inflight: 16, seconds: 1)
+        let options = FanOutOptions(endpoints: [endpoint], receivers: 0, inflight: 16, seconds: 1)
         var hasPublished = false
-        let passed = try passes(NATSLoad(options)) { request in
+        let passed = try passes(FanOutLoad<NATSClient>(options)) { request in
             if request.hasPrefix("CONNECT") { return "PONG\r\n" }
-            guard request.contains("PUB bench ack") else { return "MSG stored 1 2\r\n{}\r\n" }
+            guard request.contains("bench ack.0") else { return "MSG ack.empty.1 1 2\r\n{}\r\n" }
             hasPublished = true
             return "MSG ack.255 0 2\r\n{}\r\n"
         }
@@ -49,5 +49,23 @@ struct BenchLoadTests {
             "HTTP/1.1 200 OK\r\nContent-Length: 99999999999999999999\r\n\r\n"
         }
         #expect(!passed)
+    }
+}
+
+extension Live {
+    @Suite("The counting load of parley-bench")
+    struct CountingLoad {
+        @Test("fan-out counts each delivery of several senders, also if it spans two reads")
+        func fanOut() throws {
+            let cluster = try Cluster(1)
+            defer { withExtendedLifetime(cluster) {} }
+            let (end, text) = try runToEnd(
+                try program("parley-bench"),
+                [
+                    "fan-out", "--node", "127.0.0.1:\(cluster.nodes[0].ports.webSocket)",
+                    "--senders", "2", "--receivers", "1", "--size", "5000", "--seconds", "2",
+                ], within: 120)
+            #expect(end == .exited(0), "\(text)")
+        }
     }
 }
