@@ -14,13 +14,11 @@ uses_profile() {
 }
 
 # build_programs DIRECTORY OPTION...
-# For PASS_BY_ADDRESS, see PassedByAddress.swift.
 build_programs() {
     local program
     refresh_commit
     for program in parley-node parley; do
-        swift build -c release --static-swift-stdlib --scratch-path "$1" --product "$program" \
-            -Xswiftc -DPASS_BY_ADDRESS "${@:2}" </dev/null
+        swift build -c release --static-swift-stdlib --scratch-path "$1" --product "$program" "${@:2}" </dev/null
     done
 }
 
