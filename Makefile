@@ -6,7 +6,7 @@ MAKEFLAGS += --no-print-directory
 
 .PHONY: help help-all up down status logs build build-node test try lint format clean docs recording \
 	sim replay demo-bug soak coverage kill-matrix mutants bench load-test bench-peers bench-node \
-	bench-services bench-images live-check rolling-restart rolling-update partition trial isolation-trial celery-trial \
+	bench-instructions bench-services bench-images live-check rolling-restart rolling-update partition trial isolation-trial celery-trial \
 	dist deb wheel libraries test-portable test-deb test-servers test-docker test-kubernetes test-examples test-pythons \
 	release-check
 
@@ -93,11 +93,14 @@ bench: ## run microbenchmarks, then a chat load on the local nodes; MICRO=0 or C
 load-test: ### load every HTTP route of the local nodes with locust
 	@scripts/bench load-test
 
-bench-peers: ### compare Parley with NATS, Redis, RabbitMQ, etcd and others: ROUNDS=5, PART=servers,tmpfs,library,lean,celery,memory
+bench-peers: ### compare Parley with NATS, Redis, RabbitMQ, etcd and others: ROUNDS=5, PART=servers,tmpfs,library,lean,celery,memory; OTHER_NODE=file adds another build
 	@scripts/bench-peers
 
 bench-node: ### measure the gain from THREADS and the cost of ten times the data: PART=threads or growth; PART=history for chat and jobs on disk, PART=storage for deleting, repair and backups, PART=packs for 100 GB of packs, PART=sources for what a source costs, PART=export for an export of 2 GB, PART=inbox for what live inboxes cost, PART=builds to compare with OTHER_NODE=file
 	@scripts/bench-node
+
+bench-instructions: ### count instructions and allocations per request: LOADS=chat,queue, ACCESS=open, KEEP=dir, TABLE=check or write
+	@scripts/bench-instructions
 
 # Former targets that are now part of bench-peers.
 bench-services bench-images: bench-peers

@@ -4,7 +4,9 @@ The arguments of the script are the directory of the programs, a directory for t
 first of 50 ports.
 """
 
+import base64
 import contextlib
+import hmac
 import json
 import os
 import re
@@ -16,7 +18,7 @@ import subprocess
 import sys
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -64,7 +66,8 @@ class Connection:
             self.fields += f"Authorization: Bearer {node.token}\r\n"
 
     def send(self, method: str, path: str, body: bytes = b"", fields: str = "") -> None:
-        fields += f"Content-Length: {len(body)}\r\n"
+        if method != "GET":
+            fields += f"Content-Length: {len(body)}\r\n"
         self.socket.sendall(
             f"{method} {path} HTTP/1.1\r\n{self.fields}{fields}\r\n".encode() + body
         )
@@ -141,8 +144,23 @@ class Server:
         return proc(f"{self.process.pid}/status", field) * 1024
 
 
+def sign(cluster_key: str) -> str:
+    """Like `parley access token --user ann --write '*'`, without having to build that program."""
+
+    def encode(part: bytes) -> bytes:
+        return base64.urlsafe_b64encode(part).rstrip(b"=")
+
+    # HKDF, as in `AccessKeys.key`.
+    secret = hmac.digest(b"", bytes.fromhex(cluster_key), "sha256")
+    key = hmac.digest(secret, b"access parley\1", "sha256").hex().encode()
+    now = int(time.time())
+    claims = b'{"iss":"parley","sub":"ann","iat":%d,"exp":%d,"write":["*"]}' % (now, now + 86_400)
+    text = encode(b'{"alg":"HS256","typ":"JWT"}') + b"." + encode(claims)
+    return (text + b"." + encode(hmac.digest(key, text, "sha256"))).decode()
+
+
 class Node(Server):
-    def __init__(self, number: int, settings: dict[str, str]) -> None:
+    def __init__(self, number: int, settings: dict[str, str], wrapper: Sequence[str] = ()) -> None:
         self.port, self.directory = BASE_PORT + 10 * number, WORK / f"disk{number}/data"
         environment = {
             "NODE_ID": str(number),
@@ -158,12 +176,8 @@ class Node(Server):
         }
         certificate = settings.get("TLS_CERT")
         self.tls = ssl.create_default_context(cafile=certificate) if certificate else None
-        self.token = ""
-        if settings.get("ACCESS") == "closed":
-            options = ["--user", "ann", "--write", "*", "--for", "1d"]
-            command = [str(PROGRAMS / "parley"), "access", "token", *options]
-            self.token = subprocess.check_output(command, env=environment, text=True).strip()
-        super().__init__(f"node{number}", [str(PROGRAMS / "parley-node")], environment)
+        self.token = sign(settings["CLUSTER_KEY"]) if settings.get("ACCESS") == "closed" else ""
+        super().__init__(f"node{number}", [*wrapper, str(PROGRAMS / "parley-node")], environment)
 
     def get(self, path: str) -> Any:
         self.check_running()
