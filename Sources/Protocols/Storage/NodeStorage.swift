@@ -106,7 +106,7 @@ public struct NodeStorage: Equatable, Sendable {
 
     /// True if the `blocks` duty has no work that the passing of time could continue between ticks.
     package var isIdle: Bool {
-        mutating get { !damage.hasWork && eviction.laps == nil && loads.queue.isEmpty }
+        mutating get { !damage.hasWork && eviction.laps == nil && !loads.hasQueue }
     }
 
     private mutating func run(_ duty: Duty, _ state: inout some StoredState) {

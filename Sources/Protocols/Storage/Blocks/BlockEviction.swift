@@ -20,7 +20,7 @@ struct BlockEviction: Equatable, Sendable {
     /// When the sweep continues, unless memory is short.
     fileprivate var sweepAt = Instant.zero
     /// How often the sweep has reached the last room since memory became short; nil while it is not.
-    fileprivate var laps: Int?
+    fileprivate(set) var laps: Int?
     /// The sweep can free nothing before this time.
     fileprivate var pausedUntil = Instant.zero
 

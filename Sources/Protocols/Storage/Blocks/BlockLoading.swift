@@ -38,6 +38,7 @@ struct BlockLoads: Equatable, Sendable {
 
     fileprivate var waiters = OrderedMap<BlockWaiter, [BlockReference]>()
     fileprivate var queue = OrderedMap<UInt64, Wait>()
+    var hasQueue: Bool { !queue.isEmpty }
     /// Those that the read in progress serves.
     fileprivate var reading: [Wait] = []
     /// Those whose read has failed. They are queued again when a block is repaired, and periodically.
