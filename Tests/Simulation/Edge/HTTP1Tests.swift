@@ -427,6 +427,15 @@ struct HTTPResponseTests {
                 == "HTTP/1.1 200 OK\r\nLocation: /a  Set-Cookie: b\r\nContent-Length: 0\r\n\r\n")
     }
 
+    @Test("lookups ignore only the case of letters, and see repeated and empty fields")
+    func lookups() {
+        let fields: HTTPFields = ["A^": "", "": "", "Ab": "x, ,Y", "ac": "w", "aB": "z"]
+        #expect([fields["a^"], fields["a~"], fields[""], fields["AC"]] == ["", nil, "", "w"])
+        #expect(fields.count(of: "ab") == 2)
+        #expect(fields.tokens(of: "ab") == ["x", "y", "z"])
+        #expect(["y", "Z", "w", ""].filter { fields.contains(token: $0, in: "ab") } == ["y", "Z"])
+    }
+
     @Test("every refusal has a client or server error status")
     func statuses() {
         let codes = Set(HTTP1Error.allCases.map(\.status.code))
