@@ -143,7 +143,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
         self.answerInfo = info
         let startedAt = exchange(&requestedAt, with: nil)
         step(.answer(answer))
-        answerInfo.causes = [:]
+        if !answerInfo.causes.isEmpty { answerInfo.causes = [:] }
         if let startedAt { server.counters.withLock { $0.requestLatencies.add(now - startedAt) } }
     }
 
@@ -240,6 +240,8 @@ final class ClientConnection: BaseConnection, StreamHandler {
             // delays only its own readers.
             if server.downloads.enter(id, of: callerName ?? image) { readSlice() }
         case .sendRequest(let request): sendRequest(request)
+        case .forward(let request):
+            if let request = request.nodeRequest { server.send(.request(id, request)) }
         case .queryNode(let query, let access):
             let id = id
             server.onNode { node in

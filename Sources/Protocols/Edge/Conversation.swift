@@ -232,8 +232,7 @@ public struct Conversation: Equatable, Sendable {
 
     /// Continues with the deferred request, which does not wait a second time.
     private mutating func resume(_ codec: any ConversationCodec) {
-        let effects = deferred
-        deferred = []
+        let effects = exchange(&deferred, with: [])
         guard !status.isFinished, !status.isLingering else { return }
         for effect in effects {
             if case .request(let request) = effect {
@@ -293,9 +292,8 @@ public struct Conversation: Equatable, Sendable {
 
     private mutating func begin(_ request: HTTPRequest, _ codec: any ConversationCodec) {
         transfer = nil
-        let action: HTTPAction
-        let caller: Access?
-        (action, subject, caller) = codec.route(of: request)
+        let (action, subject, caller) = codec.route(of: request)
+        self.subject = subject
         isPrivate = caller.isSome && request.hasTokenInQuery
         // A proxy may send the requests of many callers over one connection.
         if caller != access {
@@ -322,7 +320,10 @@ public struct Conversation: Equatable, Sendable {
             out.emit(.queryNode(query, by: access))
         case .respond(let response): respond(response, codec)
         case .refuse(let problem): refuse(problem, codec)
-        case .service(let request): sendRequest(request.nodeRequest, for: action)
+        case .service(let request):
+            connect()
+            pendingAction = action
+            out.emit(.forward(request))
         case .createImage(let request, let hasChecksum):
             transfer = Box(ImageTransfer(upload: request.message.key, hasChecksum: hasChecksum))
             sendRequest(request.nodeRequest, for: action)
@@ -340,9 +341,7 @@ public struct Conversation: Equatable, Sendable {
         }
     }
 
-    private mutating func sendRequest(
-        _ request: consuming ClientRequest?, for pendingAction: HTTPAction?
-    ) {
+    private mutating func sendRequest(_ request: ClientRequest?, for pendingAction: HTTPAction?) {
         connect()
         self.pendingAction = pendingAction
         if let request { out.emit(.sendRequest(request)) }

@@ -30,6 +30,8 @@ public enum ConversationEffect: Equatable, Sendable {
     indirect case job(JobLease?)
     /// Send this to the node, and deliver its reply as `answer`.
     indirect case sendRequest(ClientRequest)
+    /// Like `sendRequest` with its `nodeRequest`, which is already on the heap.
+    case forward(ServiceRequest)
     /// Run this query on the node for this caller, and deliver the result as `resolved`.
     indirect case queryNode(HTTPLocalQuery, by: Access?)
     /// Hand a piece of an image to the node, with its hash.

@@ -102,11 +102,11 @@ struct ConversationTests {
         var driver = Driver()
         #expect(
             driver.receiveRequest("GET /value") == [
-                .connected, .sendRequest(.service(value, request: nil)),
+                .connected, .forward(serviceRequest(value)),
             ])
         #expect(driver.step(answer(value)) == [written(200, "page")])
         #expect(
-            driver.receiveRequest("GET /value") == [.sendRequest(.service(value, request: nil))])
+            driver.receiveRequest("GET /value") == [.forward(serviceRequest(value))])
     }
 
     @Test("a response that precedes the end of a streamed body does not reset the connection")
@@ -182,14 +182,14 @@ struct ConversationTests {
         let two = "GET /health HTTP/1.1\r\nHost: a\r\n\r\n"
         #expect(
             driver.step(.edge(.received(Array((two + one + two).utf8))))
-                == [written(200), .connected, .sendRequest(.service(value, request: nil))])
+                == [written(200), .connected, .forward(serviceRequest(value))])
         #expect(driver.step(answer(value)) == [written(200, "page"), written(200)])
     }
 
     @Test("the node is notified when the caller changes, as it does behind a proxy")
     func callers() {
         var driver = Driver()
-        let forwarded = ConversationEffect.sendRequest(.service(value, request: nil))
+        let forwarded = ConversationEffect.forward(serviceRequest(value))
         let ann = "Authorization: ann\r\n"
         #expect(
             driver.receiveRequest("GET /value", ann) == [

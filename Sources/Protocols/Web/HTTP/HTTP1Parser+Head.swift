@@ -48,7 +48,9 @@ extension HTTP1Parser {
         let rest = bytes.dropFirst(scheme)
         let end = rest.firstIndex { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "?") }
         let authority = rest[..<(end ?? rest.endIndex)]
-        guard !authority.isEmpty, HTTP1Parser.isHost(authority) else { throw .badTarget }
+        guard !authority.isEmpty, HTTP1Parser.isHost(buffer, in: authority.indices) else {
+            throw .badTarget
+        }
         draft.host = String(decoding: authority, as: UTF8.self)
         let path = String(decoding: rest[(end ?? rest.endIndex)...], as: UTF8.self)
         draft.target = path.utf8.first == UInt8(ascii: "/") ? path : "/" + path
@@ -110,7 +112,7 @@ extension HTTP1Parser {
             guard draft.version == .http10 else { throw .badHost }
             return
         }
-        guard HTTP1Parser.isHost(draft.fields.bytes[value]) else { throw .badHost }
+        guard HTTP1Parser.isHost(draft.fields.bytes, in: value) else { throw .badHost }
         if draft.host.isEmpty { draft.host = draft.fields.text(in: value) }
     }
 
@@ -182,24 +184,23 @@ extension HTTP1Parser {
     static func isDigit(_ byte: UInt8) -> Bool { byte >= 0x30 && byte <= 0x39 }
 
     /// True for `host [":" port]`, where the host may be empty or an IP literal in brackets.
-    static func isHost(_ bytes: ArraySlice<UInt8>) -> Bool {
-        var rest = bytes
-        if rest.first == UInt8(ascii: "[") {
-            guard let close = rest.firstIndex(of: UInt8(ascii: "]")) else { return false }
-            let address = rest[(rest.startIndex + 1)..<close]
+    static func isHost(_ bytes: [UInt8], in range: Range<Int>) -> Bool {
+        let (start, end) = (range.lowerBound, range.upperBound)
+        var colon = bytes.endOfRun(in: range, while: isHostByte)
+        if start < end, bytes[start] == UInt8(ascii: "[") {
             // Allow hexadecimal groups, an embedded IPv4 address, and the zone ID that some clients
             // send.
-            guard !address.isEmpty,
-                address.allSatisfy({ isTokenByte($0) || $0 == UInt8(ascii: ":") })
-            else { return false }
-            rest = rest[(close + 1)...]
-            guard rest.isEmpty || rest.first == UInt8(ascii: ":") else { return false }
-        } else {
-            let end = rest.firstIndex(of: UInt8(ascii: ":")) ?? rest.endIndex
-            guard rest[..<end].allSatisfy(isHostByte) else { return false }
-            rest = rest[end...]
+            let close = bytes.endOfRun(in: start + 1..<end) {
+                isTokenByte($0) || $0 == UInt8(ascii: ":")
+            }
+            guard close > start + 1, close < end, bytes[close] == UInt8(ascii: "]") else {
+                return false
+            }
+            colon = close + 1
         }
-        return rest.dropFirst().allSatisfy(isDigit) && rest.count <= 6
+        guard colon < end else { return true }
+        return bytes[colon] == UInt8(ascii: ":") && end - colon <= 6
+            && bytes.endOfRun(in: colon + 1..<end, while: isDigit) == end
     }
 
     /// True for the characters of a registered name (RFC 3986, 3.2.2).

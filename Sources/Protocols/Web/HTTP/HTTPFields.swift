@@ -85,6 +85,7 @@ public struct HTTPFields: Equatable, Sendable {
 
     /// True if a comma-separated list in a field with this name contains the token (RFC 9110,
     /// 5.6.1).
+    @inline(__always)
     public func contains(token: String, in name: String) -> Bool {
         var isFound = false
         forEachToken(of: name) { range in

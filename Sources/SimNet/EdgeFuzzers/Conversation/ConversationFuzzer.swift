@@ -87,6 +87,8 @@ struct ConversationFuzzer {
         for effect in out.effects {
             if case .edge(let effect) = effect {
                 outputs.add(effect)
+            } else if case .forward(let request) = effect, let sent = request.nodeRequest {
+                outputs.append(.conversation(.sendRequest(sent)))
             } else {
                 outputs.append(.conversation(effect))
             }

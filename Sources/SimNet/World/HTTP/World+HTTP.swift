@@ -181,6 +181,8 @@ extension World {
         case .access(let access): post(.toNode(.access(connection, access, lasts: false)), host)
         case .job(let lease): post(.toNode(.job(connection, lease)), host)
         case .sendRequest(let request): post(.toNode(.request(connection, request)), host)
+        case .forward(let request):
+            if let sent = request.nodeRequest { perform(.sendRequest(sent), connection, host) }
         case .piece(let bytes):
             let piece = ImageRequest.piece(bytes, hash: imageHash(of: bytes))
             post(.toNode(.request(connection, .images(piece))), host)
