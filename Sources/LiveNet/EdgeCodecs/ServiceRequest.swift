@@ -35,7 +35,7 @@ extension ServiceRequest {
             return .chat(.postSignal(signal))
         }
         let isStale =
-            request.has(CommonFields.consistency) && request[CommonFields.consistency] == "stale"
+            request[CommonFields.consistency] == "stale"
         guard let known = request[CommonFields.index] else {
             return isStale ? nil : .service(query, request: nil)
         }

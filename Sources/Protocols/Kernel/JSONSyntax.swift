@@ -50,9 +50,7 @@ public enum JSONSyntax {
         }
 
         mutating func skipSpace() {
-            while next <= 0x20, next == 0x20 || next == 0x0A || next == 0x0D || next == 0x09 {
-                offset += 1
-            }
+            while next == 0x20 || next == 0x0A || next == 0x0D || next == 0x09 { offset += 1 }
         }
 
         mutating func value(depth: Int) throws(Fault) {
@@ -111,14 +109,11 @@ public enum JSONSyntax {
         private mutating func string() throws(Fault) {
             guard take("\"") else { throw .malformed }
             while true {
-                offset =
-                    bytes[offset...].firstIndex { $0 < 0x20 || $0 == 0x22 || $0 == 0x5C }
-                    ?? bytes.count
                 let byte = next
                 guard byte >= 0x20 else { throw .malformed }
                 offset += 1
                 if byte == UInt8(ascii: "\"") { return }
-                try escape()
+                if byte == UInt8(ascii: "\\") { try escape() }
             }
         }
 

@@ -15,7 +15,10 @@ public struct Pair<First: Comparable & Sendable, Second: Comparable & Sendable>:
         self.second = second
     }
 
-    public static func < (a: Pair, b: Pair) -> Bool { (a.first, a.second) < (b.first, b.second) }
+    @inline(__always)
+    public static func < (a: Pair, b: Pair) -> Bool {
+        a.first == b.first ? a.second < b.second : a.first < b.first
+    }
 }
 
 extension OrderedMap {

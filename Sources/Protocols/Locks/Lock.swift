@@ -46,8 +46,9 @@ struct LockClaimID: Comparable, Sendable {
     let name: TextKey
     let number: UInt64
 
+    @inline(__always)
     static func < (a: LockClaimID, b: LockClaimID) -> Bool {
-        (a.name, a.number) < (b.name, b.number)
+        a.name == b.name ? a.number < b.number : a.name < b.name
     }
 }
 

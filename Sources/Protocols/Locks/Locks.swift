@@ -124,10 +124,9 @@ public struct Locks: Service {
             expiries.schedule(id, at: holder.expiresAt)
             return .done(.renewed(holder.grant(fence, lease)))
         case .release(let fence):
-            guard table.contains(name) else { return .done(.free) }
             guard let fence = fence ?? firstFence(of: TextKey(""), at: name),
                 let holder = table[name]?.holders[fence]
-            else { return .done(.stale) }
+            else { return .done(table.contains(name) ? .stale : .free) }
             removeClaim(LockClaimID(name: name, number: fence))
             return .done(.released(by: holder.owner, to: grantToWaiters(name, &entry)))
         }

@@ -14,7 +14,7 @@ extension ByteReader {
 
 extension QueueCommand {
     /// True if the command needs `Queues.provisionalSince`.
-    @inline(__always) var hasAddedFields: Bool {
+    var hasAddedFields: Bool {
         switch self {
         case .receive(let options): options.isProvisional
         case .fail(_, let failure): failure.hasAddedFields
@@ -27,12 +27,12 @@ extension QueueCommand {
     }
 
     /// True if the command needs `ClusterFeature.jobBlocks`.
-    @inline(__always) var hasLargeLimit: Bool {
+    var hasLargeLimit: Bool {
         if case .send(let new) = self { new.limit > Queues.maxLength } else { false }
     }
 
     /// True if the command needs `Queues.sourcesSince`.
-    @inline(__always) var needsSourcesVersion: Bool {
+    var needsSourcesVersion: Bool {
         switch self {
         case .send(let new): new.hasAddedFields || new.delay > Queues.maxDelay
         case .giveBack(_, let delay), .refund(_, let delay): delay > Queues.maxDelay

@@ -6,7 +6,7 @@ extension NodeID {
     public static func home(of name: String, among members: [NodeID]) -> NodeID? {
         var ofName = Digest()
         ofName.combine(name)
-        func weight(_ member: NodeID) -> UInt64 {
+        let weight = { [ofName] (member: NodeID) -> UInt64 in
             var digest = ofName
             digest.combine(UInt64(member.rawValue))
             return digest.value

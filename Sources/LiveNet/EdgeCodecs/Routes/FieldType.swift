@@ -239,9 +239,4 @@ extension ClosedRange {
 }
 
 /// Formats an interval as seconds, with a fraction only if needed.
-func secondsText(_ span: Interval) -> String {
-    let milliseconds = span.milliseconds
-    guard milliseconds % 1_000 != 0 else { return "\(milliseconds / 1_000)" }
-    let fraction = String(1_000 + milliseconds % 1_000).dropFirst()
-    return "\(milliseconds / 1_000).\(fraction)"
-}
+func secondsText(_ span: Interval) -> String { Schema.literal(span) }

@@ -100,7 +100,6 @@ public final class RouteRequest {
     /// The names for the response's `ignored`, once the handler has run. Header fields are left out,
     /// because libraries and proxies add them to every request.
     var unusedNames: [String] {
-        guard !values.isEmpty || !ignoredNames.isEmpty else { return [] }
         var names = ignoredNames
         for (_, value) in values where !value.wasUsed && value.field.name == value.field.memberName
         {
