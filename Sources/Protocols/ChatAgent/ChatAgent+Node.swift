@@ -140,6 +140,8 @@ extension ChatAgent: ServiceAgent {
         }
     }
 
+    /// If this were inlined, its caller would copy the event.
+    @inline(never)
     public mutating func onStateEvent(_ event: RoomEvent, _ node: inout AgentContext) {
         onRoomEvent(event, &node)
         if !inboxes.isEmpty { markInboxes(for: event, &node) }

@@ -6,8 +6,8 @@ public struct TextKey: Comparable, Sendable {
     public let text: String
     /// The first 16 bytes as two big-endian words. They decide most comparisons without reading the
     /// string.
-    private let firstWord: UInt64
-    private let secondWord: UInt64
+    @usableFromInline let firstWord: UInt64
+    @usableFromInline let secondWord: UInt64
 
     public init(_ text: String) {
         self.text = text
@@ -28,8 +28,14 @@ public struct TextKey: Comparable, Sendable {
         return lastEight &<< (8 * (start + 8 - end))
     }
 
+    /// Necessary for equality. Unlike `==`, this does not retain the strings.
+    @inlinable @inline(__always)
+    package func hasSamePrefix(as other: TextKey) -> Bool {
+        firstWord == other.firstWord && secondWord == other.secondWord
+    }
+
     public static func == (a: TextKey, b: TextKey) -> Bool {
-        a.firstWord == b.firstWord && a.secondWord == b.secondWord && compare(a.text, b.text) == 0
+        a.hasSamePrefix(as: b) && compare(a.text, b.text) == 0
     }
 
     /// Orders by the first byte that differs, then by length.
@@ -48,11 +54,11 @@ public struct TextKey: Comparable, Sendable {
     private static func compare(_ a: String, _ b: String) -> Int {
         // The first 16 bytes are equal. If the shorter string ends there, the length decides.
         let (left, right) = (a.utf8.count, b.utf8.count)
-        return min(left, right) <= 16 ? left - right : compare(long: a, b)
+        return min(left, right) <= 16 ? left - right : compare(bytesOf: a, b)
     }
 
     @inline(never)
-    private static func compare(long a: String, _ b: String) -> Int {
+    package static func compare(bytesOf a: String, _ b: String) -> Int {
         a.withBytes { left in b.withBytes { compare(left, $0) } }
     }
 

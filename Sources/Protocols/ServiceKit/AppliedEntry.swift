@@ -114,7 +114,7 @@ public struct AppliedEntry: Sendable {
     package mutating func charge(_ work: Int, effectsFrom position: Int) {
         guard let caller else { return }
         if charges.last?.effects.upperBound != position
-            || charges.last.map({ TextKey($0.caller) }) != TextKey(caller)
+            || TextKey.compare(bytesOf: charges[charges.count - 1].caller, caller) != 0
         {
             charges.append(Work.Charge(caller: caller, effects: position..<position))
         }
@@ -151,9 +151,10 @@ extension AppliedEntry {
 
     @inline(__always)
     package mutating func recordChange(of key: ServiceKey) {
-        let isKnown =
-            changed.count > Self.maxSearchedKeys ? changed.last == key : changed.contains(key)
-        guard !isKnown else { return }
+        let start = changed.count > Self.maxSearchedKeys ? changed.count - 1 : 0
+        for index in start..<changed.count where changed[index].key.hasSamePrefix(as: key.key) {
+            if changed[index] == key { return }
+        }
         if changed.isEmpty { changed.reserveCapacity(16) }
         changed.append(key)
     }

@@ -69,36 +69,42 @@ extension ServiceMessage: Wire {
 
     /// Does not validate the body; its service decodes that later.
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(copying: try EncodedCommand(from: &reader))
+        var command = EncodedCommand(in: reader.bytes)
+        try command.read(from: &reader)
+        self.init(copying: command)
     }
 
     package init(copying command: EncodedCommand) {
         (service, key) = (command.service, command.key)
         (isQuery, isAnswer) = (command.kind & 1 != 0, command.kind & 2 != 0)
-        body = command.body.bytes.copy(command.body.offset..<command.body.end)
+        body = command.bytes.copy(command.range)
     }
 }
 
 /// A `ServiceMessage` whose body stays in its log entry. Storing one would keep that entry alive.
 public struct EncodedCommand: Sendable {
-    public let service: UInt8
-    @usableFromInline let kind: UInt8
-    public let key: String
-    public let body: ByteReader
+    public private(set) var service: UInt8 = 0
+    @usableFromInline var kind: UInt8 = 0
+    public private(set) var key = ""
+    @usableFromInline let bytes: [UInt8]
+    @usableFromInline var range = 0..<0
 
     public init(_ message: ServiceMessage) {
+        (bytes, range) = (message.body, message.body.indices)
         (service, kind, key) = (message.service, message.kind, message.key)
-        body = ByteReader(message.body)
     }
 
-    @inlinable @inline(__always)
-    public init(from reader: inout ByteReader) throws(DecodeError) {
+    package init(in payload: [UInt8]) { bytes = payload }
+
+    /// Becomes the next command of the same payload.
+    package mutating func read(from reader: inout ByteReader) throws(DecodeError) {
         (service, kind) = (try reader.byte(), try reader.byte())
         guard kind < 4 else { throw .malformed }
         key = try reader.string()
-        let range = try reader.range()
-        body = ByteReader(reader.bytes, in: range)
+        range = try reader.range()
     }
+
+    @inlinable public var body: ByteReader { ByteReader(bytes, in: range) }
 
     /// False for a query or an answer, which no correct node proposes.
     @inlinable public var isCommand: Bool { kind == 0 }

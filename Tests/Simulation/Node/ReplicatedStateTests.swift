@@ -102,6 +102,22 @@ struct ReplicatedStateTests {
         #expect(Command.all(in: payload).map(\.operation) == Array(operations[..<4]))
     }
 
+    @Test("each command of a shared entry keeps its own caller")
+    func sharedCallers() {
+        let callers: [String?] = ["a", "a", "b", "bb", nil, "", "", "b"]
+        let write = Operation.register(key: "k", .set(value: [1]))
+        let commands = callers.map {
+            Command(
+                session: SessionID(1), sequence: 1, acknowledgedBelow: 1, operation: write,
+                caller: $0)
+        }
+        let payload: [UInt8] = [Command.sharedFormat] + commands.flatMap { $0.encoded() }
+        #expect(Command.all(in: payload) == commands)
+        for length in payload.indices {
+            #expect(commands.starts(with: Command.all(in: Array(payload[..<length]))))
+        }
+    }
+
     @Test("a service newer than the cluster version is refused by old and new members alike")
     func unknownService() {
         let options = AcquireOptions(owner: "", isShared: false, lease: .seconds(9), wait: .zero)

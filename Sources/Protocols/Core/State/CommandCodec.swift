@@ -42,24 +42,29 @@ extension Command {
         operation.write(to: &writer)
     }
 
-    /// Reads the caller, if one precedes the operation.
-    static func caller(from reader: inout ByteReader) throws(DecodeError) -> String? {
+    /// Reads the caller, if one precedes the operation. A repeated one is not decoded again.
+    static func caller(from reader: inout ByteReader, previous: String? = nil) throws(DecodeError)
+        -> String?
+    {
         guard !reader.isAtEnd, reader.bytes[reader.offset] == callerTag else { return nil }
         try reader.skip(1)
-        return try reader.string()
+        let length = try reader.count(limit: .max)
+        guard length <= reader.remaining else { throw .truncated }
+        let order = reader.bytes.withBytes(in: reader.offset..<reader.offset + length) { name in
+            previous?.withBytes { TextKey.compare($0, name) }
+        }
+        guard order == 0 else { return try reader.string(length: length) }
+        try reader.skip(length)
+        return previous
     }
 
     /// Throws on anything that `encoded` does not write.
     public init(decoding bytes: [UInt8]) throws(DecodeError) {
         var reader = ByteReader(bytes)
-        try self.init(from: &reader)
-        try reader.finish()
-    }
-
-    fileprivate init(from reader: inout ByteReader) throws(DecodeError) {
         let header = try RequestNumbering(ofCommand: &reader)
         let caller = try Command.caller(from: &reader)
         let operation = try Operation(from: &reader)
+        try reader.finish()
         self.init(
             session: header.session, sequence: header.sequence,
             acknowledgedBelow: header.acknowledgedBelow, operation: operation, caller: caller)
@@ -87,11 +92,13 @@ extension Command {
         sharing payload: [UInt8], _ body: (RequestNumbering, String?, EncodedCommand) -> Void
     ) throws(DecodeError) {
         var reader = ByteReader(payload, in: 1..<payload.count)
+        var (command, caller) = (EncodedCommand(in: payload), nil as String?)
         while !reader.isAtEnd {
             let header = try RequestNumbering(ofCommand: &reader)
-            let caller = try caller(from: &reader)
+            caller = try Command.caller(from: &reader, previous: caller)
             guard try reader.byte() == Operation.serviceKind else { throw .malformed }
-            body(header, caller, try EncodedCommand(from: &reader))
+            try command.read(from: &reader)
+            body(header, caller, command)
         }
     }
 }
