@@ -285,18 +285,20 @@ extension JSONReader {
 
     /// The result of `find`, in the order of the names. Reusing it saves an allocation.
     public struct Members {
-        fileprivate var raw: [cjson_value] = []
+        @usableFromInline var raw: [cjson_value] = []
         /// True if the object has an unknown or repeated member.
         public fileprivate(set) var hasOthers = false
 
         public init() {}
 
-        public subscript(index: Int) -> Value { Value(raw: raw[index]) }
+        @inlinable public subscript(index: Int) -> Value { Value(raw: raw[index]) }
     }
 
     /// The result of a lookup. It points into the parser, so it is valid only until the next `parse`.
     public struct Value {
-        fileprivate let raw: cjson_value
+        @usableFromInline let raw: cjson_value
+
+        @inlinable init(raw: cjson_value) { self.raw = raw }
 
         public var kind: JSONKind { JSONKind(rawValue: raw.kind.rawValue)! }
         public var string: String? { utf8.map { String(decoding: $0, as: UTF8.self) } }

@@ -166,7 +166,7 @@ final class ClientLoops {
             guard isKept else { return true }
             info.chargedBytes = bytes
         }
-        link.write(.reply(id, message, info), bytes: bytes)
+        link.write(.reply(id, consume message, consume info), bytes: bytes)
         guard link.waitingBytes >= Mailbox.capacity else { return true }
         link.overflowBytes[id, default: 0] += bytes
         return link.overflowBytes[id, default: 0] <= maxWaitingBytes

@@ -66,7 +66,8 @@ package final class MessageRequest: FieldSource {
         }
         reader.find(type.fieldNames, in: "data", into: &members)
         isCanonical = !hasOthers && !members.hasOthers && (data == .object || data == .missing)
-        (rejections, error, ignored) = ([], nil, nil)
+        if !rejections.isEmpty { rejections = [] }
+        (error, ignored) = (nil, nil)
         return true
     }
 
