@@ -112,14 +112,32 @@ package final class StorageThread: @unchecked Sendable {
 
     // MARK: - On the thread
 
+    private enum Work {
+        case measure(MeasurementReason)
+        case log([FileOperation])
+        indirect case read(StoredRead)
+        case backgroundStep
+        case freeSpace
+    }
+
     private func run() {
         while let work = monitor.locked({ nextWork() }) {
-            do throws(StorageFailure) { try work() } catch { updateReport { $0.failure = error } }
+            do throws(StorageFailure) {
+                switch work {
+                case .measure(let reason): measure(reason)
+                case .log(let operations): try performLogJob(operations)
+                case .read(let read): try performRead(read)
+                case .backgroundStep: try performStep()
+                case .freeSpace:
+                    executor.freeSpace()
+                    measure(.changed)
+                }
+            } catch { updateReport { $0.failure = error } }
         }
     }
 
     /// Waits for the next unit of work; nil when the thread should exit.
-    private func nextWork() -> (() throws(StorageFailure) -> Void)? {
+    private func nextWork() -> Work? {
         while true {
             if report.failure != nil {
                 logQueue = []
@@ -128,28 +146,15 @@ package final class StorageThread: @unchecked Sendable {
                 currentJob = nil
             }
             if space != nil, !isStopping {
-                if Monitor.now >= measurement.at { return { self.measure(.periodic) } }
-                if executor.bytesWritten >= measurement.written {
-                    return { self.measure(.changed) }
-                }
+                if Monitor.now >= measurement.at { return .measure(.periodic) }
+                if executor.bytesWritten >= measurement.written { return .measure(.changed) }
             }
-            if !logQueue.isEmpty {
-                let operations = logQueue.removeFirst()
-                return { () throws(StorageFailure) in try self.performLogJob(operations) }
-            }
-            if !readQueue.isEmpty {
-                let read = readQueue.removeFirst()
-                return { () throws(StorageFailure) in try self.performRead(read) }
-            }
-            if currentJob != nil { return performStep }
+            if !logQueue.isEmpty { return .log(logQueue.removeFirst()) }
+            if !readQueue.isEmpty { return .read(readQueue.removeFirst()) }
+            if currentJob != nil { return .backgroundStep }
             // Between jobs all deletions are durable, because a job that deletes files ends with a
             // sync.
-            if executor.hasSpaceToFree, !isStopping {
-                return {
-                    self.executor.freeSpace()
-                    self.measure(.changed)
-                }
-            }
+            if executor.hasSpaceToFree, !isStopping { return .freeSpace }
             if !backgroundQueue.isEmpty {
                 currentJob = backgroundQueue.removeFirst()
             } else if isStopping {
