@@ -79,8 +79,7 @@ public struct Chat: Service {
         encoded command: EncodedCommand, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ServiceReply {
         let before = entry.isMetered ? byteCount : 0
-        guard case .done(let answer) = try execute(encoded: command, &entry)
-        else {
+        guard case .done(let answer) = try execute(encoded: command, &entry) else {
             return .waiting
         }
         if entry.isMetered { entry.meter(byteCount - before, of: Chat.number, keys: [TextKey("")]) }

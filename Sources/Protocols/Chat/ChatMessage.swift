@@ -51,7 +51,8 @@ public struct ChatMessage: Equatable, Sendable {
         _ content: UnsafeRawBufferPointer
     ) {
         (userLength, contentLength) = (UInt32(user.count), UInt32(content.count))
-        record = [UInt8](atMost: Self.headerBytes + ByteCursor.varintLimit + textBytes) {
+        record = []
+        record.append(atMost: Self.headerBytes + ByteCursor.varintLimit + textBytes) {
             $0.put(id)
             $0.put(fixed: at.milliseconds)
             $0.put(prefixed: user)

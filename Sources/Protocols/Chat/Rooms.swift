@@ -90,16 +90,8 @@ public struct Rooms: Equatable, Sendable {
     public func isMember(_ user: String, of room: UniqueID, via connection: MemberConnection)
         -> Bool
     {
-        user.withBytes { isMember($0, at: MembershipKey(connection, room)) }
-    }
-
-    @inline(__always)
-    private func isMember(_ user: UnsafeRawBufferPointer, at key: MembershipKey) -> Bool {
-        usersByKey.read(key) { users in
-            // There is at least one user, and usually no other.
-            let index = (0..<users.count - 1).partitioningIndex { users[$0].compare(to: user) >= 0 }
-            return users[index].compare(to: user) == 0
-        } ?? false
+        usersByKey.read(MembershipKey(connection, room)) { $0.containsSorted(TextKey(user)) }
+            ?? false
     }
 
     /// The memberships of one connection, ordered by room and user.
@@ -246,8 +238,8 @@ public struct Rooms: Equatable, Sendable {
     ) throws(Refusal) -> ChatAnswer {
         let connection = MemberConnection(session: session, connection: submission.connection)
         let room = submission.room
-        guard submission.user.withBytes({ isMember($0, at: MembershipKey(connection, room)) })
-        else {
+        let isMember = usersByKey.read(MembershipKey(connection, room)) { submission.user.isIn($0) }
+        guard isMember == true else {
             throw table.contains(room) ? .notMember : .roomNotFound
         }
         do {

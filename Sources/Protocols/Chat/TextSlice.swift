@@ -13,12 +13,20 @@ public struct TextSlice: Wire {
         (range, bytes) = (try reader.textRange(), reader.bytes)
     }
 
-    var count: Int { range.count }
+    public var count: Int { range.count }
     var string: String { withBytes { String(decoding: $0, as: UTF8.self) } }
 
     @inline(__always)
     public func withBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         bytes.withBytes(in: range, body)
+    }
+
+    /// `keys` must be ascending and not empty. A single key takes one comparison.
+    func isIn(_ keys: [TextKey]) -> Bool {
+        withBytes { text in
+            let index = (0..<keys.count - 1).partitioningIndex { keys[$0].compare(to: text) >= 0 }
+            return keys[index].compare(to: text) == 0
+        }
     }
 
     public func write(to writer: inout ByteWriter) { withBytes { writer.write(prefixed: $0) } }

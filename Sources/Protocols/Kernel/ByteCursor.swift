@@ -95,17 +95,6 @@ public struct ByteCursor: ~Copyable {
 }
 
 extension [UInt8] {
-    /// Creates an array of what `body` writes, which must not exceed `limit` bytes.
-    @inlinable @inline(__always)
-    package init(atMost limit: Int, _ body: (inout ByteCursor) -> Void) {
-        self.init(unsafeUninitializedCapacity: limit) { space, count in
-            guard let start = space.baseAddress else { return }
-            var cursor = ByteCursor(start: start, limit: limit)
-            body(&cursor)
-            count = cursor.count
-        }
-    }
-
     /// Appends what `body` writes, which must not exceed `limit` bytes.
     @inlinable @inline(__always)
     public mutating func append(atMost limit: Int, _ body: (inout ByteCursor) -> Void) {

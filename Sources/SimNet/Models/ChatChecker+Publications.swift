@@ -65,7 +65,8 @@ extension ChatMessage {
     /// True if both can be states of the same message.
     package func isVersion(of other: ChatMessage) -> Bool {
         if revision > 0, revision == other.revision { return self == other }
-        return id == other.id && sequence == other.sequence && user == other.user && at == other.at
-            && (content == other.content || !hasOriginalText || !other.hasOriginalText)
+        return id == other.id && sequence == other.sequence && at == other.at
+            && userText == other.userText
+            && (contentText == other.contentText || !hasOriginalText || !other.hasOriginalText)
     }
 }

@@ -48,7 +48,7 @@ struct HistoryModel: Sendable {
 
     mutating func append(_ message: ChatMessage, at stamp: ClusterTime, _ limits: StateLimits) {
         let user = message.user.utf8.count
-        let content = message.content.utf8.count + (message.data?.count ?? 0)
+        let content = message.contentText.count + (message.data?.count ?? 0)
         let isOpen = blocks.last.map { block in
             block.encodedBytes + user + content + 40 <= limits.historyBlockBytes
                 && (limits.historyAge == .zero || stamp - block.firstStamp <= limits.historyAge / 8)
@@ -135,7 +135,7 @@ struct HistoryModel: Sendable {
 
     /// Two more bytes announce the data.
     private static func encodedPayload(of message: ChatMessage) -> Int {
-        encodedSize(message.content.utf8.count)
+        encodedSize(message.contentText.count)
             + (message.data.map { 2 + encodedSize($0.count) } ?? 0)
     }
 
