@@ -198,9 +198,9 @@ final class ClientLoops {
     }
 
     /// Sends the cluster view to all loops if it has changed.
-    func publish(_ view: ClusterView) {
-        guard view != self.view else { return }
-        self.view = view
+    func publishView(of node: inout Node) {
+        guard view.update(from: &node) else { return }
+        let view = view
         for link in links { link.write(.run { $0.view = view }) }
     }
 

@@ -255,7 +255,7 @@ public final class LiveNode: PeerLinkOwner {
     private func publishClusterView() {
         guard publishedSteps != counters.steps else { return }
         publishedSteps = counters.steps
-        clients.publish(ClusterView(of: &node))
+        clients.publishView(of: &node)
     }
 
     /// Reloads the certificate. Existing connections are not affected.
@@ -292,6 +292,7 @@ public final class LiveNode: PeerLinkOwner {
             return
         }
         isPerforming = true
+        let deadline = node.deadline
         stepNow(event)
         var position = 0
         while position < deferredEvents.count {
@@ -300,7 +301,8 @@ public final class LiveNode: PeerLinkOwner {
         }
         if position > 0 { deferredEvents.removeAll(keepingCapacity: true) }
         isPerforming = false
-        updateDeadline()
+        // The links report their own deadlines.
+        if node.deadline != deadline || recorder != nil { updateDeadline() }
     }
 
     package func linkUp(_ peer: NodeID) {

@@ -61,8 +61,8 @@ public struct AgentContext {
     { core.submit(operation, info) }
     /// The node answers the client itself, so the agent needs no record of the command.
     package mutating func submit(
-        _ operation: Operation, _ info: RequestInfo, for client: ConnectionID,
-        replyForm: PendingCommand.ReplyForm
+        _ operation: consuming Operation, _ info: RequestInfo, for client: ConnectionID,
+        replyForm: consuming PendingCommand.ReplyForm
     ) { core.submit(operation, for: client, info, replyForm: replyForm) }
     /// The agent continues once the state is up to date, and the blocks of `query` are loaded.
     package mutating func submitRead(

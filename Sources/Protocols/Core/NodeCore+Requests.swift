@@ -3,9 +3,9 @@ extension NodeCore {
     /// Queues a command and proposes it until its outcome is known. Returns its request number.
     @discardableResult
     package mutating func submit(
-        _ operation: Operation, numbering: RequestNumbering? = nil,
+        _ operation: consuming Operation, numbering: RequestNumbering? = nil,
         for client: ConnectionID? = nil, _ info: RequestInfo = RequestInfo(),
-        endsWait: Bool = false, replyForm: PendingCommand.ReplyForm = .service
+        endsWait: Bool = false, replyForm: consuming PendingCommand.ReplyForm = .service
     ) -> UInt64 {
         // With an idempotency key or a sequence number, the client can retry at any node and get
         // the same answer, so its grants are not revoked.
@@ -29,14 +29,20 @@ extension NodeCore {
     package mutating func propose(_ number: UInt64, as rest: Operation? = nil) {
         guard requests.commands.contains(number) else { return }
         guard raft.leader != nil, let session else { return requests.postpone(number) }
-        let pending = requests.commands[existing: number]
-        guard !awaitsBlocks(for: pending, number: number) else { return }
-        if let numbering = pending.numbering {
+        let (numbering, isRetry, readsPayloads) = requests.withCommand(number) {
+            ($0.numbering, $0.mayHaveHappened, !$0.payloadBlocks.isEmpty)
+        }
+        if readsPayloads || state.rooms.blockSizes.stored > 0 || !preloading.isEmpty,
+            awaitsBlocks(for: requests.commands[existing: number], number: number)
+        {
+            return
+        }
+        if let numbering {
             // The client's session may not be applied here yet. A client must not use a node's
             // session, or another caller's.
             guard numbering.session <= state.lastSession else { return requests.postpone(number) }
             guard state.session(numbering.session)?.node == nil,
-                mayUse(numbering.session, as: pending.caller)
+                mayUse(numbering.session, as: requests.commands[existing: number].caller)
             else {
                 fail(requests.removeCommand(number), .sessionExpired)
                 return
@@ -48,18 +54,13 @@ extension NodeCore {
             }
             maintenance.renewed(now)
         }
-        if pending.mayHaveHappened { mark(.proposalRetried) }
-        let numbering =
-            pending.numbering
+        if isRetry { mark(.proposalRetried) }
+        let header =
+            numbering
             ?? RequestNumbering(
                 session: session, sequence: number, acknowledgedBelow: requests.acknowledgedBelow)
-        let command = Command(
-            session: numbering.session, sequence: numbering.sequence,
-            acknowledgedBelow: numbering.acknowledgedBelow,
-            operation: rest ?? pending.operation,
-            caller: state.effectiveVersion.supports(.callers) ? pending.caller?.text : nil)
         requests.proposed(number, at: now)
-        propose(command, claims: rest.isSome ? nil : pending.claims)
+        propose(number, header: header, rest: rest)
     }
 
     /// False for most outcomes, because they belong to the requests of other nodes.

@@ -40,17 +40,26 @@ package struct ProposalBuffer: Equatable, Sendable {
         }
     }
 
+    /// Nil if the command needs an entry to itself.
+    @inline(__always)
+    static func claims(of command: PendingCommand) -> EntryClaims? {
+        command.operation.estimatedSize <= maxCommandBytes ? command.claims : nil
+    }
+
     func hasRoom(for new: EntryClaims) -> Bool {
         writer.bytes.count < Self.maxBytes && claims.grants + new.grants <= Batch.maxGrants
             && !new.keys.contains { claims.keys.contains($0) }
     }
 
-    mutating func add(_ command: Command, _ new: EntryClaims, at now: Instant) {
+    mutating func add(
+        _ operation: Operation, _ header: RequestNumbering, by caller: String?, _ new: EntryClaims,
+        at now: Instant
+    ) {
         if count == 0 {
             writer.write(byte: Command.sharedFormat)
             since = now
         }
-        command.write(to: &writer)
+        Command.write(header, caller: caller, operation, to: &writer)
         count += 1
         claims.grants += new.grants
         if !new.keys.isEmpty { claims.keys += new.keys }
@@ -63,18 +72,27 @@ package struct ProposalBuffer: Equatable, Sendable {
 }
 
 extension NodeCore {
-    /// Proposes a command, in one entry with others if it has `claims`. Commands keep their order.
-    @inline(__always)
-    mutating func propose(_ command: Command, claims: EntryClaims?) {
+    /// Proposes a pending command, in one entry with others if it can share one. Commands keep their
+    /// order.
+    mutating func propose(_ number: UInt64, header: RequestNumbering, rest: Operation?) {
         let limit = configuration.limits.commandsPerEntry
-        guard let claims, limit > 1, state.effectiveVersion.supports(.sharedEntries),
-            command.operation.estimatedSize <= ProposalBuffer.maxCommandBytes
+        let namesCaller = state.effectiveVersion.supports(.callers)
+        guard !rest.isSome, limit > 1, state.effectiveVersion.supports(.sharedEntries),
+            let claims = requests.withCommand(number, { ProposalBuffer.claims(of: $0) })
         else {
             flushProposals()
+            let pending = requests.commands[existing: number]
+            let command = Command(
+                session: header.session, sequence: header.sequence,
+                acknowledgedBelow: header.acknowledgedBelow, operation: rest ?? pending.operation,
+                caller: namesCaller ? pending.caller?.text : nil)
             return stepRaft(.propose(.command, payload: command.encoded()))
         }
         if !proposals.hasRoom(for: claims) { flushProposals() }
-        proposals.add(command, claims, at: now)
+        requests.withCommand(number) {
+            proposals.add(
+                $0.operation, header, by: namesCaller ? $0.caller?.text : nil, claims, at: now)
+        }
         if proposals.count >= limit { flushProposals() }
     }
 

@@ -50,6 +50,8 @@ public struct RequestInfo: Equatable, Sendable {
     package var grants: [ServiceMessage] = []
     /// It lists all items of a service.
     package var isList = false
+    /// One of its messages is for a service that operators use.
+    package var isAdministrative = false
     package var createsRoom = false
     /// It is a query that needs permission to write.
     package var requiresWriteAccess = false

@@ -35,8 +35,6 @@ public struct PendingCommand: Equatable, Sendable {
     package var proposedAt: Instant?
     /// It was proposed at least once, so it may have been committed.
     package var mayHaveHappened = false
-
-    mutating func markProposed(at now: Instant) { (proposedAt, mayHaveHappened) = (now, true) }
 }
 
 /// A linearizable read that waits for its read index to be confirmed and applied.
@@ -192,6 +190,14 @@ package struct Requests: Equatable, Sendable {
         return lastNumber
     }
 
+    /// Lends a pending command. Its caller and its sizes must not change.
+    @inline(__always)
+    mutating func withCommand<Result>(_ number: UInt64, _ body: (inout PendingCommand) -> Result)
+        -> Result
+    {
+        body(&commands[existing: number])
+    }
+
     /// Schedules the command to be proposed as soon as possible.
     mutating func postpone(_ number: UInt64) { proposalRetries.add(number) }
 
@@ -280,7 +286,7 @@ package struct Requests: Equatable, Sendable {
 
     mutating func proposed(_ number: UInt64, at now: Instant) {
         proposalRetries.attempted(number, at: now)
-        commands[existing: number].markProposed(at: now)
+        withCommand(number) { ($0.proposedAt, $0.mayHaveHappened) = (now, true) }
     }
 
     mutating func readIndexRequested(_ number: UInt64, at now: Instant) {

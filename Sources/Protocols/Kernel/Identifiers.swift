@@ -123,7 +123,8 @@ public struct ConnectionID: Hashable, Comparable, Sendable {
         self.generation = generation
     }
     public static func < (a: ConnectionID, b: ConnectionID) -> Bool {
-        (a.slot, a.generation) < (b.slot, b.generation)
+        // One comparison keeps a binary search free of branches.
+        UInt64(a.slot) << 32 | UInt64(a.generation) < UInt64(b.slot) << 32 | UInt64(b.generation)
     }
 }
 

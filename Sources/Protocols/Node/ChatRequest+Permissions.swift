@@ -54,8 +54,9 @@ extension ClientRequest.Requirements {
     /// room. The agent's own commands keep it, and are then refused as invalid.
     mutating func narrow(toRoomsOf info: RequestInfo, _ rooms: Rooms, _ authorizer: RoomAuthorizer)
     {
-        for (index, message) in info.messages.enumerated().reversed()
-        where message.service == Chat.number {
+        for index in info.messages.indices.reversed()
+        where info.messages[index].service == Chat.number {
+            let message = info.messages[index]
             let decision =
                 message.roomCommand.map { authorizer.decide($0, for: message.key, in: rooms) }
                 ?? message.chatQuery.map { authorizer.decide($0, for: message.key, in: rooms) }

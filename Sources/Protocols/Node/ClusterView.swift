@@ -1,5 +1,5 @@
 /// The part of a node's state that responses refer to. Each client thread keeps a copy.
-public struct ClusterView: Equatable, Sendable {
+public struct ClusterView: Sendable {
     public private(set) var leader: NodeID?
     /// The voters.
     public private(set) var members: [NodeID] = []
@@ -8,19 +8,30 @@ public struct ClusterView: Equatable, Sendable {
     /// The member that coordinates uploads.
     public private(set) var coordinator: Coordinator?
     public private(set) var revocations = Revocations()
+    /// What the above was computed from.
+    private var applied: LogIndex?
+    private var voters: [Member] = []
+    private var connected: [NodeID] = []
 
     public init() {}
 
-    /// Does not change the node; `inout` avoids copying its state.
-    public init(of node: inout Node) {
+    /// Returns true if the view may have changed. The node does not; `inout` avoids copying it.
+    public mutating func update(from node: inout Node) -> Bool {
+        var isChanged = leader != node.core.raft.leader
         leader = node.core.raft.leader
-        // The same as `node.members` and `node.liveMembers`, each of which would copy the node.
-        let voters = node.core.state.members
-        members = voters.isEmpty ? node.core.configuration.members : voters.map(\.id)
-        let (id, connected) = (node.core.configuration.id, node.core.peering.accepted)
-        live = members.filter { $0 == id || connected.contains($0) }
-        live.sort()
-        coordinator = node.core.state.services.state(of: Images.self)?.coordinator
-        revocations = node.core.state.services.state(of: Revocations.self) ?? Revocations()
+        if applied == nil || voters != node.core.state.members
+            || connected != node.core.peering.accepted
+        {
+            (voters, connected) = (node.core.state.members, node.core.peering.accepted)
+            (members, live, isChanged) = (node.members, node.liveMembers, true)
+        }
+        guard applied != node.core.state.applied.index else { return isChanged }
+        applied = node.core.state.applied.index
+        let coordinator = node.core.state.services.state(of: Images.self)?.coordinator
+        let revocations = node.core.state.services.state(of: Revocations.self) ?? Revocations()
+        if coordinator != self.coordinator || revocations != self.revocations {
+            (self.coordinator, self.revocations, isChanged) = (coordinator, revocations, true)
+        }
+        return isChanged
     }
 }

@@ -50,8 +50,7 @@ extension Node {
         _ requirements: ClientRequest.Requirements, _ connection: ConnectionID
     ) -> Bool {
         guard requirements.hasUnknownRoom else { return false }
-        let access = core.clients.access(of: connection)
-        if let error = core.refusal(of: requirements.permissions, by: access) {
+        if let error = core.refusal(of: requirements.permissions, from: connection) {
             return error == .forbidden
         }
         // A moderator counts as one only once the node has learned the cluster's version.
@@ -63,8 +62,9 @@ extension Node {
     mutating func refusal(
         of requirements: ClientRequest.Requirements, from connection: ConnectionID
     ) -> RequestError? {
-        let access = core.clients.access(of: connection)
-        guard var error = core.refusal(of: requirements.permissions, by: access) else { return nil }
+        guard var error = core.refusal(of: requirements.permissions, from: connection) else {
+            return nil
+        }
         // Only a federated cluster could have the room. Without federation, report it as not found.
         if error == .forbidden, requirements.hasUnknownRoom,
             core.configuration.federation.peers.isEmpty
@@ -77,7 +77,7 @@ extension Node {
             core.emit(
                 .note(
                     .accessRefused(
-                        connection, caller: access?.caller,
+                        connection, caller: core.clients.access(of: connection)?.caller,
                         needs: requirements.permissions.isEmpty
                             ? "a token"
                             : requirements.permissions.map(\.description).joined(separator: ", "),

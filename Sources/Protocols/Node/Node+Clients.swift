@@ -57,7 +57,9 @@ extension Node {
         case .service(let query, _) where query.isQuery:
             core.read(query, for: connection, by: info.caller)
         case .service(let command, let numbering):
-            logAdministration(info, by: connection)
+            if info.isAdministrative {
+                logAdministration(info, by: connection)
+            }
             core.submit(
                 .service(info.scoping(command)), numbering: numbering, for: connection, info)
         case .watch(let query, let known, let wait):

@@ -2,13 +2,14 @@ extension Node {
     /// Why the node cannot serve; `nil` when it can.
     @inline(__always)  // A call would copy the node.
     public var notReady: NotReady? {
-        if core.maintenance.isDraining { return .draining }
+        if core.maintenance.drain.isSome { return .draining }
         if let obstacle = core.splitBrain.obstacle { return obstacle }
         if !missingMembers.isEmpty { return .waitingForMembers(missingMembers) }
         if core.maintenance.isDiskStalled { return .diskStalled }
         if raft.isContradicted { return .contradicted }
-        let missing = raft.unheardForRepair
-        if !missing.isEmpty { return .waitingForRepair(missing) }
+        if raft.leader == nil, case let missing = raft.unheardForRepair, !missing.isEmpty {
+            return .waitingForRepair(missing)
+        }
         if core.storage.isFetchingBlocks || core.storage.awaitsSnapshot { return .fetchingBlocks }
         if core.storage.isEntryStalled { return .entryStalled }
         if !raft.quorum.voters.isEmpty, !raft.isVoter { return .notAdded }

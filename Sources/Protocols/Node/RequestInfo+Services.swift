@@ -43,6 +43,7 @@ extension RequestInfo {
         maxWait = max(maxWait, traits.maxWait)
         since = max(since, traits.since)
         if traits.isList { isList = true }
+        if Services.administrative.contains(message.service) { isAdministrative = true }
         if traits.requiresWriteAccess { requiresWriteAccess = true }
         if traits.grantsResource {
             if messages.count == 1 { grants = messages } else { grants.append(message) }

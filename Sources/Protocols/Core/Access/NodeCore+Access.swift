@@ -25,7 +25,14 @@ extension NodeCore {
         }
     }
 
+    package mutating func refusal(of permissions: [Permission], from connection: ConnectionID)
+        -> RequestError?
+    {
+        refusal(of: permissions, by: clients.access(of: connection))
+    }
+
     /// The error for a caller that lacks a valid token or one of these permissions; otherwise nil.
+    @inline(__always)
     package func refusal(of permissions: [Permission], by access: Access?) -> RequestError? {
         guard let access, !access.isExpired(at: wallTime), !state.isRevoked(access) else {
             return .unauthenticated

@@ -81,7 +81,9 @@ package struct Admission: Equatable, Sendable {
     // MARK: Space
 
     package mutating func checkSpace(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
-        checkGrowth(info, load) ?? checkDisks(info, load) ?? checkOvershoot(info, load)
+        if let limit = checkGrowth(info, load) { return limit }
+        if let limit = checkDisks(info, load) { return limit }
+        return checkOvershoot(info, load)
     }
 
     mutating func checkGrowth(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
