@@ -34,11 +34,13 @@ public struct TextKey: Comparable, Sendable {
         firstWord == other.firstWord && secondWord == other.secondWord
     }
 
+    @inline(__always)
     public static func == (a: TextKey, b: TextKey) -> Bool {
         a.hasSamePrefix(as: b) && compare(a.text, b.text) == 0
     }
 
     /// Orders by the first byte that differs, then by length.
+    @inline(__always)
     public static func < (a: TextKey, b: TextKey) -> Bool {
         guard a.firstWord == b.firstWord else { return a.firstWord < b.firstWord }
         return a.secondWord == b.secondWord
