@@ -34,13 +34,13 @@ public struct TextKey: Comparable, Sendable {
         firstWord == other.firstWord && secondWord == other.secondWord
     }
 
-    @inline(__always)
+    @inlinable @inline(__always)
     public static func == (a: TextKey, b: TextKey) -> Bool {
         a.hasSamePrefix(as: b) && compare(a.text, b.text) == 0
     }
 
     /// Orders by the first byte that differs, then by length.
-    @inline(__always)
+    @inlinable @inline(__always)
     public static func < (a: TextKey, b: TextKey) -> Bool {
         guard a.firstWord == b.firstWord else { return a.firstWord < b.firstWord }
         return a.secondWord == b.secondWord
@@ -52,14 +52,14 @@ public struct TextKey: Comparable, Sendable {
         text.withBytes { TextKey.compare($0, bytes) }
     }
 
-    @inline(__always)
-    private static func compare(_ a: String, _ b: String) -> Int {
+    @inlinable @inline(__always)
+    static func compare(_ a: String, _ b: String) -> Int {
         // The first 16 bytes are equal. If the shorter string ends there, the length decides.
         let (left, right) = (a.utf8.count, b.utf8.count)
         return min(left, right) <= 16 ? left - right : compare(bytesOf: a, b)
     }
 
-    @inline(never)
+    @usableFromInline @inline(never)
     package static func compare(bytesOf a: String, _ b: String) -> Int {
         a.withBytes { left in b.withBytes { compare(left, $0) } }
     }

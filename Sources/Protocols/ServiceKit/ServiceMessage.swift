@@ -10,6 +10,7 @@ public struct ServiceMessage: Equatable, Sendable {
     /// The encoded command, query or answer.
     public var body: [UInt8]
 
+    @inline(__always)
     public init(
         service: UInt8, key: String, isQuery: Bool = false, isAnswer: Bool = false, body: some Wire
     ) {
@@ -20,6 +21,7 @@ public struct ServiceMessage: Equatable, Sendable {
         self.body = body.encoded()
     }
 
+    @inline(__always)
     public init<S: Service>(_: S.Type, _ key: String, command: S.Command) {
         self.init(service: S.number, key: key, body: command)
     }
@@ -74,7 +76,7 @@ extension ServiceMessage: Wire {
         self.init(copying: command)
     }
 
-    package init(copying command: EncodedCommand) {
+    package init(copying command: __shared EncodedCommand) {
         (service, key) = (command.service, command.key)
         (isQuery, isAnswer) = (command.kind & 1 != 0, command.kind & 2 != 0)
         body = command.bytes.copy(command.range)

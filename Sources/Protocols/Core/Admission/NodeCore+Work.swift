@@ -5,7 +5,7 @@
 extension NodeCore {
     /// After this much work, entries and reads wait for the next tick, so that the driver can deliver
     /// the messages of other members.
-    @inline(__always) package var workPerTick: Int { admission.budgets.work(in: .milliseconds(5)) }
+    @inline(__always) public var workPerTick: Int { admission.budgets.work(in: .milliseconds(5)) }
 
     @inline(__always) public var chargesCallers: Bool { admission.budgets.isEnabled }
 

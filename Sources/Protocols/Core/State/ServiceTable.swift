@@ -63,6 +63,7 @@ public struct ServiceTable: Sendable {
         summaries.firstIndex { $0.number == number }
     }
 
+    @inline(__always)
     public func type(of number: UInt8) -> (any Service.Type)? {
         number == Chat.number ? Chat.self : index(of: number).map { summaries[$0].type }
     }
@@ -75,6 +76,7 @@ public struct ServiceTable: Sendable {
             ?? (service == Bulk.service ? Bulk.since : .max)
     }
 
+    @inline(__always)
     public func traits(of request: ServiceMessage) -> CommandTraits {
         type(of: request.service)?.traits(ofEncoded: request) ?? CommandTraits(isValid: false)
     }
@@ -99,6 +101,7 @@ public struct ServiceTable: Sendable {
     }
 
     /// See `Service.finalize`.
+    @inline(__always)
     func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         index(of: answer.service).map { others[$0].finalize(answer, at: time) } ?? answer
     }
