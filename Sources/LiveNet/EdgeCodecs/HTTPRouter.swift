@@ -210,8 +210,7 @@ public enum HTTPRouter {
                 return .queryNode(.staleRead(serviceRequest))
             }
             guard request.method == .post, serviceRequest.service == ImageEdge.service,
-                ImageEdge.isAddressed(by: request),
-                ImageEdge.hasBytes(request.fields)
+                ImageEdge.isAddressed(by: request), ImageEdge.hasBytes(request.fields)
             else { return .service(serviceRequest) }
             return .createImage(
                 serviceRequest, hasChecksum: Checksum(in: request.fields) != nil)

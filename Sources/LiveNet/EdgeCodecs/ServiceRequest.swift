@@ -34,8 +34,7 @@ extension ServiceRequest {
         if case .signal(let signal)? = query.chatQuery?.subject {
             return .chat(.postSignal(signal))
         }
-        let isStale =
-            request[CommonFields.consistency] == "stale"
+        let isStale = request[CommonFields.consistency] == "stale"
         guard let known = request[CommonFields.index] else {
             return isStale ? nil : .service(query, request: nil)
         }

@@ -500,8 +500,7 @@ extension ClientConnection: ConversationCodec {
 
     func defers(_ request: HTTPRequest) -> Bool {
         guard !server.settings.providers.isEmpty, access(cachedFor: request.fields) == nil,
-            !request.isPublic,
-            let token = request.token
+            !request.isPublic, let token = request.token
         else { return false }
         return server.deferUntilKeysLoaded(for: token.text) { [weak self] in
             if self?.stream.isClosed == false { self?.step(.resume) }

@@ -9,8 +9,7 @@ extension ClientEdge {
     // MARK: HTTP
 
     mutating func reading(
-        _ reading: consuming Reading, _ event: EdgeEvent, _ now: Instant,
-        _ out: inout Effects
+        _ reading: consuming Reading, _ event: EdgeEvent, _ now: Instant, _ out: inout Effects
     ) -> State {
         switch event {
         case .received(let bytes):
@@ -52,16 +51,13 @@ extension ClientEdge {
                     if requests.isInBody {
                         reading.deadline = now + limits.handshakeTimeout
                     }
-                    if limits.reportsHeads, !reading.isHeadReported,
-                        requests.isInLongBody
-                    {
+                    if limits.reportsHeads, !reading.isHeadReported, requests.isInLongBody {
                         reading.isHeadReported = true
                         let head = requests.partialHead
                         out.emit(.head(head, expectsContinue: expectsContinue))
                     }
                     return .reading(reading)
-                case .expectsContinue
-                where limits.reportsHeads && requests.isInLongBody:
+                case .expectsContinue where limits.reportsHeads && requests.isInLongBody:
                     expectsContinue = true
                 case .expectsContinue:
                     out.emit(.write(HTTPResponse(.continue).encoded(keepsAlive: true)))
@@ -73,14 +69,12 @@ extension ClientEdge {
         } catch {
             let text = "\(error.status.reason): \(error.explanation)."
             return refuse(
-                .problem(error.status, text, closes: true), to: requests.partialHead, now,
-                &out)
+                .problem(error.status, text, closes: true), to: requests.partialHead, now, &out)
         }
     }
 
     private mutating func begin(
-        _ request: consuming HTTPRequest, _ now: Instant,
-        _ out: inout Effects
+        _ request: consuming HTTPRequest, _ now: Instant, _ out: inout Effects
     ) -> State {
         switch kind {
         case .webSocket: return beginWebSocket(request, now, &out)
@@ -108,8 +102,7 @@ extension ClientEdge {
     }
 
     private mutating func beginWebSocket(
-        _ request: HTTPRequest, _ now: Instant,
-        _ out: inout Effects
+        _ request: HTTPRequest, _ now: Instant, _ out: inout Effects
     ) -> State {
         let isCompressionNegotiated: Bool
         do {
@@ -148,8 +141,7 @@ extension ClientEdge {
     }
 
     mutating func responding(
-        _ responding: consuming Responding, _ event: EdgeEvent, _ now: Instant,
-        _ out: inout Effects
+        _ responding: consuming Responding, _ event: EdgeEvent, _ now: Instant, _ out: inout Effects
     ) -> State {
         switch event {
         case .received(let bytes):
@@ -176,8 +168,7 @@ extension ClientEdge {
             return .responding(responding)
         case .reset: return disconnect(&out)
         case .tick:
-            guard requests.isStreaming,
-                now >= responding.lastReceivedAt + limits.bodyTimeout
+            guard requests.isStreaming, now >= responding.lastReceivedAt + limits.bodyTimeout
             else { return .responding(responding) }
             return disconnect(&out)
         case .unreadable, .refuse: return .responding(responding)
@@ -229,8 +220,7 @@ extension ClientEdge {
     // MARK: WebSocket
 
     mutating func open(
-        _ session: consuming Session, _ event: EdgeEvent, _ now: Instant,
-        _ out: inout Effects
+        _ session: consuming Session, _ event: EdgeEvent, _ now: Instant, _ out: inout Effects
     ) -> State {
         switch event {
         case .received(let bytes):
@@ -304,9 +294,7 @@ extension ClientEdge {
     }
 
     /// Fails the connection after a protocol violation by the client (RFC 6455, 7.1.7).
-    private func fail(
-        _ error: WebSocketError, _ now: Instant, _ out: inout Effects
-    ) -> State {
+    private func fail(_ error: WebSocketError, _ now: Instant, _ out: inout Effects) -> State {
         out.mark(.junkRefused)
         out.emit(.write(WebSocketFrame.close(error.closeCode, reason: error.explanation)))
         out.emit(.closed(error.closeCode))
@@ -314,8 +302,7 @@ extension ClientEdge {
     }
 
     mutating func closing(
-        _ deadline: Instant, _ event: EdgeEvent, _ now: Instant,
-        _ out: inout Effects
+        _ deadline: Instant, _ event: EdgeEvent, _ now: Instant, _ out: inout Effects
     ) -> State {
         switch event {
         case .received(let bytes):

@@ -141,9 +141,7 @@ extension RouteRequest {
     /// Explains to the client why the body is not a JSON object.
     private func unreadable(
         _ body: [UInt8], _ headers: HTTPFields, _ route: HTTPRoute, _ error: String? = nil
-    )
-        -> HTTPProblem
-    {
+    ) -> HTTPProblem {
         var reason = error
         var scanner = JSONScanner(body)
         do throws(JSONScanner.SyntaxError) {

@@ -118,9 +118,9 @@ extension HTTP1Parser {
 
     /// The value of a field that must not be repeated.
     @inline(__always)
-    private func onlyValue(of name: String, else repeated: HTTP1Error) throws(HTTP1Error) -> Range<
-        Int
-    >? {
+    private func onlyValue(of name: String, else repeated: HTTP1Error) throws(HTTP1Error)
+        -> Range<Int>?
+    {
         guard let value = draft.fields.firstValueRange(of: name) else { return nil }
         guard draft.fields.firstValueRange(of: name, from: value.upperBound) == nil else {
             throw repeated

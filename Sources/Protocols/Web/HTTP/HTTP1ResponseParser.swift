@@ -113,9 +113,7 @@ extension HTTP1Parser {
             return nil
         }
         if head.isForHead || head.status.forbidsBody { return finishRequest() }
-        guard
-            draft.fields.contains("content-length")
-                || draft.fields.contains("transfer-encoding")
+        guard draft.fields.contains("content-length") || draft.fields.contains("transfer-encoding")
         else {
             response?.isCloseDelimited = true
             phase = .closeDelimitedBody
