@@ -9,9 +9,6 @@ let wholeModule = ["-wmo", "-disable-batch-mode", "-num-threads", "2"]
 // SwiftPM passes -g last, so only an option of the frontend can override it.
 let optimization = ["-O", "-Xfrontend", "-gline-tables-only"] + wholeModule
 
-// By default LLVM gets each file separately, and cannot inline or remove copies across them.
-let oneLLVMModule = ["-Xfrontend", "-enable-single-module-llvm-emission"]
-
 /// - Parameter inlines: Other modules may inline and specialize this module's functions. Without
 ///   that, no edit of a function body recompiles another module.
 func optimized(inlines: Bool) -> [SwiftSetting] {
@@ -19,13 +16,13 @@ func optimized(inlines: Bool) -> [SwiftSetting] {
     let debug = optimizesDebug ? optimization + flags : []
     return [
         .unsafeFlags(debug, .when(configuration: .debug)),
-        .unsafeFlags(flags + oneLLVMModule, .when(configuration: .release)),
+        .unsafeFlags(flags, .when(configuration: .release)),
     ]
 }
 
 // Tests check exclusive access to the variables of a class. In a node that would slow reads by 6 %.
-let liveSettings: [SwiftSetting] = [
-    .unsafeFlags(["-enforce-exclusivity=unchecked"] + oneLLVMModule, .when(configuration: .release))
+let unchecked: [SwiftSetting] = [
+    .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))
 ]
 
 /// The dependencies that are named in a list with spaces.
@@ -71,13 +68,13 @@ func live(_ name: String, _ folder: String, uses: String, isHot: Bool = false) -
     let debug = isHot && optimizesDebug ? optimization : []
     return .target(
         name: name, dependencies: targets(uses), path: "Sources/\(folder)",
-        swiftSettings: liveSettings + [.unsafeFlags(debug, .when(configuration: .debug))])
+        swiftSettings: unchecked + [.unsafeFlags(debug, .when(configuration: .debug))])
 }
 
 func program(_ name: String, uses: String, exclude: [String] = []) -> Target {
     .executableTarget(
         name: name, dependencies: targets(uses), path: "Sources/bins/\(name)", exclude: exclude,
-        swiftSettings: liveSettings)
+        swiftSettings: unchecked)
 }
 
 /// The tests of one folder: `Simulation/Locks` becomes the module `LocksSimulationTests`.
