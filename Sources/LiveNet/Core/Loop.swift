@@ -152,6 +152,7 @@ public final class Loop {
     }
 
     /// Calls `handler` at the end of each iteration, before streams are flushed. It must be cheap.
+    /// `shutDown` releases it. Avoid weak captures: they slow every retain of their target.
     public func onIterationEnd(_ handler: @escaping () -> Void) {
         iterationEndHandlers.append(handler)
     }

@@ -102,9 +102,7 @@ package final class PeerLinks {
         keepAliveAt = loop.now + Self.keepAliveInterval
         // One iteration's messages share a TLS record, whose overhead exceeds the cost of a short
         // message.
-        loop.onIterationEnd { [weak self] in
-            for link in self?.established.values ?? [] { link.flush() }
-        }
+        loop.onIterationEnd { [self] in for link in established.values { link.flush() } }
     }
 
     /// The earliest time at which `onDeadline` has something to do.
@@ -194,8 +192,7 @@ package final class PeerLinks {
             timeoutMilliseconds: 2_000,
             // Each unresponsive name server delays a lookup by 5 s.
             lookupTimeoutMilliseconds: 12_000
-        ) { [weak self] result in
-            guard let self else { return }
+        ) { [self] result in
             dialing.update(peer) { $0.connector = nil }
             switch result {
             case .success(let stream):

@@ -214,10 +214,7 @@ public final class LiveNode: PeerLinkOwner {
         storage.onUsage = { [unowned self] in onDiskUsage($0) }
         storage.onFailure = { [unowned self] in end(.failed("\($0)")) }
         loop.onDeadline = { [unowned self] in onDeadline($0) }
-        loop.onIterationEnd { [weak self] in
-            guard let self else { return }
-            pauses.endIteration(at: loop.now, deadline: node.deadline)
-        }
+        loop.onIterationEnd { [self] in pauses.endIteration(at: loop.now, deadline: node.deadline) }
     }
 
     private func listen() throws(ListenError) {
@@ -244,7 +241,7 @@ public final class LiveNode: PeerLinkOwner {
         }
         clients = ClientLoops(
             loop: loop, log: log, settings: settings, descriptorLimit: descriptorLimit)
-        loop.onMessageExchange { [unowned self] in
+        loop.onMessageExchange { [self] in
             publishClusterView()
             clients.exchange(with: self)
         }
@@ -329,17 +326,19 @@ public final class LiveNode: PeerLinkOwner {
         node.step(event, at: now, into: &outbox)
         if let recorder, recorder.stepped(outbox.effects) { recorder.endBlock(node) }
         counters.count(outbox.marks)
-        if outbox.effects.isEmpty, node.limitHits.isEmpty { return outbox.removeAll() }
+        let hits = node.limitHits
+        if outbox.effects.isEmpty, hits.isEmpty { return outbox.removeAll() }
         let isLocal = outbox.marks.contains(.readAlone)
-        var (hits, performed) = (node.limitHits[...], 0)
+        var (recorded, performed) = (0, 0)
         outbox.drain { effect in
-            while hits.first?.effectCount == performed {
-                explainer.record(hits.removeFirst(), at: now)
+            while recorded < hits.count, hits[recorded].effectCount == performed {
+                explainer.record(hits[recorded], at: now)
+                recorded += 1
             }
             performed += 1
             perform(effect, during: event, isLocal: isLocal)
         }
-        for hit in hits { explainer.record(hit, at: now) }
+        for index in recorded..<hits.count { explainer.record(hits[index], at: now) }
     }
 
     private func recordWriteLatency(_ token: PersistToken) {

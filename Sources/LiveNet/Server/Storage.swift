@@ -202,10 +202,10 @@ public final class Storage {
         thread = StorageThread(executor: executor, space: disk)
         syncs = executor.syncs
         bytesWritten = executor.bytesWritten
-        let waker = loop.addWaker { [weak self] in self?.onReport() }
-        loop.onIterationEnd { [weak self] in
-            self?.beginBatch()
-            self?.releaseFinishedBackups()
+        let waker = loop.addWaker { [self] in onReport() }
+        loop.onIterationEnd { [self] in
+            beginBatch()
+            if !backups.isEmpty { releaseFinishedBackups() }
         }
         thread.start(waker: waker)
         blockReader.start(in: executor.path, waker: waker)

@@ -129,7 +129,7 @@ public struct NodeCore: Equatable, Sendable {
     /// reference: a call from another module would copy its 3 kB.
     package mutating func nextDeadline() -> Instant {
         var earliest = maintenance.deadline
-        if let time = raft.deadline { earliest = min(earliest, time) }
+        if let time = raft.nextDeadline() { earliest = min(earliest, time) }
         if let time = storage.nextPartAt { earliest = min(earliest, time) }
         if let time = requests.deadline { earliest = min(earliest, time) }
         if let time = proposals.since { earliest = min(earliest, time) }

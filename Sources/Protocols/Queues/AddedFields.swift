@@ -34,7 +34,7 @@ extension QueueCommand {
     /// True if the command needs `Queues.sourcesSince`.
     var needsSourcesVersion: Bool {
         switch self {
-        case .send(let new): new.hasAddedFields || new.delay > Queues.maxDelay
+        case .send(let new): new.needsSourcesVersion
         case .giveBack(_, let delay), .refund(_, let delay): delay > Queues.maxDelay
         case .fail(_, let failure): failure.delay ?? .zero > Queues.maxDelay
         case .cancelNamed, .releaseJobs, .putSource, .deleteSource, .runSource: true

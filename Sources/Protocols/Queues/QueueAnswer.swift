@@ -71,7 +71,10 @@ public enum QueueAnswer: Wire {
         switch self {
         case .sent(let message, let isRepeated): writer.write(kind: 0, message, isRepeated)
         case .full(let count): writer.write(kind: 1, count)
-        case .received(let messages): writer.write(kind: 2, messages)
+        case .received(let messages):
+            writer.write(byte: 2)
+            writer.write(count: messages.count)
+            for index in messages.indices { messages[index].write(to: &writer) }
         case .empty: writer.write(byte: 3)
         case .acknowledged: writer.write(byte: 4)
         case .givenBack: writer.write(byte: 5)
@@ -167,9 +170,13 @@ extension Delivery {
     /// One byte has the flags of the optional fields, so that a delivery without details is
     /// encoded as in older cluster versions.
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: receipt, count)
         let flags: UInt8 = (body.isSome ? 1 : 0) | (details.isSome ? 2 : 0) | (span.isSome ? 8 : 0)
-        writer.write(byte: isProvisional ? flags | 4 : flags)
+        writer.bytes.append(atMost: 31) { [receipt, count, isProvisional] in
+            $0.put(varint: receipt.message)
+            $0.put(varint: receipt.delivery)
+            $0.put(varint: UInt64(truncatingIfNeeded: count << 1 ^ count >> 63))
+            $0.put(byte: isProvisional ? flags | 4 : flags)
+        }
         if let body { writer.write(body) }
         details?.write(to: &writer)
         span?.write(to: &writer)

@@ -236,6 +236,7 @@ extension NewMessage {
     }
 
     var hasAddedFields: Bool { !jobKey.isEmpty || replaces || at != nil }
+    var needsSourcesVersion: Bool { hasAddedFields || delay > Queues.maxDelay }
 
     /// True for an encoded `send` whose message `hasAddedFields`. It does not copy the body.
     static func hasAddedFields(inCommand bytes: [UInt8]) -> Bool {

@@ -76,6 +76,8 @@ extension Queues {
     /// Fills in the message bodies and sealed results, which sessions do not store. Omits messages
     /// that the client no longer holds.
     public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
+        let kind = answer.body.first
+        guard kind == QueueAnswer.receivedKind || kind == QueueAnswer.jobKind else { return answer }
         var reader = PayloadReader(payloads)
         return finalize(answer, &reader).map(answer.answered) ?? answer
     }

@@ -50,11 +50,10 @@ extension ServiceMessage {
 
     /// Nil for other messages.
     package var finalReceive: ReceiveOptions? {
-        // Looking at the kind avoids copying the body of a job.
-        guard body.first == QueueCommand.receiveKind,
-            case .receive(let options)? = command(to: Queues.self),
-            options.isFinal
+        guard body.first == QueueCommand.receiveKind, service == Queues.number, !isAnswer, !isQuery
         else { return nil }
-        return options
+        var reader = ByteReader(body, in: 1..<body.count)
+        guard let options = try? ReceiveOptions(from: &reader) else { return nil }
+        return options.isFinal && reader.remaining == 0 ? options : nil
     }
 }

@@ -130,40 +130,41 @@ extension Queues {
     /// A delivery is revoked if the client disconnects before receiving it. Workers need no space,
     /// so queues can be drained while the state is full.
     public static func traits(of command: QueueCommand) -> CommandTraits {
-        var traits = traits(ofKind: command)
-        if command.hasAddedFields { traits.since = provisionalSince }
-        if command.hasLargeLimit { traits.since = ClusterFeature.jobBlocks.version }
-        if command.needsSourcesVersion { traits.since = sourcesSince }
-        if case .receive(let options) = command, options.readBlocks != nil {
-            traits.since = ClusterFeature.checkedReceives.version
-        }
-        if case .putSource(_, let source, _, _) = command {
-            traits.since = source.events.reduce(traits.since) { max($0, $1.feature.version) }
-        }
-        return traits
-    }
-
-    private static func traits(ofKind command: QueueCommand) -> CommandTraits {
+        var traits = CommandTraits(growsState: false)
         switch command {
-        case .send(let new): CommandTraits(since: new.options.isDefault ? 1 : jobsSince)
+        case .send(let new):
+            traits = CommandTraits(since: new.options.isDefault ? 1 : jobsSince)
+            if new.limit > maxLength { traits.since = ClusterFeature.jobBlocks.version }
+            if new.needsSourcesVersion { traits.since = sourcesSince }
+            return traits
         case .receive(let options):
-            CommandTraits(grantsResource: true, growsState: false, maxWait: options.wait)
-        case .acknowledge, .giveBack, .extend, .revive, .purge: CommandTraits(growsState: false)
-        case .purgeDead: CommandTraits(growsState: false, since: purgeDeadSince)
-        case .refund: CommandTraits(growsState: false, since: refundSince)
-        case .extendBlocked:
-            CommandTraits(growsState: false, since: ClusterFeature.blockedJobs.version)
+            traits = CommandTraits(grantsResource: true, growsState: false, maxWait: options.wait)
+            if options.isProvisional { traits.since = provisionalSince }
+            if options.readBlocks.isSome { traits.since = ClusterFeature.checkedReceives.version }
+            return traits
+        case .putSource(_, let source, _, _):
+            return CommandTraits(
+                since: source.events.reduce(sourcesSince) { max($0, $1.feature.version) })
+        case .acknowledge, .extend, .revive, .purge: return traits
+        case .giveBack, .cancelNamed, .releaseJobs, .deleteSource: break
+        case .purgeDead: traits.since = purgeDeadSince
+        case .refund: traits.since = refundSince
+        case .extendBlocked: traits.since = ClusterFeature.blockedJobs.version
         case .complete, .completeIfRoom, .fail, .report:
-            CommandTraits(growsState: false, since: jobsSince, growsIfRoom: true)
-        case .cancelJob, .retryJob, .unschedule: CommandTraits(growsState: false, since: jobsSince)
+            traits = CommandTraits(growsState: false, since: jobsSince, growsIfRoom: true)
+        case .cancelJob, .retryJob, .unschedule: traits.since = jobsSince
         // The grant is the place among the watchers, which ends with the client's connection.
         case .awaitJob(_, let wait):
-            CommandTraits(grantsResource: true, growsState: false, maxWait: wait, since: jobsSince)
-        case .configure(let change): CommandTraits(growsState: !change.isReset, since: jobsSince)
-        case .schedule, .runSchedule: CommandTraits(since: jobsSince)
-        case .cancelNamed, .releaseJobs, .deleteSource: CommandTraits(growsState: false)
-        case .putSource, .runSource, .allowSourceJobs: CommandTraits()
+            traits = CommandTraits(
+                grantsResource: true, growsState: false, maxWait: wait, since: jobsSince)
+        case .configure(let change):
+            traits = CommandTraits(growsState: !change.isReset, since: jobsSince)
+        case .schedule, .runSchedule: traits = CommandTraits(since: jobsSince)
+        case .runSource, .allowSourceJobs: traits = CommandTraits()
         }
+        if command.hasAddedFields { traits.since = provisionalSince }
+        if command.needsSourcesVersion { traits.since = sourcesSince }
+        return traits
     }
 
     /// The commands that remove other clients' messages stay apart, because a message that is

@@ -34,9 +34,6 @@ extension Raft {
             && memberships[memberships.count - 1].index <= commitIndex
     }
 
-    /// The voters and learners of the latest membership, committed or not.
-    public var latestMembers: [Member] { memberships[memberships.count - 1].allMembers }
-
     /// True if this node is a voter or learner in the latest membership in its log.
     package var isMember: Bool {
         isVoter || memberships[memberships.count - 1].learners.contains(id)

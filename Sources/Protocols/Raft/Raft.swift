@@ -101,10 +101,15 @@ public struct Raft: Machine {
     public internal(set) var quorum: Quorum
     /// All other voters and learners.
     public internal(set) var others: [NodeID]
-    package var isVoter = false
+    /// True if the latest membership lets this node vote.
+    public internal(set) var isVoter = false
     /// The memberships in the log. The last one is in effect; truncation may revert to an earlier
     /// one.
-    var memberships: [LoggedMembership]
+    var memberships: [LoggedMembership] {
+        didSet { latestMembers = memberships.last?.allMembers ?? [] }
+    }
+    /// The voters and learners of the latest membership, committed or not.
+    public private(set) var latestMembers: [Member] = []
     /// The latest term seen.
     public internal(set) var term: Term
     /// The candidate that this node voted for in the current term.
@@ -282,6 +287,9 @@ public struct Raft: Machine {
         }
         return earliest
     }
+
+    /// `deadline`, without the copy that another module makes to call a getter.
+    package mutating func nextDeadline() -> Instant? { deadline }
 
     /// The cluster time by the leader's clock; nil in other roles.
     public func clusterTime(at now: Instant) -> ClusterTime? {

@@ -8,7 +8,7 @@ package enum Holdings {
     private static let permanent: [String] = [
         "configuration", "core.state", "core.peering", "core.validatedMembers",
         "core.failureDetector", "admission.ledger", "admission.sourceLedger", "core.maintenance",
-        "raft.quorum", "raft.others",
+        "raft.quorum", "raft.others", "raft.latestMembers",
         "raft.memberships", "raft.log", "raft.snapshot", "raft.progress", "raft.repair",
         "federation.peerStatuses", "lists.foreign", "lists.reach", "bully", "zones",
         "storage.disk", "admission.disks", "limitHits", "maxStateBytes",
