@@ -52,14 +52,15 @@ public struct TextKey: Comparable, Sendable {
         text.withBytes { TextKey.compare($0, bytes) }
     }
 
-    @inlinable @inline(__always)
+    /// The attribute lets a search compare keys without retaining them.
+    @usableFromInline @_effects(readonly)
     static func compare(_ a: String, _ b: String) -> Int {
         // The first 16 bytes are equal. If the shorter string ends there, the length decides.
         let (left, right) = (a.utf8.count, b.utf8.count)
         return min(left, right) <= 16 ? left - right : compare(bytesOf: a, b)
     }
 
-    @usableFromInline @inline(never)
+    @inline(never)
     package static func compare(bytesOf a: String, _ b: String) -> Int {
         a.withBytes { left in b.withBytes { compare(left, $0) } }
     }

@@ -14,8 +14,8 @@ public struct TimerHeap<Time: Comparable, ID: Comparable> {
             self.id = id
         }
 
-        @inlinable
-        static func < (a: Key, b: Key) -> Bool { (a.time, a.id) < (b.time, b.id) }
+        @inlinable @inline(__always)
+        static func < (a: Key, b: Key) -> Bool { a.time == b.time ? a.id < b.id : a.time < b.time }
     }
 
     @usableFromInline var order = OrderedMap<Key, Nothing>()

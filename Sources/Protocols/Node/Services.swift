@@ -6,19 +6,22 @@ public enum Services {
         Members.self, Revocations.self,
     ])
 
+    /// By number. Each call on `empty` would copy that table.
+    private static let types = (0...UInt8.max).map(empty.type)
+    private static let versions = (0...UInt8.max).map { empty.since($0) }
     /// The services for operators.
     static let administrative = (0...UInt8.max).filter { scope(of: $0) == Permission.node }
 
     public static func traits(of request: ServiceMessage) -> CommandTraits {
-        empty.traits(of: request)
+        types[Int(request.service)]?.traits(ofEncoded: request) ?? CommandTraits(isValid: false)
     }
 
     /// The first cluster version that supports the service.
-    public static func since(_ service: UInt8) -> UInt32 { empty.since(service) }
+    public static func since(_ service: UInt8) -> UInt32 { versions[Int(service)] }
 
     /// The service's name in tokens. Only a token for everything covers an unknown service.
     public static func scope(of service: UInt8) -> String {
-        empty.type(of: service)?.scope ?? Permission.everything
+        types[Int(service)]?.scope ?? Permission.everything
     }
 }
 

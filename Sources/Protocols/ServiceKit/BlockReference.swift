@@ -68,18 +68,18 @@ package struct BlockSweep: Equatable, Sendable {
 /// Where the content of blocks is, in bytes.
 public struct BlockSizes: Equatable, Sendable {
     /// In memory.
-    package var resident: Int
+    @usableFromInline package var resident: Int
     /// The memory that eviction saves.
-    package var evicted: Int
+    @usableFromInline package var evicted: Int
     /// In packs, whether evicted or not.
-    package var stored: Int
+    @usableFromInline package var stored: Int
 
-    @inline(__always)
+    @inlinable
     package init(resident: Int = 0, evicted: Int = 0, stored: Int = 0) {
         (self.resident, self.evicted, self.stored) = (resident, evicted, stored)
     }
 
-    @inline(__always)
+    @inlinable
     package mutating func replace(
         _ old: BlockSizes = BlockSizes(), with new: BlockSizes = BlockSizes()
     ) {

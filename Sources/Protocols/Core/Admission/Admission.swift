@@ -81,9 +81,7 @@ package struct Admission: Equatable, Sendable {
     // MARK: Space
 
     package mutating func checkSpace(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
-        if let limit = checkGrowth(info, load) { return limit }
-        if let limit = checkDisks(info, load) { return limit }
-        return checkOvershoot(info, load)
+        checkGrowth(info, load) ?? checkDisks(info, load) ?? checkOvershoot(info, load)
     }
 
     mutating func checkGrowth(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
@@ -121,8 +119,7 @@ package struct Admission: Equatable, Sendable {
 
     /// Assumes that each member admits as much at this moment. This slows clients down to the pace of
     /// compaction, even if they only overwrite data.
-    @inline(__always)
-    private func checkDisks(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    private mutating func checkDisks(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         guard disks.allowance != nil else { return nil }
         var room = disks.log
         if info.growth == .full {
@@ -135,8 +132,7 @@ package struct Admission: Equatable, Sendable {
         return checkLog(info, load, room: room)
     }
 
-    @inline(__always)
-    private func checkLog(_ info: RequestInfo, _ load: NodeLoad, room: Int) -> Limit? {
+    private mutating func checkLog(_ info: RequestInfo, _ load: NodeLoad, room: Int) -> Limit? {
         guard let allowance = disks.allowance,
             (load.all.pendingBytes + info.precedingSize) * load.members + info.size > room,
             info.growth != .none || info.messages.contains(where: { !$0.isQuery })
@@ -190,15 +186,13 @@ package struct Admission: Equatable, Sendable {
     }
 
     /// What workers have added does not count against the reserve.
-    @inline(__always)
-    private func withoutHeadroom(_ used: Int) -> Int {
+    private mutating func withoutHeadroom(_ used: Int) -> Int {
         headroom.isEmpty || !isClosed ? used : max(used - headroom.taken(used: used, bounds), 0)
     }
 
     /// Without tokens, the requests that are in flight when the state becomes full would take the
     /// headroom.
-    @inline(__always)
-    private func checkOvershoot(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    private mutating func checkOvershoot(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         guard info.growth == .full, load.stateBytes > Reserve.start(limit: maxStateBytes),
             load.hasJobs
         else { return nil }
