@@ -211,8 +211,7 @@ struct Queue: Equatable, Sendable {
         let count = min(options.count, control.throttle.allowance(at: stamp))
         let leaseEnd =
             stamp + (options.isProvisional ? Queues.confirmationTimeout : options.visibility)
-        var found = exchange(&work.spare.array, with: [])
-        if !found.isEmpty { found.removeLast() }
+        var found: [Delivery] = []
         var (bytes, reader) = (0, PayloadReader())
         while found.count < count, bytes < Queues.maxAnswerBytes, let number = index.next {
             if entry.stops(if: reader.cost(ofContent: bytes) >= Queues.maxAnswerBytes) { break }
@@ -242,7 +241,6 @@ struct Queue: Equatable, Sendable {
         }
         entry.work += 2 * found.count * Work.item
         control.throttle.recordDeliveries(found.count, at: stamp)
-        if found.count <= 1, !options.isFinal { work.spare.array = found }
         return found
     }
 

@@ -109,7 +109,6 @@ struct QueueWork {
     var deliveries: Int
     /// The queue has stored a body or a result, so it may have to seal some.
     var hasNewPayload = false
-    var spare = SpareDeliveries()
 
     @inline(__always)
     init(lastNumber: UInt64, _ entry: borrowing AppliedEntry) {
@@ -122,12 +121,4 @@ struct QueueWork {
 extension AppliedEntry {
     /// False while the state must stay exactly what older releases compute.
     @inline(__always) var hasJobs: Bool { version.supports(.jobs) }
-}
-
-/// The array of an earlier answer, which saves the next one an allocation. Not part of the state.
-struct SpareDeliveries: Equatable {
-    /// At most one delivery, without a body.
-    var array: [Delivery] = []
-
-    static func == (_: Self, _: Self) -> Bool { true }
 }

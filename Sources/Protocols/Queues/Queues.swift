@@ -33,7 +33,6 @@ public struct Queues: Service {
     public internal(set) var deadCount = 0
     /// A snapshot repeats the queue's name for each item, and has the times of a job's deliveries.
     public internal(set) var snapshotExcess = 0
-    private var spare = SpareDeliveries()
 
     /// How many queues are not empty.
     public var count: Int { table.count }
@@ -135,8 +134,6 @@ public struct Queues: Service {
         case .runSource(let id, let status):
             return .done(runSource(Pair(name, TextKey(id)), status, &entry, &work))
         default:
-            swap(&spare, &work.spare)
-            defer { swap(&spare, &work.spare) }
             return change(name, &entry, &work) { queue, entry, work in
                 let holds = queue.holds.count
                 let reply = queue.apply(command, &entry, &work)

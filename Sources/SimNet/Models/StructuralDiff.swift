@@ -5,8 +5,8 @@
 /// layout of maps and queues is ignored.
 enum StructuralDiff {
     /// Properties that a snapshot does not keep, and on which no result depends: a map's layout, when
-    /// a block of history was last edited, the bounds of the search for a block's jobs, and buffers.
-    private static let hints = ["blockLength", "lastEdit", "bodies", "results", "spare"]
+    /// a block of history was last edited, and the bounds of the search for a block's jobs.
+    private static let hints = ["blockLength", "lastEdit", "bodies", "results"]
 
     /// The path to the first difference, with both values; nil if there is none.
     static func difference(_ a: Any, _ b: Any) -> String? {
