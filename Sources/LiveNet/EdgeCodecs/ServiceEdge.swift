@@ -56,6 +56,8 @@ public struct ResponseContext {
     public var causes: [Int: FailureCause] = [:]
     /// Counts a refusal that admission has not seen.
     public var onRefusal: (Limit) -> Void = { _ in }
+    /// An array that the response's body may overwrite.
+    public var takeBuffer: () -> [UInt8] = { [] }
 
     public init(
         request: ServiceMessage, isLocalRead: Bool, leader: NodeID?, live: [NodeID], index: UInt64
@@ -103,6 +105,7 @@ func edge(of service: UInt8) -> any ServiceEdge.Type {
 extension HTTPRequest {
     /// The 415 response to a body with a content coding, such as gzip; nil if it has none.
     public var codingProblem: HTTPResponse? {
+        guard fields.contains("content-encoding") else { return nil }
         let codings = fields.tokens(of: "content-encoding").filter { $0 != "identity" }
         guard !codings.isEmpty, ![.get, .head, .options].contains(method) else { return nil }
         var response = HTTPProblem(

@@ -5,18 +5,21 @@ extension ServiceRequest {
     ) throws(HTTPProblem) {
         let waits = request.has(CommonFields.wait) || request.has(CommonFields.index)
         guard !message.isQuery else {
+            let nodeRequest = Self.nodeRequest(message, request)
+            let known = request[CommonFields.knownTags]
+            let (required, ignored) = (request[CommonFields.requiredTags], request.unusedNames)
+            if case .service? = nodeRequest, known == nil, required == nil, ignored.isEmpty {
+                self.init(plain: message, service: edge.service, waits: waits)
+                return
+            }
             self.init(
-                message, service: edge.service, nodeRequest: Self.nodeRequest(message, request),
-                waits: waits, knownTag: request[CommonFields.knownTags],
-                requiredTag: request[CommonFields.requiredTags],
-                unknownParameters: request.unusedNames)
+                message, service: edge.service, nodeRequest: nodeRequest, waits: waits,
+                knownTag: known, requiredTag: required, unknownParameters: ignored)
             return
         }
         let ignored = request.unusedNames
         guard let key = request[CommonFields.idempotencyKey] else {
-            self.init(
-                message, service: edge.service, nodeRequest: .service(message, request: nil),
-                waits: waits, unknownParameters: ignored)
+            self.init(plain: message, service: edge.service, waits: waits, ignored: ignored)
             return
         }
         guard !waits || Services.traits(of: message).maxWait == .zero else {
@@ -44,9 +47,10 @@ extension ServiceRequest {
     /// The answer as an HTTP response, which lists the ignored names.
     public func response(_ answer: ServiceMessage, in context: ResponseContext) -> HTTPResponse {
         if service == Bulk.service { return BulkEdge.response(answer, to: operations, in: context) }
-        guard !unknownParameters.isEmpty else { return plainResponse(answer, in: context) }
-        var response = plainResponse(answer, in: context)
-        guard response.fields["content-type"]?.hasSuffix("json") == true,
+        if isPlain { return edge(of: service).response(answer, in: context) }
+        var response = edgeResponse(answer, in: context)
+        guard !unknownParameters.isEmpty,
+            response.fields["content-type"]?.hasSuffix("json") == true,
             response.body.last == UInt8(ascii: "}")
         else { return response }
         response.body.removeLast()
@@ -55,7 +59,7 @@ extension ServiceRequest {
         return response
     }
 
-    private func plainResponse(
+    private func edgeResponse(
         _ answer: ServiceMessage, in context: ResponseContext
     ) -> HTTPResponse {
         let edge = edge(of: service)

@@ -40,7 +40,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
     /// The current request is for a backup.
     private var isBackingUp = false
     /// Holds the backup during the step that starts sending it.
-    private var fetchedBackup: [Backup] = []
+    private var fetchedBackup: Box<Backup>?
 
     /// A chat client with a larger backlog is disconnected immediately.
     private static let maxBacklog = 8 << 20
@@ -152,9 +152,9 @@ final class ClientConnection: BaseConnection, StreamHandler {
     private func fetchBackup(for answer: ServerMessage) {
         isBackingUp = false
         server.awaitNode(for: id, { $0.backup(then: $1) }) { [self] in
-            fetchedBackup = [$0]
+            fetchedBackup = Box($0)
             step(.answer(answer))
-            fetchedBackup = []
+            fetchedBackup = nil
         }
     }
 
@@ -240,6 +240,8 @@ final class ClientConnection: BaseConnection, StreamHandler {
             // delays only its own readers.
             if server.downloads.enter(id, of: callerName ?? image) { readSlice() }
         case .sendRequest(let request): sendRequest(request)
+        case .forward(let request) where request.isPlain:
+            server.send(.request(id, .service(request.message, request: nil)))
         case .forward(let request):
             if let request = request.nodeRequest { server.send(.request(id, request)) }
         case .queryNode(let query, let access):
@@ -534,8 +536,9 @@ extension ClientConnection: ConversationCodec {
         var context = ResponseContext(
             request: request.message, isLocalRead: answerInfo.isLocal, leader: server.view.leader,
             live: server.view.live, index: answerInfo.index)
-        context.indexes = answerInfo.indexes
-        context.causes = exchange(&answerInfo.causes, with: [:])
+        if !answerInfo.indexes.isEmpty { context.indexes = answerInfo.indexes }
+        if !answerInfo.causes.isEmpty { swap(&context.causes, &answerInfo.causes) }
+        context.takeBuffer = { exchange(&self.server.spareBody, with: []) }
         context.onRefusal = { limit in
             self.server.onNode { $0.explainer.refusals.count(limit, at: $0.loop.now) }
         }
@@ -548,8 +551,11 @@ extension ClientConnection: ConversationCodec {
     func date(in interval: Interval) -> String { ImageEdge.date(in: interval) }
     var dateField: HTTPFields { server.dateField(at: now) }
     func takeBuffer() -> [UInt8] { server.loop.takeBuffer() }
+    func recycle(body: inout [UInt8]) {
+        if body.capacity <= 1_024 { swap(&body, &server.spareBody) }
+    }
     func fields(about subject: HTTPSubject) -> HTTPFields { HTTPRouter.fields(about: subject) }
-    var backup: Backup { fetchedBackup[0] }
+    var backup: Backup { fetchedBackup!.value }
     var hasLeader: Bool { server.view.leader != nil }
     var mayListRooms: Bool {
         server.budgets.pendingRoomLists.load(ordering: .relaxed) < ClientBudgets.maxRoomLists

@@ -24,6 +24,8 @@ final class ClientLoop {
     let messageRequest: MessageRequest
     /// The buffer for encoding WebSocket replies. Empty between them; kept for its storage.
     var spareText: [UInt8] = []
+    /// The last short response body, whose storage the next one may use.
+    var spareBody: [UInt8] = []
     private(set) lazy var routeRequest = RouteRequest(reader)
     /// Verifies clients' tokens.
     let keys: AccessKeys

@@ -105,11 +105,12 @@ public struct Conversation: Equatable, Sendable {
         case .close(let reason): close(reason, codec)
         case .resume: resume(codec)
         }
-        while unread + written <= edge.limits.maximumUnreadBytes, let response = response.take() {
+        while unread + written <= edge.limits.maximumUnreadBytes, var response = response.take() {
             edge.respond(
                 response, adding: exchange(&commonFields, with: HTTPFields()),
                 buffer: response.body.count <= 1_024 ? codec.takeBuffer() : [], at: now,
                 into: &edgeEffects)
+            codec.recycle(body: &response.body)
             handleEdgeEffects(codec)
         }
         updateStatus()

@@ -57,41 +57,62 @@ public struct ServiceRequest: Equatable, Sendable {
     private struct Fields: Equatable, Sendable {
         let message: ServiceMessage
         let service: UInt8
-        let keyedCommand: ServiceMessage?
-        let nodeRequest: ClientRequest?
         let waits: Bool
-        let knownTag: String?
-        let requiredTag: String?
-        let unknownParameters: [String]
+        var extras: Box<Extras>?
+    }
+
+    /// What most requests do without.
+    private struct Extras: Equatable, Sendable {
+        var keyedCommand: ServiceMessage?
+        let nodeRequest: ClientRequest?
+        var knownTag: String?
+        var requiredTag: String?
+        var unknownParameters: [String] = []
         var operations: [Result<ServiceRequest, HTTPProblem>] = []
         var job: JobLease?
     }
 
     private var fields: Box<Fields>
+    private var extras: Box<Extras>? { fields.value.extras }
+    /// If true, the node gets just `message`, and the client just its answer.
+    package var isPlain: Bool { !extras.isSome }
 
     /// The command or query.
     public var message: ServiceMessage { fields.value.message }
     /// The number of the service whose edge encodes the response.
     public var service: UInt8 { fields.value.service }
     /// The command itself, if `message` is a batch only to carry an idempotency key.
-    public var keyedCommand: ServiceMessage? { fields.value.keyedCommand }
+    public var keyedCommand: ServiceMessage? { extras?.value.keyedCommand }
     /// The request for the node; nil if a stale local read is enough.
-    public var nodeRequest: ClientRequest? { fields.value.nodeRequest }
-    package var isStaleRead: Bool { !fields.value.nodeRequest.isSome }
+    public var nodeRequest: ClientRequest? {
+        if let extras { extras.value.nodeRequest } else { .service(message, request: nil) }
+    }
+    package var isStaleRead: Bool { extras?.value.nodeRequest.isSome == false }
     /// The client may have asked to wait, so the response time does not measure the node's latency.
     public var waits: Bool { fields.value.waits }
     /// The entity tag that the client has. A response with the same tag is not sent again.
-    public var knownTag: String? { fields.value.knownTag }
+    public var knownTag: String? { extras?.value.knownTag }
     /// The `If-Match` of a read.
-    public var requiredTag: String? { fields.value.requiredTag }
+    public var requiredTag: String? { extras?.value.requiredTag }
     /// Unknown parameter names.
-    public var unknownParameters: [String] { fields.value.unknownParameters }
+    public var unknownParameters: [String] { extras?.value.unknownParameters ?? [] }
     /// The operations of a bulk, or why they are invalid; empty for other requests.
-    public var operations: [Result<ServiceRequest, HTTPProblem>] { fields.value.operations }
+    public var operations: [Result<ServiceRequest, HTTPProblem>] { extras?.value.operations ?? [] }
     /// The job whose handler makes the request.
     public var job: JobLease? {
-        get { fields.value.job }
-        set { fields.value.job = newValue }
+        get { extras?.value.job }
+        set {
+            if isPlain { fields.value.extras = Box(Extras(nodeRequest: nodeRequest)) }
+            fields.value.extras?.value.job = newValue
+        }
+    }
+
+    package init(
+        plain message: consuming ServiceMessage, service: UInt8, waits: Bool, ignored: [String] = []
+    ) {
+        fields = Box(Fields(message: message, service: service, waits: waits))
+        if ignored.isEmpty { return }
+        fields.value.extras = Box(Extras(nodeRequest: nodeRequest, unknownParameters: ignored))
     }
 
     public init(
@@ -100,10 +121,10 @@ public struct ServiceRequest: Equatable, Sendable {
         requiredTag: String? = nil,
         unknownParameters: [String] = []
     ) {
-        fields = Box(
-            Fields(
-                message: message, service: service, keyedCommand: keyedCommand,
-                nodeRequest: nodeRequest, waits: waits,
+        self.init(plain: message, service: service, waits: waits)
+        fields.value.extras = Box(
+            Extras(
+                keyedCommand: keyedCommand, nodeRequest: nodeRequest,
                 knownTag: knownTag, requiredTag: requiredTag, unknownParameters: unknownParameters))
     }
 
@@ -115,7 +136,7 @@ public struct ServiceRequest: Equatable, Sendable {
         }
         let message = ServiceMessage(Bulk(items))
         self.init(message, service: Bulk.service, nodeRequest: .service(message, request: nil))
-        fields.value.operations = operations
+        fields.value.extras?.value.operations = operations
     }
 }
 
@@ -135,6 +156,8 @@ public protocol ConversationCodec {
     var dateField: HTTPFields { get }
     /// An empty array, whose storage is used for the next `write` of a short response.
     func takeBuffer() -> [UInt8]
+    /// May take the storage of a body that has been written.
+    func recycle(body: inout [UInt8])
     /// The header fields common to all responses for a subject.
     func fields(about subject: HTTPSubject) -> HTTPFields
     var backup: Backup { get }
@@ -156,6 +179,7 @@ public protocol ConversationCodec {
 extension ConversationCodec {
     public var dateField: HTTPFields { ["Date": date(in: .zero)] }
     public func takeBuffer() -> [UInt8] { [] }
+    public func recycle(body: inout [UInt8]) {}
     public func refusal(ofHead head: HTTPRequest) -> HTTPProblem? { nil }
     public func defers(_ request: HTTPRequest) -> Bool { false }
     public func subject(ofHead head: HTTPRequest) -> HTTPSubject { .other }

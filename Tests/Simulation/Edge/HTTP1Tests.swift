@@ -456,6 +456,11 @@ struct HTTPResponseTests {
         #expect(target["nothing"] == nil)
         #expect(try HTTPTarget("/").segments == [])
         #expect(try HTTPTarget("/a+b").segments == ["a+b"])
+        var reused = target
+        for text in ["/lock/%2541/x", "/lock/%41", "/lock/B/", "/", "/a?b"] {
+            try reused.parse(text)
+            #expect(try reused == HTTPTarget(text))
+        }
         for bad in ["/%", "/%4", "/%zz", "/%ff", "/?a=%c3", "/?%ed%a0%80"] {
             #expect(throws: HTTP1Error.badTarget) { try HTTPTarget(bad) }
         }

@@ -133,11 +133,11 @@ extension QueueEdge {
         let (one, many) = ("message consumed", "messages consumed")
         $0.member("status", .status(one, many)) { $0.isSingle ? one : many }
         $0.when({ $0.isSingle }) {
-            $0.include(QueueShapes.delivery) { ($0.home.queue, $0.jobs[0]) }
+            $0.include(QueueShapes.delivery) { .init(queue: $0.home.queue, job: $0.jobs[0]) }
         }
         $0.when({ !$0.isSingle }) {
             $0.list("messages", of: QueueShapes.delivery, "The jobs, if `max` is above 1.") {
-                home, jobs, _ in jobs.lazy.map { (home.queue, $0) }
+                home, jobs, _ in jobs.lazy.map { QueueShapes.Delivered(queue: home.queue, job: $0) }
             }
         }
         $0.include(QueueShapes.home) { $0.home }

@@ -24,13 +24,14 @@ public enum QueueEdge: ServiceEdge {
         func home(of name: String) -> Home { (name, NodeID.home(of: name, among: context.live)) }
         switch answer.answer(of: Queues.self) {
         case .sent(let id, let isRepeated)?:
-            return sent.response((home(of: name), id, isRepeated, nil))
+            return sent.response((home(of: name), id, isRepeated, nil), in: context)
         case .replaced(let id, let old)?: return sent.response((home(of: name), id, false, old))
         case .full?: return context.refuse(.queueLength)
         case .received(let jobs)?:
-            return consumed.response((home(of: name), jobs, context.request.receivesOne))
+            return consumed.response(
+                (home(of: name), jobs, context.request.receivesOne), in: context)
         case .empty?: return HTTPProblem(.notFound, "Nothing to take", "Queue is empty").response
-        case .acknowledged?: return acknowledged.response(home(of: name))
+        case .acknowledged?: return acknowledged.response(home(of: name), in: context)
         case .givenBack?: return givenBack.response(home(of: name))
         case .extended?: return extended.response(home(of: name))
         case .stale?:
@@ -62,7 +63,8 @@ public enum QueueEdge: ServiceEdge {
         case .jobs(let jobs, let next, let now):
             return jobPage.response((name, jobs.map { (name, $0, now) }, next?.description))
         case .dead(let jobs, let next):
-            return deadPage.response((name, jobs.map { (name, $0) }, next?.description))
+            return deadPage.response(
+                (name, jobs.map { .init(queue: name, job: $0) }, next?.description))
         case .notFound:
             let detail = "\(name) has no \(isKey ? "unfinished job with the key" : kind) \(id)."
             return HTTPProblem(.notFound, "No such \(isKey ? "job" : kind)", detail).response

@@ -42,7 +42,13 @@ enum QueueShapes {
         $0.member(QueueFields.backoff) { $0.backoff.unlessZero }
     }
 
-    static let delivery = Shape<(queue: String, job: Delivery)>(named: "Delivery") {
+    /// A tuple would be copied for each member.
+    struct Delivered {
+        let queue: String
+        let job: Delivery
+    }
+
+    static let delivery = Shape<Delivered>(named: "Delivery") {
         $0.member("message", message) { $0.job.body.map(RawJSON.init(stored:)) }
         $0.member("id", id) { QuotedNumber($0.job.receipt.message) }
         $0.when({ $0.job.receipt.delivery > 0 }) {

@@ -100,6 +100,7 @@ public final class RouteRequest {
     /// The names for the response's `ignored`, once the handler has run. Header fields are left out,
     /// because libraries and proxies add them to every request.
     var unusedNames: [String] {
+        if values.isEmpty, ignoredNames.isEmpty { return [] }
         var names = ignoredNames
         for (_, value) in values where !value.wasUsed && value.field.name == value.field.memberName
         {

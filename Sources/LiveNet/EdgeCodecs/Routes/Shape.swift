@@ -36,8 +36,8 @@ public struct Shape<Value>: Sendable {
         json.append(UInt8(ascii: "}"))
     }
 
-    func json(_ value: Value) -> [UInt8] {
-        var json: [UInt8] = []
+    func json(_ value: Value, reusing json: consuming [UInt8] = []) -> [UInt8] {
+        if !json.isEmpty { json.removeAll(keepingCapacity: true) }
         json.reserveCapacity(256)
         append(value, to: &json)
         return json
@@ -45,6 +45,10 @@ public struct Shape<Value>: Sendable {
 
     public func response(_ value: Value, status: HTTPStatus = .ok) -> HTTPResponse {
         HTTPResponse(status, fields: .json, body: json(value))
+    }
+
+    func response(_ value: Value, in context: ResponseContext) -> HTTPResponse {
+        HTTPResponse(.ok, fields: .json, body: json(value, reusing: context.takeBuffer()))
     }
 
     /// One page of a list of these objects.

@@ -113,7 +113,7 @@ extension HTTP1Parser {
             return
         }
         guard HTTP1Parser.isHost(draft.fields.bytes, in: value) else { throw .badHost }
-        if draft.host.isEmpty { draft.host = draft.fields.text(in: value) }
+        if draft.authority?.isEmpty == true { draft.authority = nil }
     }
 
     /// The value of a field that must not be repeated.
@@ -122,6 +122,7 @@ extension HTTP1Parser {
         -> Range<Int>?
     {
         guard let value = draft.fields.firstValueRange(of: name) else { return nil }
+        guard draft.fields.mayRepeatNames else { return value }
         guard draft.fields.firstValueRange(of: name, from: value.upperBound) == nil else {
             throw repeated
         }

@@ -14,7 +14,7 @@ public struct HTTPFields: Equatable, Sendable {
     /// Bit sets of the names' lengths and first letters. They reject most lookups of absent fields,
     /// which are the common case.
     @usableFromInline var lengths: UInt32 = 0
-    private var initials: UInt32 = 0
+    @usableFromInline var initials: UInt32 = 0
     private var fieldCount: UInt32 = 0
     /// A value has a control character other than a tab.
     private(set) var hasControls = false
@@ -23,6 +23,8 @@ public struct HTTPFields: Equatable, Sendable {
 
     /// The number of fields; a repeated name counts each time.
     public var count: Int { Int(fieldCount) }
+
+    var mayRepeatNames: Bool { lengths.nonzeroBitCount < count }
 
     /// The size of all names and values.
     var textBytes: Int { bytes.count - 8 * count }
@@ -130,7 +132,7 @@ public struct HTTPFields: Equatable, Sendable {
     /// The range in `bytes` of the first value with this name. `offset` is 0 or the end of a value.
     @inlinable @inline(__always)
     func firstValueRange(of name: String, from offset: Int = 0) -> Range<Int>? {
-        lengths & 1 &<< name.utf8.count != 0 && offset < bytes.count
+        lengths & 1 &<< name.utf8.count != 0 && mayContain(initial: name.utf8.first ?? 0)
             ? search(name, from: offset) : nil
     }
 
@@ -138,7 +140,6 @@ public struct HTTPFields: Equatable, Sendable {
     func search(_ name: String, from offset: Int) -> Range<Int>? {
         var (name, offset) = (name, offset)
         return name.withUTF8 { name in
-            guard mayContain(initial: name.first ?? 0) else { return nil }
             while let span = nextSpan(at: &offset) {
                 if bytes.equalsIgnoringCase(.init(name), in: span.name) { return span.value }
             }
@@ -147,7 +148,7 @@ public struct HTTPFields: Equatable, Sendable {
     }
 
     /// The shift uses only the low five bits, which are the same in both cases of a letter.
-    func mayContain(initial: UInt8) -> Bool { initials & 1 &<< initial != 0 }
+    @inlinable func mayContain(initial: UInt8) -> Bool { initials & 1 &<< initial != 0 }
 
     @inline(__always)
     func forEachSpan(_ body: (Span) -> Void) {

@@ -39,7 +39,12 @@ public struct HTTPRequest: Equatable, Sendable {
     /// Path and query as sent, still percent-encoded; starts with `/`, or is `*` for OPTIONS.
     public var target: String
     /// The requested host. An absolute-form target overrides the Host field (RFC 9112, 3.2.2).
-    public var host: String
+    public var host: String {
+        get { authority ?? fields["host"] ?? "" }
+        set { authority = newValue }
+    }
+    /// Nil stands for the Host field, which few requests need as a string.
+    var authority: String?
     /// The header fields. Trailer fields are discarded.
     public var fields: HTTPFields
     /// The decoded body; empty when there is none.
@@ -52,9 +57,14 @@ public struct HTTPRequest: Equatable, Sendable {
         self.method = method
         self.version = version
         self.target = target
-        self.host = host
+        authority = host
         self.fields = fields
         self.body = body
+    }
+
+    public static func == (a: Self, b: Self) -> Bool {
+        (a.method, a.version, a.target, a.host, a.fields, a.body)
+            == (b.method, b.version, b.target, b.host, b.fields, b.body)
     }
 
     /// True when the connection may serve another request after this one (RFC 9112, 9.3).
@@ -88,8 +98,8 @@ public struct HTTPRequest: Equatable, Sendable {
     /// also sends `Sec-Fetch-Mode`, and the node has no certificate for another site's name. An IP
     /// address or a name without a dot cannot belong to such a site.
     public var mayBeRebound: Bool {
-        guard fields["sec-fetch-mode"] == nil, !host.hasPrefix("["),
-            (fields["accept-language"] ?? fields["origin"]) != nil
+        guard fields.contains("accept-language") || fields.contains("origin"),
+            !fields.contains("sec-fetch-mode"), !host.hasPrefix("[")
         else { return false }
         let labels = host.prefix { $0 != ":" }.split(separator: ".")
         return labels.count > 1 && labels.last?.allSatisfy(\.isNumber) == false
@@ -139,10 +149,9 @@ public struct HTTPTarget: Equatable, Sendable {
 
     package init() {}
 
-    /// Replaces the target, and reuses its arrays.
+    /// Replaces the target, and reuses its arrays and unchanged segments.
     package mutating func parse(_ target: String) throws(HTTP1Error) {
         var target = target
-        while !segments.isEmpty { segments.removeLast() }
         while !query.isEmpty { query.removeLast() }
         guard target.withUTF8({ read($0) }) else { throw .badTarget }
     }
@@ -153,14 +162,22 @@ public struct HTTPTarget: Equatable, Sendable {
         let pathEnd = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.count
         var start = bytes.first == UInt8(ascii: "/") ? 1 : 0
         if start < pathEnd { segments.reserveCapacity(3) } else { start = pathEnd + 1 }
+        var count = 0
         while start <= pathEnd {
             let end = bytes[start..<pathEnd].firstIndex(of: UInt8(ascii: "/")) ?? pathEnd
-            guard let name = Self.decoded(bytes[start..<end], plusIsSpace: false) else {
-                return false
+            let sent = bytes[start..<end]
+            defer { (start, count) = (end + 1, count + 1) }
+            if count < segments.count, segments[count].utf8.count == sent.count,
+                segments[count].withBytes({
+                    $0.elementsEqual(sent) { $0 == $1 && $0 != UInt8(ascii: "%") }
+                })
+            {
+                continue
             }
-            segments.append(name)
-            start = end + 1
+            guard let name = Self.decoded(sent, plusIsSpace: false) else { return false }
+            if count < segments.count { segments[count] = name } else { segments.append(name) }
         }
+        while segments.count > count { segments.removeLast() }
         while start < bytes.count {
             let end = bytes[start...].firstIndex(of: UInt8(ascii: "&")) ?? bytes.count
             let equals = bytes[start..<end].firstIndex(of: UInt8(ascii: "=")) ?? end
