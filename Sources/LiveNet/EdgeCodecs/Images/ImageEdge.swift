@@ -99,7 +99,7 @@ public enum ImageEdge: ServiceEdge {
 
     /// True for requests about images.
     public static func isAddressed(by request: HTTPRequest) -> Bool {
-        request.target.utf8.starts(with: "/images".utf8)
+        request.target.hasPrefix("/images")
     }
 
     /// Classifies a request for the header fields of its responses.

@@ -113,7 +113,7 @@ extension HTTP1Parser {
             return
         }
         guard HTTP1Parser.isHost(draft.fields.bytes, in: value) else { throw .badHost }
-        if draft.authority?.isEmpty == true { draft.authority = nil }
+        if draft.host.isEmpty { draft.host = draft.fields.text(in: value) }
     }
 
     /// The value of a field that must not be repeated.

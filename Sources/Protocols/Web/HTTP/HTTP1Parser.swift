@@ -194,7 +194,7 @@ public struct HTTP1Parser: Equatable, Sendable {
         // The edit of a chat message is an ordinary request.
         if draft.method == .patch { return !draft.target.hasPrefix("/rooms/") }
         guard draft.method == .post else { return false }
-        return draft.target.utf8.starts(with: "/images".utf8)
+        return draft.target.hasPrefix("/images")
             && draft.fields.mediaType == "application/offset+octet-stream"
     }
 

@@ -39,12 +39,7 @@ public struct HTTPRequest: Equatable, Sendable {
     /// Path and query as sent, still percent-encoded; starts with `/`, or is `*` for OPTIONS.
     public var target: String
     /// The requested host. An absolute-form target overrides the Host field (RFC 9112, 3.2.2).
-    public var host: String {
-        get { authority ?? fields["host"] ?? "" }
-        set { authority = newValue }
-    }
-    /// Nil stands for the Host field, which few requests need as a string.
-    var authority: String?
+    public var host: String
     /// The header fields. Trailer fields are discarded.
     public var fields: HTTPFields
     /// The decoded body; empty when there is none.
@@ -57,14 +52,9 @@ public struct HTTPRequest: Equatable, Sendable {
         self.method = method
         self.version = version
         self.target = target
-        authority = host
+        self.host = host
         self.fields = fields
         self.body = body
-    }
-
-    public static func == (a: Self, b: Self) -> Bool {
-        (a.method, a.version, a.target, a.host, a.fields, a.body)
-            == (b.method, b.version, b.target, b.host, b.fields, b.body)
     }
 
     /// True when the connection may serve another request after this one (RFC 9112, 9.3).
@@ -149,9 +139,10 @@ public struct HTTPTarget: Equatable, Sendable {
 
     package init() {}
 
-    /// Replaces the target, and reuses its arrays and unchanged segments.
+    /// Replaces the target, and reuses its arrays.
     package mutating func parse(_ target: String) throws(HTTP1Error) {
         var target = target
+        while !segments.isEmpty { segments.removeLast() }
         while !query.isEmpty { query.removeLast() }
         guard target.withUTF8({ read($0) }) else { throw .badTarget }
     }
@@ -162,22 +153,14 @@ public struct HTTPTarget: Equatable, Sendable {
         let pathEnd = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.count
         var start = bytes.first == UInt8(ascii: "/") ? 1 : 0
         if start < pathEnd { segments.reserveCapacity(3) } else { start = pathEnd + 1 }
-        var count = 0
         while start <= pathEnd {
             let end = bytes[start..<pathEnd].firstIndex(of: UInt8(ascii: "/")) ?? pathEnd
-            let sent = bytes[start..<end]
-            defer { (start, count) = (end + 1, count + 1) }
-            if count < segments.count, segments[count].utf8.count == sent.count,
-                segments[count].withBytes({
-                    $0.elementsEqual(sent) { $0 == $1 && $0 != UInt8(ascii: "%") }
-                })
-            {
-                continue
+            guard let name = Self.decoded(bytes[start..<end], plusIsSpace: false) else {
+                return false
             }
-            guard let name = Self.decoded(sent, plusIsSpace: false) else { return false }
-            if count < segments.count { segments[count] = name } else { segments.append(name) }
+            segments.append(name)
+            start = end + 1
         }
-        while segments.count > count { segments.removeLast() }
         while start < bytes.count {
             let end = bytes[start...].firstIndex(of: UInt8(ascii: "&")) ?? bytes.count
             let equals = bytes[start..<end].firstIndex(of: UInt8(ascii: "=")) ?? end
