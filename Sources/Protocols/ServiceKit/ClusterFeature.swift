@@ -117,6 +117,12 @@ public struct ClusterFeature: Sendable {
     public static let blockedJobs = Self(version: 22)
     /// A final receive takes only jobs that its node has read. Before, it may lose damaged ones.
     public static let checkedReceives = Self(version: 22)
+    /// Users can subscribe to a public room, and can be muted or banned there.
+    public static let subscriptions = Self(version: 23)
+    /// A history keeps the numbers of its deleted messages, so that badges do not count them.
+    public static let badges = Self(version: 23)
+    /// An image has the time of its upload.
+    public static let uploadTimes = Self(version: 23)
 }
 
 extension UInt32 {
