@@ -154,6 +154,9 @@ extension Chat {
                 guard edit == nil || History.fits(message) else { throw .invalidRequest }
                 rooms.change(room) {
                     $0.history.replace(old, with: message, at: entry.stamp, limits: entry.limits)
+                    guard edit == nil else { return }
+                    $0.history.markUnreadable(
+                        old.sequence..<old.sequence + 1, version: entry.version)
                 }
             } else {
                 rooms.change(room) { $0.history.replaceOutsideBlock(old, with: message) }

@@ -114,6 +114,8 @@ extension Room {
         var details = RoomDetails(
             isPrivate: isPrivate, lastSequence: history.lastSequence, revision: history.revision,
             readSequence: user.map(readSequence))
+        details.unreadableCount =
+            details.readSequence.map { history.unreadableCount(after: $0) } ?? 0
         (details.isClosed, details.role, details.data) = (isClosed, role(of: user), data)
         return details
     }

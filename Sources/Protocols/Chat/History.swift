@@ -8,7 +8,7 @@
 /// the age limit. No block spans more than an eighth of that age.
 ///
 /// An edit or deletion replaces the message in its block, which splits if it grows too much. Only
-/// `revisions` stays in memory, so that a client can ask what changed after a revision.
+/// `revisions` and `deletions` stay in memory: for the changes after a revision, and for badges.
 public struct History: Equatable, Sendable {
     private(set) var blocks: [HistoryBlock] = []
     /// The number of the newest message; 0 before the first.
@@ -23,6 +23,8 @@ public struct History: Equatable, Sendable {
     private(set) var changes = MessageChanges()
     /// Its revisions are higher than those of `changes`.
     private(set) var revisions = RevisionIndex()
+    /// Lacks those from before `ClusterFeature.badges`, which therefore count as readable.
+    private(set) var deletions = DeletionIndex()
 
     /// The maximum encoded size of a message, chosen to fit in a snapshot chunk.
     public static let messageLimit = 64 << 10
@@ -96,8 +98,9 @@ public struct History: Equatable, Sendable {
     private mutating func removeFirstBlocks(_ count: Int) {
         for block in blocks[..<count] { blockSizes.replace(block.sizes) }
         blocks.removeFirst(count)
-        guard revision > 0 else { return }
         let dropped = 0..<History.numberInEpoch(of: firstSequence)
+        deletions.remove(below: dropped.upperBound)
+        guard revision > 0 else { return }
         changes.remove(numbers: dropped)
         revisions.remove(numbers: dropped)
     }
@@ -143,6 +146,12 @@ public struct History: Equatable, Sendable {
     package func isEvicted(_ sequence: UInt64) -> Bool {
         blockSizes.evicted > 0 && contains(sequence)
             && blocks[blockIndex(of: sequence)].isEvicted(sequence)
+    }
+
+    /// True if the message is in the copy of its block, and not in the tail.
+    func isStored(_ sequence: UInt64) -> Bool {
+        guard contains(sequence), case let index = blockIndex(of: sequence) else { return false }
+        return sequence - blocks[index].firstSequence < blocks[index].storedCount
     }
 
     /// False also if the message is evicted.
@@ -307,6 +316,34 @@ public struct History: Equatable, Sendable {
         let numbers = History.numbers(of: firstSequence..<lastSequence + 1)
         let first = (changes.byRevision.lastKey ?? 0) + 1
         return revisions.restore(page, revisions: first..<revision + 1, numbers: numbers)
+    }
+
+    // MARK: Badges
+
+    /// How many messages after `sequence` are deleted, lost or dropped.
+    func unreadableCount(after sequence: UInt64) -> UInt64 {
+        let dropped = max(firstSequence - 1, sequence) - sequence
+        return dropped + UInt64(deletions.count(from: History.numberInEpoch(of: sequence) + 1))
+    }
+
+    /// The number of the newest message that is neither deleted nor lost.
+    var lastReadableSequence: UInt64? {
+        let last = History.numberInEpoch(of: lastSequence)
+        let skipped = (0..<deletions.count).partitioningIndex {
+            deletions.count(from: last - UInt64($0)) <= $0
+        }
+        return skipped < count ? lastSequence - UInt64(skipped) : nil
+    }
+
+    /// Records that an entry has deleted these messages, or given them up.
+    mutating func markUnreadable(_ sequences: Range<UInt64>, version: UInt32) {
+        if version.supports(.badges) { deletions.insert(History.numbers(of: sequences)) }
+    }
+
+    /// Adds the next page of a snapshot's `DeletionIndex`. Returns false if it is invalid.
+    mutating func restore(deletedPage page: [UInt64]) -> Bool {
+        let numbers = History.numbers(of: firstSequence..<lastSequence + 1)
+        return deletions.restore(page, numbers: numbers)
     }
 
     // MARK: Epochs

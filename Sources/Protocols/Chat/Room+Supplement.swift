@@ -13,12 +13,15 @@ struct RoomSupplement: Sendable {
         case revisionPage
         /// Precedes all others.
         case data
+        /// Follows the revision pages.
+        case deletedPage
     }
 
     private var data: [UInt8]?
     private var revision: UInt64
     private var changes: OrderedMap<UInt64, MessageChange>.Iterator
     private var revisionPages: OrderedMap<UInt64, [UInt8]>.Iterator
+    private var deletedPages: ArraySlice<DeletionIndex.Page>
     private var isPrivate: Bool
     private var users: OrderedMap<TextKey, Nothing>.Iterator?
     private var readPositions: OrderedMap<TextKey, UInt64>.Iterator
@@ -30,6 +33,7 @@ struct RoomSupplement: Sendable {
         revision = room.history.revision
         changes = room.history.changes.byNumber.makeIterator()
         revisionPages = room.history.revisions.pages.makeIterator()
+        deletedPages = room.history.deletions.pages[...]
         isPrivate = room.isPrivate
         users = room.users?.makeIterator()
         readPositions = room.readPositions.makeIterator()
@@ -48,6 +52,8 @@ struct RoomSupplement: Sendable {
             writer.item { $0.write(kind: Part.change.rawValue, number, change) }
         } else if let (_, page) = revisionPages.next() {
             writer.item { $0.write(kind: Part.revisionPage.rawValue, page) }
+        } else if let page = deletedPages.popFirst() {
+            writer.item { $0.write(kind: Part.deletedPage.rawValue, page.numbers) }
         } else if isPrivate {
             writer.item { $0.write(kind: Part.privacy.rawValue) }
             isPrivate = false
@@ -90,6 +96,9 @@ extension Rooms {
         case .revisionPage:
             let page = try reader.byteString()
             isValid = change(id) { $0.history.restore(revisionPage: page) }
+        case .deletedPage:
+            let page = try [UInt64](from: &reader)
+            isValid = change(id) { $0.history.restore(deletedPage: page) }
         case .privacy: return makePrivate(id)
         case .user:
             let user = TextKey(try reader.string())
@@ -121,10 +130,12 @@ extension Room {
         guard host == nil, !isClosed, roles.isEmpty || part == .role || part == .closure else {
             return false
         }
+        let isEarly = !isPrivate && readPositions.isEmpty
         switch part {
         case .data:
-            return data == nil && history.revision == 0 && !isPrivate && readPositions.isEmpty
-        case .revision, .change, .revisionPage, .privacy: return !isPrivate && readPositions.isEmpty
+            return data == nil && history.revision == 0 && canBeFollowed(by: .revision)
+        case .revision, .change, .revisionPage: return isEarly && history.deletions.count == 0
+        case .deletedPage, .privacy: return isEarly
         case .user: return isPrivate && readPositions.isEmpty
         case .readPosition, .role, .closure: return true
         }

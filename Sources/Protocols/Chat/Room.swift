@@ -73,7 +73,8 @@ public struct Room: Equatable, Sendable {
 
     /// Estimated memory use of what `Rooms.change` may change.
     var contentBytes: Int {
-        history.byteCount + history.revisions.byteCount + keys.byteCount + userBytes
+        history.byteCount + history.revisions.byteCount + history.deletions.byteCount
+            + keys.byteCount + userBytes
     }
 
     /// Zero for a mirror, whose blocks cannot be evicted.
@@ -101,8 +102,10 @@ public struct Room: Equatable, Sendable {
     }
 
     package func readPosition(of user: String) -> ReadPosition {
-        ReadPosition(
+        var position = ReadPosition(
             user: user, readSequence: readSequence(of: user), lastSequence: history.lastSequence)
+        position.unreadableCount = history.unreadableCount(after: position.readSequence)
+        return position
     }
 
     mutating func setReadPosition(_ number: UInt64, of user: TextKey) {

@@ -22,6 +22,8 @@ public enum RoomAnswer: Wire {
     case roles([String], [UserRole], next: String?)
     case message(ChatMessage)
     case inbox([InboxEntry], next: String?)
+    /// A page of a `Roster`, and how many users it has in all.
+    case roster([RosterEntry], total: Int, next: String?)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -37,6 +39,7 @@ public enum RoomAnswer: Wire {
         case .roles(let names, let roles, let next): writer.write(kind: 9, names, roles, next)
         case .message(let message): writer.write(kind: 10, message)
         case .inbox(let entries, let next): writer.write(kind: 11, entries, next)
+        case .roster(let page, let total, let next): writer.write(kind: 12, page, total, next)
         }
     }
 
@@ -54,6 +57,7 @@ public enum RoomAnswer: Wire {
         case 9: self = try reader.read(Self.roles)
         case 10: self = try reader.read(Self.message)
         case 11: self = try reader.read(Self.inbox)
+        case 12: self = try reader.read(Self.roster)
         default: throw .malformed
         }
     }
@@ -70,11 +74,13 @@ public enum RoomFailure: Error, Wire {
     /// The user is not on the list of a private room, has too low a role, or is not the author or
     /// the creator.
     case unauthorized
-    /// Another cluster hosts the room, it is closed or being deleted, or it is public and so has no
-    /// list.
+    /// Another cluster hosts the room, it is closed or being deleted, or it is of the wrong kind:
+    /// only a private room has a list, and only a public one has subscriptions and restrictions.
     case invalidState
     /// The client message ID belongs to a different message.
     case messageIDReused
+    /// The user has this `Restriction` in a public room.
+    case muted, banned
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -85,6 +91,8 @@ public enum RoomFailure: Error, Wire {
         case .unauthorized: writer.write(kind: 4)
         case .invalidState: writer.write(kind: 5)
         case .messageIDReused: writer.write(kind: 6)
+        case .muted: writer.write(kind: 7)
+        case .banned: writer.write(kind: 8)
         }
     }
 
@@ -97,6 +105,8 @@ public enum RoomFailure: Error, Wire {
         case 4: self = .unauthorized
         case 5: self = .invalidState
         case 6: self = .messageIDReused
+        case 7: self = .muted
+        case 8: self = .banned
         default: throw .malformed
         }
     }
@@ -111,9 +121,13 @@ public struct RoomDetails: Wire {
     public var revision: UInt64
     /// The sequence number of the last message that the acting user has read; nil without a user.
     public var readSequence: UInt64?
+    /// How many messages after `readSequence` are deleted, lost or dropped. A badge omits them.
+    public var unreadableCount: UInt64 = 0
     public var isClosed = false
     /// That of the acting user.
     public var role = UserRole.editor
+    public var isSubscribed = false
+    public var restriction: Restriction?
     /// The application's JSON value.
     public var data: [UInt8]?
 
@@ -129,19 +143,24 @@ public struct RoomDetails: Wire {
 
     public func write(to writer: inout ByteWriter) {
         // Sessions have stored answers in which the first byte is only `isPrivate`.
-        let flags: UInt8 = (isPrivate ? 1 : 0) | (isClosed ? 2 : 0) | (data == nil ? 0 : 16)
+        var flags: UInt8 = (isPrivate ? 1 : 0) | (isClosed ? 2 : 0) | (data == nil ? 0 : 16)
+        if unreadableCount > 0 || isSubscribed || restriction != nil { flags |= 32 }
         writer.write(kind: flags | role.rawValue << 2, lastSequence, revision, readSequence)
         data?.write(to: &writer)
+        if flags & 32 != 0 { writer.write(fields: unreadableCount, isSubscribed, restriction) }
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         let flags = try reader.byte()
-        guard flags < 32, let role = UserRole(rawValue: flags >> 2 & 3) else { throw .malformed }
+        guard flags < 64, let role = UserRole(rawValue: flags >> 2 & 3) else { throw .malformed }
         self.init(
             isPrivate: flags & 1 != 0, lastSequence: try reader.read(), revision: try reader.read(),
             readSequence: try reader.read())
         (isClosed, self.role) = (flags & 2 != 0, role)
         if flags & 16 != 0 { data = try reader.byteString() }
+        guard flags & 32 != 0 else { return }
+        (unreadableCount, isSubscribed) = (try reader.number(), try reader.flag())
+        restriction = try reader.read()
     }
 }
 
@@ -201,6 +220,8 @@ public struct ReadPosition: Wire {
     public var user: String
     public var readSequence: UInt64
     public var lastSequence: UInt64
+    /// How many messages after `readSequence` are deleted, lost or dropped. A badge omits them.
+    public var unreadableCount: UInt64 = 0
 
     public init(user: String, readSequence: UInt64, lastSequence: UInt64) {
         self.user = user
@@ -209,11 +230,15 @@ public struct ReadPosition: Wire {
     }
 
     public func write(to writer: inout ByteWriter) {
+        if unreadableCount > 0 { writer.writeExtensionMarker() }
         writer.write(fields: user, readSequence, lastSequence)
+        if unreadableCount > 0 { writer.write(unreadableCount) }
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
+        let hasUnreadable = try reader.skipExtensionMarker()
         self = try reader.read(Self.init)
+        if hasUnreadable { unreadableCount = try reader.number() }
     }
 }
 

@@ -64,17 +64,18 @@ extension Rooms {
             return holding { $0.changed(after: revision, limit: limit).sequences }
         case .inbox(let prefix, let paging, let visibility):
             let page = inboxPage(prefix, paging, visibility, of: query.requester.user)
-            return page?.positions.compactMap { blockOfLastMessage(in: $0.room) } ?? []
+            return page?.positions.flatMap { blocks(readByInboxEntryOf: $0.room) } ?? []
         case .rooms, .room, .members, .users, .signal: return []
         }
     }
 
-    /// Nil also if the message is in the tail of its block.
-    private func blockOfLastMessage(in id: UniqueID) -> BlockReference? {
-        guard let block = table.read(id, { $0.history.blocks.last }) ?? nil,
-            block.tailLength == 0
-        else { return nil }
-        return block.reference(in: id)
+    /// The stored blocks with a room's last message and its last readable one.
+    package func blocks(readByInboxEntryOf room: UniqueID) -> [BlockReference] {
+        guard blockSizes.stored > 0, let history = table.read(room, { $0.history }) else {
+            return []
+        }
+        let shown = [history.lastSequence, history.lastReadableSequence ?? history.lastSequence]
+        return blocks(of: room, holding: shown.filter { history.isStored($0) })
     }
 
     /// The stored blocks that applying a command may read: that of a message which it changes, or
@@ -161,6 +162,7 @@ extension Rooms {
             $0.host == nil && $0.history.giveUp(range, in: room, limits: entry.limits)
         }
         guard isLost == true else { return 0 }
+        change(room) { $0.history.markUnreadable(range, version: entry.version) }
         entry.work += range.count
         notifyInboxes(of: room, &entry)
         // Nobody can delete these messages any more, so what is left of them must leave the disks.

@@ -3,27 +3,36 @@ public struct InboxEntry: Wire {
     public var room: RoomInfo
     /// Nil if the history is empty.
     public var lastMessage: ChatMessage?
+    /// The newest message that is neither deleted nor lost.
+    public var lastReadableMessage: ChatMessage?
     /// An inbox is in descending order of these bytes.
     public var sortKey: String
 
     public init(room: RoomInfo, lastMessage: ChatMessage?, sortKey: String = "") {
         self.room = room
         self.lastMessage = lastMessage
+        lastReadableMessage = lastMessage
         self.sortKey = sortKey
     }
 
+    public var lastReadableDiffers: Bool { lastReadableMessage?.sequence != lastMessage?.sequence }
+
     /// An upper bound of its size in JSON.
     package var byteCount: Int {
-        640 + 2 * (room.creation.name.utf8.count + room.creation.creator.utf8.count)
+        let readable = lastReadableDiffers ? lastReadableMessage.map(HistoryPage.size) : nil
+        let messages = (lastMessage.map(HistoryPage.size) ?? 0) + (readable ?? 0)
+        return 640 + 2 * (room.creation.name.utf8.count + room.creation.creator.utf8.count)
             + 2 * room.creation.description.utf8.count + (room.details.data?.count ?? 0)
-            + (lastMessage.map(HistoryPage.size) ?? 0)
+            + messages
     }
 
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: room, lastMessage, sortKey)
+        writer.write(fields: room, lastMessage, sortKey, lastReadableDiffers)
+        if lastReadableDiffers { lastReadableMessage.write(to: &writer) }
     }
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self = try reader.read(Self.init)
+        if try reader.flag() { lastReadableMessage = try reader.read() }
     }
 }
 
@@ -66,12 +75,16 @@ package struct InboxPosition: Comparable, CustomStringConvertible {
 }
 
 extension Room {
-    /// It lacks the last message while that is evicted.
+    /// It lacks a message while that is evicted.
     package func inboxEntry(of user: String?, admin: NodeID) -> InboxEntry {
-        InboxEntry(
+        var entry = InboxEntry(
             room: info(for: user, admin: admin),
             lastMessage: Array(history.lazyMessages([history.lastSequence])).first,
             sortKey: InboxPosition(id, creationIndex, lastMessageAt: history.lastStamp).sortKey)
+        if case let readable = history.lastReadableSequence, readable != history.lastSequence {
+            entry.lastReadableMessage = readable.flatMap { Array(history.lazyMessages([$0])).first }
+        }
+        return entry
     }
 }
 

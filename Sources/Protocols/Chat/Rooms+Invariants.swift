@@ -109,6 +109,10 @@ extension History {
                 "the index has only the latest revisions of kept messages",
                 isEvicted(sequence) || self[sequence]?.revision == item.revision)
         }
+        for number in deletions.pages.flatMap({ $0.numbers }) {
+            let sequence = History.origin(of: lastSequence) + number
+            check("badges omit only deleted messages", isEvicted(sequence) || isDeleted(sequence))
+        }
         check("a message has one revision", changes.byRevision.count == changes.byNumber.count)
         check(
             "the sizes of a history add up",

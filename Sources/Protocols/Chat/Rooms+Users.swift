@@ -89,12 +89,13 @@ extension Rooms {
         _ sequence: UInt64, in id: UniqueID, by name: String, _ entry: inout AppliedEntry
     ) -> ReadPosition? {
         let (user, known) = (TextKey(name), table.read(id) { $0.readSequence(of: name) })
-        let position = change(id) { room -> ReadPosition in
+        var position = change(id) { room -> ReadPosition in
             let last = History.numberInEpoch(of: room.history.lastSequence)
             let number = min(History.numberInEpoch(of: sequence), last)
             if number > room.readPositions[user] ?? 0 { room.setReadPosition(number, of: user) }
             return room.readPosition(of: name)
         }
+        if !entry.version.supports(.badges) { position?.unreadableCount = 0 }
         if let position, position.readSequence != known {
             entry.emit(.markedRead(room: id, position))
         }

@@ -309,7 +309,9 @@ public struct Rooms: Equatable, Sendable {
         for room in swept
         where change(room, { $0.history.expire(at: entry.stamp, age: limits.historyAge) }) == true {
             didDrop = true
-            if table.read(room, { $0.history.count }) == 0 { notifyInboxes(of: room, &entry) }
+            if entry.version.supports(.badges) || table.read(room, { $0.history.count }) == 0 {
+                notifyInboxes(of: room, &entry)
+            }
         }
         return didDrop
     }
