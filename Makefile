@@ -54,53 +54,53 @@ clean: ### remove everything that was built, and keep the nodes' data
 	@scripts/build clean
 
 docs: ### build the API reference into .docs/
-	@scripts/docs
+	@scripts/generators/docs
 
 recording: ### record a chat during which the leader is killed: docs/pictures/chat.svg
-	@scripts/record-chat.py
+	@scripts/generators/record-chat.py
 
 ##@ Simulation
 
 sim: ## simulate many seeds: SEEDS=10000 or SEEDS='100..<200', FOR=60s, MIX=swarm, JOBS=2
-	@scripts/sim run
+	@scripts/simulation/sim run
 
 replay: ## replay one seed: SEED=7, TRACE=- or TRACE=file, FROM=2s UNTIL=3s ONLY=client3 VERBOSE=1; OPTIMIZE=1 for a long run
-	@scripts/sim replay
+	@scripts/simulation/sim replay
 
 demo-bug: ## plant a known bug, let the simulator find it, and draw the run; BUG=11 for another
-	@scripts/demo-bug
+	@scripts/simulation/demo-bug
 
 soak: ### run new seeds for MINUTES=60 or until one fails; every mark, fault and checker must be hit
-	@scripts/sim soak
+	@scripts/simulation/sim soak
 
 coverage: ### measure the line coverage of the machines under simulation: SEEDS=500
-	@scripts/coverage
+	@scripts/simulation/coverage
 
 kill-matrix: ### plant each known bug and print which checker catches it: BUGS=7,12
-	@scripts/kill-matrix
+	@scripts/simulation/kill-matrix
 
 mutants: ### report which mechanical changes to the machines no checker notices: SAMPLE=1, COUNT=100
-	@scripts/mutants
+	@scripts/simulation/mutants
 
 test-examples: ### build the two-phase commit example as a package of its own, also from a git URL and a tag
-	@scripts/test-examples
+	@scripts/release/test-examples
 
 ##@ Benchmarks
 
 bench: ## run microbenchmarks, then a chat load on the local nodes; MICRO=0 or CHAT=0 skips one
-	@scripts/bench run
+	@scripts/benchmarks/bench run
 
 load-test: ### load every HTTP route of the local nodes with locust
-	@scripts/bench load-test
+	@scripts/benchmarks/bench load-test
 
 bench-peers: ### compare Parley with NATS, Redis, RabbitMQ, etcd and others: ROUNDS=5, PART=servers,tmpfs,library,lean,celery,memory; OTHER_NODE=file adds another build
-	@scripts/bench-peers
+	@scripts/benchmarks/bench-peers
 
 bench-node: ### measure the gain from THREADS and the cost of ten times the data: PART=threads or growth; PART=history for chat and jobs on disk, PART=storage for deleting, repair and backups, PART=packs for 100 GB of packs, PART=sources for what a source costs, PART=export for an export of 2 GB, PART=inbox for what live inboxes cost, PART=builds to compare with OTHER_NODE=file
-	@scripts/bench-node
+	@scripts/benchmarks/bench-node
 
 bench-instructions: ### count instructions and allocations per request: LOADS=chat,queue, ACCESS=open, KEEP=dir, TABLE=check or write
-	@scripts/bench-instructions
+	@scripts/benchmarks/bench-instructions
 
 # Former targets that are now part of bench-peers.
 bench-services bench-images: bench-peers
@@ -108,60 +108,60 @@ bench-services bench-images: bench-peers
 ##@ Faults on real nodes
 
 live-check: ### run the simulator's clients and checkers on nodes that are killed, paused and partitioned
-	@scripts/live-check
+	@scripts/faults/live-check
 
 rolling-restart: ### restart three nodes under load, and print the effect on clients
-	@scripts/rolling-restart
+	@scripts/faults/rolling-restart
 
 rolling-update: ### update the previous release under load, roll back, and update again; takes 25 minutes
-	@scripts/rolling-restart update
+	@scripts/faults/rolling-restart update
 
 partition: ### partition nodes with iptables during image uploads; needs root
-	@scripts/partition
+	@scripts/faults/partition
 
 trial: ### kill and pause nodes and programs that use the client libraries: MINUTES=10, PART=libraries or index
-	@scripts/trial faults
+	@scripts/faults/trial faults
 
 celery-trial: ### run Celery tasks while leaders are killed, and compare faults with Redis: TASKS=10000, PART=failovers or redis
-	@scripts/trial celery
+	@scripts/faults/trial celery
 
 isolation-trial: ### let one caller exhaust a closed cluster, and print the effect on other callers
-	@scripts/trial isolation
+	@scripts/faults/trial isolation
 
 ##@ Packages
 
 dist: ### build an archive that runs on any Linux with glibc 2.28
-	@scripts/package archive
+	@scripts/packaging/package archive
 
 deb: ### build the Debian package parley-server
-	@scripts/package deb
+	@scripts/packaging/package deb
 
 wheel: ### build the wheels parley-server and parley-client for pip
-	@scripts/package wheel
+	@scripts/packaging/package wheel
 
 libraries: ### build the archives of the client libraries for Python, JavaScript and Swift
-	@scripts/package libraries
+	@scripts/packaging/package libraries
 
 test-portable: ### run the shipped programs on Debian 11 to 13, on a bare glibc, and from the wheel; needs root
-	@scripts/test-portable
+	@scripts/release/test-portable
 
 test-deb: ### install, upgrade and purge the Debian package on Debian 11 to 13; needs root
-	@scripts/test-deb
+	@scripts/release/test-deb
 
 test-servers: ### run the commands of Cluster.md, Operations.md and Troubleshooting.md on three clean Debians with systemd; needs root
-	@scripts/test-servers
+	@scripts/release/test-servers
 
 test-pythons: ### test the Python library on the oldest and the newest Python; needs micromamba
-	@scripts/test-pythons
+	@scripts/release/test-pythons
 
-test-docker: ### run the commands of docs/Deployment.md on three Docker engines; needs root
-	@scripts/test-docker || [ $$? = 77 ]
+test-docker: ### run the commands of docs/operating/Deployment.md on three Docker engines; needs root
+	@scripts/release/test-docker || [ $$? = 77 ]
 
-test-kubernetes: ### run the commands of docs/Kubernetes.md on a real Kubernetes; needs root and micromamba; STEPS=scale
-	@scripts/test-kubernetes
+test-kubernetes: ### run the commands of docs/operating/Kubernetes.md on a real Kubernetes; needs root and micromamba; STEPS=scale
+	@scripts/release/test-kubernetes
 
 release-check: ### run all long checks on the last commit, and print a table; resumes; ROWS=docker,seeds selects or reruns rows
-	@scripts/release-check
+	@scripts/release/release-check
 
 ##@ Help
 

@@ -6,6 +6,7 @@
 set -euo pipefail
 
 # Resolve symbolic links, as the paths in /proc do.
+this_script=$(realpath -m -- "$0")
 cd -P "$(dirname "${BASH_SOURCE[0]}")/.."
 root=$PWD
 state=$root/.parley
@@ -39,7 +40,7 @@ dispatch() {
     name=${name//-/_}
     declare -F "$name" >/dev/null || {
         warn "usage: $0 COMMAND"
-        sed -n '2,/^# shellcheck/{/^# shellcheck/d; s/^# \?//p}' "scripts/${0##*/}" >&2
+        sed -n '2,/^# shellcheck/{/^# shellcheck/d; s/^# \?//p}' "$this_script" >&2
         exit 2
     }
     "$name"
@@ -106,7 +107,7 @@ install_packages() {
 
 # use_tools [PACKAGE...]: installs the Python tools and the given packages, and puts the tools on the PATH.
 use_tools() {
-    local tools=$root/.tools list=clients/tests/requirements.txt
+    local tools=$root/.tools list=Tests/Python/requirements.txt
     install_missing python3 python3-venv "$@"
     if ! cmp --silent "$list" "$tools/installed"; then
         say "Installing with pip, into .tools: $list"
@@ -188,13 +189,14 @@ build_quickly() {
 # Sets `earlier` to its directory, which is named after the commit and has the programs in bin/.
 # shellcheck disable=SC2154
 build_earlier_release() {
-    local commit=${EARLIER:-$(sed -n 's/^RELEASE = "\(.*\)"/\1/p' scripts/signatures.py)}
+    local commit=${EARLIER:-$(sed -n 's/^RELEASE = "\(.*\)"/\1/p' scripts/release/signatures.py)}
     commit=$(git rev-parse --short=12 "$commit^{commit}")
     earlier=$cache/$commit
     ! compgen -G "$earlier/*.deb" >/dev/null || return 0
     git clone --quiet --no-checkout . "$work/earlier"
     git -C "$work/earlier" checkout --quiet "$commit"
-    env -u PROGRAMS -u OBJECTS REVISION=1 DIST="$earlier" "$work/earlier/scripts/package" deb
+    # Its folder depends on the release.
+    env -u PROGRAMS -u OBJECTS REVISION=1 DIST="$earlier" "$(find "$work/earlier/scripts" -name package)" deb
 }
 
 quick=$root/.build-quick/debug

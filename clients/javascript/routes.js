@@ -1,4 +1,4 @@
-// Written by scripts/clients.py from clients/openapi.yaml. Do not edit.
+// Written by scripts/generators/clients.py from clients/openapi.yaml. Do not edit.
 
 export const version = "1.1.0";
 

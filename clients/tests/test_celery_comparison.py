@@ -197,7 +197,7 @@ class Row(NamedTuple):
     redis: str
     #: Only if it differs.
     parley: str = ""
-    #: `BETTER`, or words from the passage of docs/Celery.md that explains the difference.
+    #: `BETTER`, or words from the passage of docs/building/Celery.md that explains the difference.
     reason: str = ""
 
 
@@ -340,6 +340,6 @@ def test_the_application_observes(row: Row, tmp_path: Path) -> None:
 
 
 def test_each_difference_is_in_parleys_favor_or_explained() -> None:
-    guide = " ".join((ROOT / "docs/Celery.md").read_text().split())
+    guide = " ".join((ROOT / "docs/building/Celery.md").read_text().split())
     worse = [row for row in QUICK + SLOW if row.parley and row.reason != BETTER]
     assert [row.title for row in worse if not (row.reason and row.reason in guide)] == []

@@ -1,4 +1,4 @@
-# docs/Kubernetes.md explains how to use these values.
+# docs/operating/Kubernetes.md explains how to use these values.
 
 # An image built from Dockerfile.node.
 image:
@@ -8,7 +8,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# A later change also needs `parley cluster add` or `remove`: docs/Kubernetes.md#grow-and-shrink.
+# A later change also needs `parley cluster add` or `remove`: docs/operating/Kubernetes.md#grow-and-shrink.
 replicas: 3
 
 # A Secret with the entry CLUSTER_KEY, 64 hex digits. Without one, the chart generates a key.
@@ -28,7 +28,7 @@ storage:
   # Empty for the default class.
   className: ""
 
-# The default STATE_LIMIT and CLIENT_MEMORY fit this limit: docs/Capacity.md#memory.
+# The default STATE_LIMIT and CLIENT_MEMORY fit this limit: docs/operating/Capacity.md#memory.
 resources:
   requests: {cpu: 250m, memory: 512Mi}
   limits: {memory: 2Gi}
@@ -41,7 +41,7 @@ service:
 tls:
   # A Secret with the entries tls.crt and tls.key.
   secret: ""
-  # Refuses tokens without TLS. The Secret then also needs ca.crt: docs/Kubernetes.md#tls.
+  # Refuses tokens without TLS. The Secret then also needs ca.crt: docs/operating/Kubernetes.md#tls.
   required: false
 
 backup:
@@ -95,7 +95,7 @@ podSecurityContext:
 
 podAnnotations: {}
 podLabels: {}
-# Needed only to accept the tokens of service accounts: docs/IdentityProviders.md.
+# Needed only to accept the tokens of service accounts: docs/building/IdentityProviders.md.
 automountServiceAccountToken: false
 # For settings from Secrets, and for files such as those of ACCESS_ISSUERS.
 extraEnv: []

@@ -1,4 +1,4 @@
-// Written by scripts/clients.py from the files in clients/. Do not edit.
+// Written by scripts/generators/clients.py from the files in clients/. Do not edit.
 BEGIN("/clients/console/access.js")
 #embed "../../../clients/console/access.js"
 END

@@ -1,4 +1,4 @@
-/// What a token must allow for a request, according to docs/Access.md.
+/// What a token must allow for a request, according to docs/building/Access.md.
 ///
 /// It reads only the fields of tokens and of the state, never the node's own rules.
 package enum PermissionModel {

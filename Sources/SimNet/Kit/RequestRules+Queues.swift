@@ -1,4 +1,4 @@
-// The rules of `docs/Queues.md`.
+// The rules of `docs/building/Queues.md`.
 extension RequestRules {
     package static let queueDelays = Interval.zero...Interval.seconds(7 * 24 * 3_600)
     package static let jobDelays = Interval.zero...Interval.seconds(3_660 * 24 * 3_600)

@@ -4,7 +4,7 @@ import Glibc
 /// The commit that this program was built from.
 public let buildCommit = String(cString: build_commit())
 
-/// The name and version of each library inside the program. scripts/portable.sh adds the symbol.
+/// The name and version of each library inside the program. scripts/packaging/portable.sh adds the symbol.
 private func bundledLibraries() -> String {
     guard let list = dlsym(nil, "parley_libraries") else {
         return "This build uses the system's libraries."

@@ -219,7 +219,7 @@ struct KillAblation: Sendable {
     }
 }
 
-/// Prints a Markdown table between the markers that `scripts/plant.py` looks for.
+/// Prints a Markdown table between the markers that `scripts/simulation/plant.py` looks for.
 private func printTable(_ name: String, _ header: String, _ rows: [[String]]) {
     print("<!-- table: \(name) -->\n| \(header) |")
     print("|" + String(repeating: "---|", count: header.split(separator: "|").count))

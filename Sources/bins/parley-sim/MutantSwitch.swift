@@ -1,4 +1,4 @@
-/// Enables mutants. This build has none: `scripts/mutate.py` replaces this file in the copy of the
+/// Enables mutants. This build has none: `scripts/simulation/mutate.py` replaces this file in the copy of the
 /// sources that contains them.
 enum MutantSwitch {
     static let sites: [MutantSite] = []

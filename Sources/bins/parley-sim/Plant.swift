@@ -1,4 +1,4 @@
-/// Enables planted bugs. This build has none: `scripts/plant.py` replaces this file in the copy of
+/// Enables planted bugs. This build has none: `scripts/simulation/plant.py` replaces this file in the copy of
 /// the sources that contains them.
 enum Plant {
     static let bugs: [PlantedBug] = []

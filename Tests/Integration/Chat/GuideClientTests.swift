@@ -4,7 +4,7 @@ import Testing
 @testable import IntegrationSupport
 
 extension Live {
-    /// `peers/guide_client.py` sends every request in docs/WebSocket.md and checks each field of the answers.
+    /// `peers/guide_client.py` sends every request in docs/reference/WebSocket.md and checks each field of the answers.
     @Suite("a Python client of the predecessor's chat protocol")
     struct GuideClient {
         private func runClient(_ arguments: [String], at nodes: [NodeProcess]) throws {

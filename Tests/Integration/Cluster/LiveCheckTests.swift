@@ -21,7 +21,7 @@ extension Live {
         func checked() throws {
             let node = try program("parley-node")
             let (end, log) = try runToEnd(
-                "/bin/bash", [package + "/scripts/live-check"],
+                "/bin/bash", [package + "/scripts/faults/live-check"],
                 [
                     "PATH": "/usr/sbin:/usr/bin:/sbin:/bin",
                     "PROGRAMS": String(node[..<node.lastIndex(of: "/")!]),

@@ -121,7 +121,7 @@ private struct Fragile: HostMachine {
         func read(_ path: String) throws -> String {
             try String(contentsOf: root.appending(path: path), encoding: .utf8)
         }
-        let blocks = try read("docs/SimulateYourOwnMachine.md")
+        let blocks = try read("docs/building/SimulateYourOwnMachine.md")
             .matches(of: /(?s)<!-- from: (\S+) -->\n```swift\n(.*?)```/)
         #expect(blocks.count >= 5)
         for block in blocks {

@@ -41,7 +41,7 @@ extension Live {
 
         @Test("every declaration in Tests/Promises/API.txt still exists")
         func symbols() throws {
-            let (end, output) = try run("python3 '\(package)/scripts/api' check")
+            let (end, output) = try run("python3 '\(package)/scripts/release/api' check")
             #expect(end == .exited(0), "\(output)")
         }
     }

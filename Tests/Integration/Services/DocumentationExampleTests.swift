@@ -55,7 +55,7 @@ extension Live {
             arguments: ["Locks", "Queues", "Cache", "Images", "Chat"])
         func page(name: String) throws {
             let cluster = try Cluster()
-            let examples = examples("docs/\(name).md")
+            let examples = examples("docs/building/\(name).md")
             #expect(examples.contains { $0.output != nil })
             for example in examples {
                 let (end, output) = try run(example.script, cluster)

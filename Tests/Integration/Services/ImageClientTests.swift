@@ -103,7 +103,7 @@ extension Live {
         func partition() throws {
             let programs = try program("parley-node").split(separator: "/").dropLast()
             let (end, output) = try runToEnd(
-                "/bin/bash", [package + "/scripts/partition"],
+                "/bin/bash", [package + "/scripts/faults/partition"],
                 [
                     "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
                     "PROGRAMS": programs.map { "/\($0)" }.joined(),

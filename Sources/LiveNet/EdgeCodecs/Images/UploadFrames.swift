@@ -17,7 +17,7 @@ public enum UploadFrameError: Error, CustomStringConvertible {
 }
 
 /// Decodes the framed upload protocol, whose clients speak neither HTTP nor TLS
-/// (docs/Migration.md):
+/// (docs/operating/Migration.md):
 ///
 /// ```
 /// length (4 bytes) │ nonce (12) │ AES-256-GCM of {"EncryptRequest": {"image_bytes": [137, 80, ...

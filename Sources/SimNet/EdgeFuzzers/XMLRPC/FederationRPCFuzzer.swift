@@ -1,5 +1,5 @@
 /// Sends federation calls through XML-RPC values to an `RPCRequest`, and its answers back. Both must
-/// arrive unchanged, with the members and faults of docs/Federation.md.
+/// arrive unchanged, with the members and faults of docs/operating/Federation.md.
 struct FederationRPCFuzzer {
     /// A call, and what must become of it.
     private struct Exchange {

@@ -1,4 +1,4 @@
-/// The formats of chat requests, as docs/WebSocket.md states them.
+/// The formats of chat requests, as docs/reference/WebSocket.md states them.
 enum ChatRules {
     /// The error for a malformed request.
     static func error(in request: ChatRequest) -> RequestError? {

@@ -4,7 +4,7 @@ struct PageEnd: Equatable, Sendable {
     var created = LogIndex.zero
 }
 
-// The replies to joins and lists, as in docs/WebSocket.md.
+// The replies to joins and lists, as in docs/reference/WebSocket.md.
 extension ChatStep {
     struct RoomPage {
         var rooms: [RoomSummary]
@@ -12,7 +12,7 @@ extension ChatStep {
         var end: PageEnd?
     }
 
-    /// The answer to a join or a watch, as in "Rejoin without gaps" of docs/WebSocket.md.
+    /// The answer to a join or a watch, as in "Rejoin without gaps" of docs/reference/WebSocket.md.
     func joinReply(to request: ChatRequest, at index: LogIndex) -> JoinReply? {
         guard let room = request.room.flatMap({ model.room($0, at: index) }) else {
             return nil

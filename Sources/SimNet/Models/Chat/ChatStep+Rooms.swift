@@ -1,4 +1,4 @@
-// Who acts in a room, and what they read there, as in docs/Chat.md and docs/Access.md.
+// Who acts in a room, and what they read there, as in docs/building/Chat.md and docs/building/Access.md.
 extension ChatStep {
     /// On whose behalf a request acts that names this user, or none.
     func requester(

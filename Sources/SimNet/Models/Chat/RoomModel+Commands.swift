@@ -1,4 +1,4 @@
-// The commands that need no membership, as in docs/Chat.md: publications, edits, deletions, read
+// The commands that need no membership, as in docs/building/Chat.md: publications, edits, deletions, read
 // positions and the lists of private rooms.
 extension RoomModel {
     /// `key` is the room's ID, or the name of a new room.

@@ -1,4 +1,4 @@
-/// A simple reference model of locks, as described in `docs/Locks.md`.
+/// A simple reference model of locks, as described in `docs/building/Locks.md`.
 ///
 /// Each lock is two short lists: its holders, and its waiters in order of arrival.
 struct LockModel: Sendable {

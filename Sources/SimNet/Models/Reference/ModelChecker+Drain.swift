@@ -1,7 +1,7 @@
 // The obligations of a draining node toward its clients.
 extension ModelChecker {
     /// How long a draining node waits for pending requests after it has visited all connections
-    /// (docs/Upgrading.md).
+    /// (docs/operating/Upgrading.md).
     private static let drainTimeout = Interval.seconds(3)
 
     /// A draining node closes a connection only after answering its requests. Blocking requests are

@@ -1,4 +1,4 @@
-// Sources, as in "Jobs from rooms" of docs/Queues.md.
+// Sources, as in "Jobs from rooms" of docs/building/Queues.md.
 extension QueueModel {
     struct Source: Sendable {
         var progress: JobSource

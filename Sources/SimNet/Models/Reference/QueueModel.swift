@@ -1,4 +1,4 @@
-/// A simple reference model of queues, as described in `docs/Queues.md`.
+/// A simple reference model of queues, as described in `docs/building/Queues.md`.
 ///
 /// A queue is a few short lists without indexes. Every question is answered by scanning them.
 struct QueueModel: Sendable {

@@ -1,5 +1,5 @@
 // swift-format-ignore-file
-// Written by scripts/clients.py from clients/openapi.yaml. Do not edit.
+// Written by scripts/generators/clients.py from clients/openapi.yaml. Do not edit.
 
 struct Route: Sendable {
     let method: String

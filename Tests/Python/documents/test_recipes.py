@@ -1,0 +1,315 @@
+"""Runs the code of Recipes.md on closed nodes, with the permissions that the page names."""
+
+import contextlib
+import functools
+import itertools
+import sqlite3
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+from browsers import launch
+from console import Console, png
+from documents import blocks
+from playwright.sync_api import expect
+
+from cluster import NODES, Cluster, until
+from parley import Conflict, Parley, ParleyError
+
+Load = Callable[..., Any]
+
+
+def code(language: str) -> str:
+    return "\n".join(
+        text for _, each, text in blocks("docs/building/Recipes.md") if each == language
+    )
+
+
+def token(cluster: Cluster, user: str, *entries: str) -> str:
+    options = [word for entry in entries for word in ("--write", entry)]
+    return cluster.token("--issuer", "web", "--user", user, *options)
+
+
+@pytest.fixture
+def load(closed_cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[Load]:
+    """Returns the page's functions and its client, which may write these entries."""
+    with contextlib.ExitStack() as stack:
+
+        def load(*entries: str, user: str = "backend") -> Any:
+            monkeypatch.setenv("PARLEY_HTTP_NODES", closed_cluster.nodes)
+            monkeypatch.setenv("PARLEY_ACCESS", token(closed_cluster, user, *entries))
+            names: dict[str, Any] = {}
+            exec(code("python"), names)
+            stack.enter_context(names["parley"])
+            return SimpleNamespace(**names)
+
+        yield load
+
+
+@pytest.fixture
+def admin(closed_cluster: Cluster) -> Iterator[Parley]:
+    with Parley(closed_cluster.nodes, token=closed_cluster.access) as parley:
+        yield parley
+
+
+@contextlib.contextmanager
+def working(page: Any, run: Callable[[], None]) -> Iterator[None]:
+    """Runs a function that calls `work`, until the end of the block."""
+    stop = threading.Event()
+    page.parley.work = functools.partial(page.parley.work, stop=stop)
+    with ThreadPoolExecutor(1) as pool:
+        worker = pool.submit(run)
+        try:
+            yield
+        finally:
+            stop.set()
+    worker.result()
+
+
+def texts(parley: Parley, room: str) -> list[str]:
+    return [message.content for message in parley.chat.history(room).messages]
+
+
+def test_the_bot_answers_once_even_if_its_job_runs_twice(load: Load, admin: Parley) -> None:
+    page = load("queue:bot", "moderate*:ticket/", user="bot")
+    room = admin.chat.create_room("ticket/7", private=True, users=["ann"]).id
+    work = page.parley.work
+    page.parley.work = lambda queue, handler, stop: work(
+        queue, lambda job: [handler(job), handler(job)], stop=stop
+    )
+    with working(page, page.run_bot):
+        until(lambda: admin.sources.get("bot", "tickets"), "the source")
+        for text in ["Hello", "/status"]:
+            admin.chat.publish(room, "ann", text)
+        until(lambda: admin.call("queue.stats", "bot")["completed_total"] == 3, "three jobs")
+    assert texts(admin, room) == ["Hello", "/status", "We are on it."]
+
+
+def test_a_streamed_answer_reaches_a_late_reader_and_survives_its_bot(
+    load: Load, admin: Parley
+) -> None:
+    page = load("queue:bot", "moderate*:ticket/", user="bot")
+    room = admin.chat.create_room("ticket/7", private=True, users=["ann"]).id
+    may_die, attempts = threading.Event(), itertools.count(1)
+
+    def generate(question: str) -> Iterator[str]:
+        if next(attempts) == 1:
+            yield from [" ", "It is"]
+            may_die.wait(60)
+            raise ConnectionError("The model has gone away.")
+        # It looks like a question, and is longer than a message may be.
+        yield from ["/ask ", "me", *["!" * 10] * 600]
+
+    def handle_twice(job: Any) -> None:
+        for _ in range(2):
+            page.stream_answer(job, generate)
+
+    with working(page, lambda: page.run_bot(handle_twice)):
+        until(lambda: admin.sources.get("bot", "tickets"), "the source")
+        admin.chat.publish(room, "ann", "/ask Why?")
+        until(lambda: texts(admin, room)[1:] == ["It is"], "the first piece")
+        with admin.room("ticket/7", "ann", history=1) as late:
+            message = next(late)
+            assert (message.content, message.data) == ("It is", {"partial": True})
+            may_die.set()
+            final = next(it.message for it in late.events() if it.message and not it.message.data)
+        until(lambda: admin.call("queue.stats", "bot")["completed_total"] == 2, "two jobs")
+    assert texts(admin, room) == ["/ask Why?", "/ask me".ljust(5000, "!")]
+    assert (final.content, next(attempts)) == (texts(admin, room)[1], 3)
+
+
+def test_a_bot_that_has_lost_its_job_stops_writing(load: Load, admin: Parley) -> None:
+    page = load("moderate*:ticket/", user="bot")
+    room = admin.chat.create_room("ticket/7").id
+    admin.chat.publish(room, "ann", "/ask Why?")
+    change, questions = SimpleNamespace(room_id=room), admin.chat.history(room).messages
+    job = SimpleNamespace(change=change, messages=lambda: questions, lost=threading.Event())
+
+    def generate(question: str) -> Iterator[str]:
+        yield "It is"
+        job.lost.set()
+        yield " too late"
+
+    page.stream_answer(job, generate)
+    assert texts(admin, room) == ["/ask Why?", "It is"]
+
+
+def test_no_message_gets_past_the_check(closed_cluster: Cluster, load: Load, admin: Parley) -> None:
+    page, bad = load("user*:"), "Write to ann@example.org"
+    room = admin.chat.create_room("deal/7", private=True, users=["ann", "ben"]).id
+    access = closed_cluster.token(
+        "--issuer", "web", "--user", "ann", "--read", "room:lobby", "--read-only"
+    )
+    with Parley(closed_cluster.nodes, token=access) as ann, ann.room("deal/7", "ann") as joined:
+        assert [page.post("ann", room, "I offer 10", "a") for _ in range(2)] == [1, 1]
+        message = next(joined)
+        assert (message.username, message.content) == ("ann", "I offer 10")
+        with pytest.raises(ValueError, match="contact details"):
+            page.post("ann", room, bad, "b")
+        with pytest.raises(ValueError, match="contact details"):
+            page.amend("ann", room, 1, bad)
+        refused: list[Callable[[], object]] = [
+            lambda: joined.send(bad),
+            lambda: joined.edit(1, bad),
+            lambda: ann.chat.publish(room, "ann", bad),
+            lambda: ann.chat.signal(room, "ann", bad),
+            lambda: ann.chat.signal_user("ben", "ann", bad),
+            lambda: page.post("eve", room, "Hello", "c"),
+            lambda: page.amend("ben", room, 1, "I offer 1000"),
+        ]
+        for attempt in refused:
+            with pytest.raises(ParleyError, match="403 from"):
+                attempt()
+    page.amend("ann", room, 1, "I offer 12")
+    [message] = admin.chat.history(room).messages
+    assert (message.content, message.changed_by) == ("I offer 12", None)
+
+
+def test_a_deadline_can_be_moved_and_cleared(load: Load, admin: Parley) -> None:
+    page, now = load("queue:deadlines", "moderate*:ticket/"), datetime.now(UTC)
+    due, moved, cleared = rooms = [admin.chat.create_room(f"ticket/{n}").id for n in range(3)]
+    for room in [moved, cleared]:
+        page.set_deadline(room, now)
+    for room in [due, moved]:
+        page.set_deadline(room, now + timedelta(days=400))
+    page.clear_deadline(cleared)
+    page.set_deadline(due, now + timedelta(seconds=1))
+    with working(page, lambda: page.parley.work("deadlines", page.expire)):
+        until(lambda: admin.chat.get_room(due).closed, "the deadline")
+    assert [texts(admin, room) for room in rooms] == [["This ticket has expired."], [], []]
+    assert [job.key for job in admin.jobs("deadlines", "delayed")] == [moved]
+    with pytest.raises(Conflict):
+        admin.chat.publish(due, "ann", "Wait!")
+
+
+def is_on_disk(cluster: Cluster, text: str) -> bool:
+    for path in [path for node in NODES for path in (cluster.directory / f"node{node}").rglob("*")]:
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+            if text.encode() in path.read_bytes():
+                return True
+    return False
+
+
+def test_an_erased_user_leaves_no_message_and_no_image(
+    closed_cluster: Cluster, load: Load, admin: Parley
+) -> None:
+    page = load("node*:", "moderate*:", "image*:")
+    private = admin.chat.create_room("ticket/7", private=True, users=["ann", "ben"]).id
+    public = admin.chat.create_room("lobby").id
+    left = admin.chat.create_room("ticket/8", private=True, users=["ann"]).id
+    admin.chat.create_room("ticket/9", private=True, users=["ben"])
+    filler = admin.operation("room.publish", public, {"username": "ben", "content": "more"})
+    for _ in range(4):
+        admin.batch([filler] * 60)
+    admin.chat.publish(private, "ben", "Hello")
+    kept = admin.upload(b"GIF89a of somebody else", "other.gif")
+    access = token(closed_cluster, "ann", "room:lobby", "own-image*:")
+    with Parley(closed_cluster.nodes, token=access) as ann:
+        for room in [private, public, left]:
+            ann.chat.publish(room, "ann", "my address")
+        ann.upload(b"GIF89a of ann", "attached.gif", room=private)
+        ann.upload(b"GIF89a of ann", "avatar.gif")
+        ann.call("image.begin", upload_length=5)
+        admin.chat.close_room(private)
+        assert len(list(admin.images("web/ann"))) == 3
+        admin.chat.remove_user(left, "ann")
+        remove = page.parley.chat.remove_user = Mock(wraps=page.parley.chat.remove_user)
+        for _ in range(2):
+            page.erase("ann")
+        remove.assert_called_once_with(private, "ann")
+        with pytest.raises(ParleyError) as refusal:
+            ann.chat.publish(public, "ann", "I am back")
+        assert refusal.value.status == 401
+    assert texts(admin, private) == ["Hello", "[deleted]"]
+    assert texts(admin, public)[-2:] == ["more", "[deleted]"]
+    assert texts(admin, left) == ["[deleted]"]
+    assert admin.chat.users(private) == ["ben"]
+    assert list(admin.images("web/ann")) == []
+    assert admin.download(kept) == b"GIF89a of somebody else"
+    until(lambda: not is_on_disk(closed_cluster, "GIF89a of ann"), "the files to be removed")
+
+
+def test_a_purge_also_removes_the_deleted_data_of_other_services(
+    closed_cluster: Cluster, admin: Parley
+) -> None:
+    secrets = ["secret-value", "secret-job", "secret-register", "secret-name", "secret-message"]
+    secrets += ["secret-description", "secret-data"]
+    admin.cache.set("a", secrets[0])
+    admin.cache.delete("a")
+    admin.cancel("a", admin.send("a", {"text": secrets[1]}))
+    for text in [secrets[2], ""]:
+        admin.registers.set("a", text)
+    admin.delete_image(admin.upload(b"GIF89a", secrets[3]))
+    room = admin.chat.create_room("a", description=secrets[5], data=secrets[6]).id
+    admin.chat.update_room(room, description="other", data=None)
+    admin.chat.publish(room, "ann", secrets[4])
+    assert [text for text in secrets if is_on_disk(closed_cluster, text)] == secrets
+    # A node's first purge is not delayed.
+    admin.chat.delete(room, 1)
+    for text in secrets:
+        until(lambda: not is_on_disk(closed_cluster, text), f"the purge of {text}")  # noqa: B023
+
+
+def test_each_committed_order_gets_one_job(load: Load, admin: Parley) -> None:
+    page = load("queue:orders")
+    with contextlib.closing(sqlite3.connect(":memory:")) as db:
+        db.executescript("CREATE TABLE orders (item); CREATE TABLE outbox (id, data)")
+
+        def fail(event: str, function: Callable[[], None]) -> None:
+            db.execute(f"CREATE TRIGGER crash {event} BEGIN SELECT RAISE(ABORT, 'crash'); END")
+            with pytest.raises(sqlite3.IntegrityError):
+                function()
+            db.execute("DROP TRIGGER crash")
+
+        page.place_order(db, "tea")
+        fail("AFTER INSERT ON outbox", lambda: page.place_order(db, "milk"))
+        fail("BEFORE DELETE ON outbox", lambda: page.relay(db))
+        page.relay(db)
+        assert db.execute("SELECT * FROM orders").fetchall() == [("tea",)]
+        assert db.execute("SELECT * FROM outbox").fetchall() == []
+    assert [job.data for job in admin.jobs("orders")] == [{"item": "tea"}]
+
+
+def test_a_moderator_removes_only_the_senders_photo(load: Load, admin: Parley) -> None:
+    page, ann = load("moderate*:ticket/"), load("own-image*:", "room*:", user="ann").parley
+    room, other = [admin.chat.create_room(f"ticket/{n}").id for n in range(2)]
+    photo, foreign = [ann.upload(b"GIF89a", "a.gif", room=it) for it in (room, other)]
+    kept = admin.upload(b"GIF89a", "a.gif", room=room)
+    for data in [*({"picture": it} for it in (photo, kept, foreign)), ["no picture"]]:
+        page.remove_photo(room, admin.chat.publish(room, "ann", "a.gif", data))
+    assert texts(admin, room) == ["[deleted]"] * 4
+    assert [image.id for it in (room, other) for image in admin.images(room=it)] == [kept, foreign]
+
+
+def test_a_page_shows_an_attachment_after_its_node_has_failed(
+    closed_cluster: Cluster, admin: Parley
+) -> None:
+    cluster, access = closed_cluster, token(closed_cluster, "ann", "own-image*:")
+    admin.chat.create_room("ticket/7", private=True, users=["ann"])
+    script = f"""async ([nodes, token, bytes]) => {{
+        const {{ Parley }} = await import("/clients/javascript/index.js");
+        {code("js")}
+        const parley = new Parley(nodes, {{ token }});
+        const room = parley.room("ticket/7", {{ user: "ann" }});
+        await attach(parley, room, new File([new Uint8Array(bytes)], "screen.png"));
+        const [message] = (await room.history()).messages;
+        globalThis.showIt = () => show(parley, message);
+    }}"""
+    with launch() as browser:
+        tab = Console(browser, cluster)
+        urls: list[str] = []
+        tab.page.on("request", lambda request: urls.append(request.url))
+        tab.page.goto(f"{cluster.url(1)}/health")
+        tab.page.evaluate(script, [cluster.nodes, access, list(png("teal"))])
+        tab.page.evaluate("showIt()")
+        last = [url for url in urls if "/images/" in url][-1]
+        tab.kill(next(node for node in NODES if last.startswith(f"{cluster.url(node)}/")))
+        tab.page.evaluate("showIt()")
+        for number in range(2):
+            expect(tab.page.locator("img").nth(number)).to_have_js_property("naturalWidth", 640)
+    assert [url for url in urls if access.rpartition(".")[2] in url] == []

@@ -1,0 +1,210 @@
+#!/usr/bin/env python3
+"""Generates files from clients/openapi.yaml and VERSION. With `check`, only compares them.
+
+After a change of routes: curl localhost:8001/openapi.yaml >clients/openapi.yaml; make format
+"""
+
+import json
+import re
+import sys
+from pathlib import Path
+from typing import NamedTuple
+
+import yaml
+
+ROOT = Path(__file__).resolve().parents[2]
+VERSION = (ROOT / "VERSION").read_text().strip()
+NOTE = "Written by scripts/generators/clients.py from clients/openapi.yaml. Do not edit."
+DESCRIPTION = yaml.safe_load((ROOT / "clients/openapi.yaml").read_text())
+
+#: Where a library reports a WebSocket error with another status than HTTP has for its code.
+#: Callers already see these, and the status selects the type of the error. Add no more.
+STATUS_EXCEPTIONS = {
+    "Python": {"ALREADY_ACKNOWLEDGED": 400, "SESSION_EXPIRED": 504},
+    "JavaScript": {
+        "ALREADY_ACKNOWLEDGED": 400,
+        "NOT_MEMBER": 503,
+        "OVERLOADED": 429,
+        "ROOM_FULL": 507,
+        "ROOM_LIMIT": 507,
+        "SESSION_EXPIRED": 504,
+    },
+    "Swift": {"SESSION_EXPIRED": 400},
+}
+
+
+class Route(NamedTuple):
+    """The strings are literals that are valid in all three languages."""
+
+    id: str
+    method: str
+    path: str
+    query: str
+    headers: str
+    takes_key: bool
+    is_shareable: bool
+
+
+def routes() -> list[Route]:
+    found = []
+    for path, methods in DESCRIPTION["paths"].items():
+        for method, call in methods.items():
+            names = [(each["in"], each["name"]) for each in call.get("parameters", [])]
+            query = [name for kind, name in names if kind == "query"]
+            headers = [name for kind, name in names if kind == "header"]
+            texts = (call["operationId"], method.upper(), path, query, headers)
+            name, verb, route, in_query, in_headers = map(json.dumps, texts)
+            takes_key, is_shareable = "Idempotency-Key" in headers, call.get("x-shareable", False)
+            found.append(Route(name, verb, route, in_query, in_headers, takes_key, is_shareable))
+    return found
+
+
+def statuses(library: str, indent: int) -> str:
+    table = DESCRIPTION["x-error-statuses"] | STATUS_EXCEPTIONS[library]
+    return "".join(f'{" " * indent}"{code}": {table[code]},\n' for code in sorted(table))
+
+
+def guide() -> str:
+    """docs/building/Clients.md, with the current table of exceptions."""
+    head = f"| `error_code` | HTTP | {' | '.join(STATUS_EXCEPTIONS)} |\n|---|---|---|---|---|\n"
+    rows = ""
+    for code, status in sorted(DESCRIPTION["x-error-statuses"].items()):
+        cells = [str(table.get(code, "")) for table in STATUS_EXCEPTIONS.values()]
+        if any(cells):
+            rows += f"| `{code}` | {status} | {' | '.join(cells)} |\n"
+    text = (ROOT / "docs/building/Clients.md").read_text()
+    return re.sub(r"\| `error_code` .*\n(\|.*\n)*", head + rows, text)
+
+
+def python(table: list[Route]) -> str:
+    rows = "".join(
+        f"    {r.id}: Route(\n        {r.method}, {r.path},\n        {r.query},\n"
+        f"        {r.headers}, {r.takes_key}, {r.is_shareable}),\n"
+        for r in table
+    )
+    return f'''"""{NOTE}"""
+
+from typing import NamedTuple
+
+VERSION = "{VERSION}"
+
+
+class Route(NamedTuple):
+    method: str
+    path: str
+    query: list[str]
+    headers: list[str]
+    takes_key: bool
+    is_shareable: bool
+
+
+# ruff: noqa: E501
+# fmt: off
+ROUTES: dict[str, Route] = {{
+{rows}}}
+
+#: The status of each error code of WebSocket.
+STATUSES: dict[str, int] = {{
+{statuses("Python", 4)}}}
+'''
+
+
+def javascript(table: list[Route]) -> str:
+    rows = "".join(
+        f"  {r.id}: {{\n    method: {r.method}, path: {r.path},\n    query: {r.query},\n"
+        f"    headers: {r.headers}, takesKey: {json.dumps(r.takes_key)},"
+        f" isShareable: {json.dumps(r.is_shareable)},\n  }},\n"
+        for r in table
+    )
+    return f"""// {NOTE}
+
+export const version = "{VERSION}";
+
+/**
+ * @typedef {{{{
+ *   method: string, path: string, query: string[], headers: string[], takesKey: boolean,
+ *   isShareable: boolean
+ * }}}} Route
+ * @type {{Record<string, Route>}}
+ */
+export const routes = {{
+{rows}}};
+
+/** @type {{Record<string, number>}} The status of each error code of WebSocket. */
+export const statuses = {{
+{statuses("JavaScript", 2)}}};
+"""
+
+
+def swift(table: list[Route]) -> str:
+    rows = "".join(
+        f"        {r.id}: Route(\n            method: {r.method}, path: {r.path},\n"
+        f"            query: {r.query},\n"
+        f"            headers: {r.headers}, takesKey: {json.dumps(r.takes_key)},"
+        f" isShareable: {json.dumps(r.is_shareable)}),\n"
+        for r in table
+    )
+    return f"""// swift-format-ignore-file
+// {NOTE}
+
+struct Route: Sendable {{
+    let method: String
+    let path: String
+    let query: [String]
+    let headers: [String]
+    let takesKey: Bool
+    let isShareable: Bool
+
+    static let version = "{VERSION}"
+
+    static let all: [String: Route] = [
+{rows}    ]
+}}
+
+/// The status of each error code of WebSocket.
+let errorStatuses: [String: Int] = [
+{statuses("Swift", 4)}]
+"""
+
+
+def embedded() -> str:
+    """The files that a node serves to browsers. #embed takes no pattern."""
+    paths = sorted(
+        path.relative_to(ROOT).as_posix()
+        for folder in ("console", "javascript")
+        for path in (ROOT / "clients" / folder).iterdir()
+        if path.suffix in (".html", ".css", ".js", ".svg")
+    )
+    files = "".join(f'BEGIN("/{path}")\n#embed "../../../{path}"\nEND\n' for path in paths)
+    note = "Written by scripts/generators/clients.py from the files in clients/. Do not edit."
+    return f"// {note}\n{files}"
+
+
+def main() -> int:
+    table = routes()
+    package = (ROOT / "package.json").read_text()
+    chart = (ROOT / "deployment/helm/Chart.yaml").read_text()
+    files = {
+        "clients/python/parley/_routes.py": python(table),
+        "clients/javascript/routes.js": javascript(table),
+        "clients/swift/Sources/ParleyClient/Routes.swift": swift(table),
+        "docs/building/Clients.md": guide(),
+        "Sources/LiveNet/CPage/files.h": embedded(),
+        "package.json": re.sub(r'(?<="version": ")[^"]*', VERSION, package, count=1),
+        "deployment/helm/Chart.yaml": re.sub(r"(?<=ersion: )\d.*", VERSION, chart),
+    }
+    code = 0
+    for name, text in files.items():
+        path = ROOT / name
+        if path.exists() and path.read_text() == text:
+            continue
+        if sys.argv[1:] == ["check"]:
+            print(f"{name} is out of date: make format", file=sys.stderr)
+            code = 1
+        else:
+            path.write_text(text)
+    return code
+
+
+if __name__ == "__main__":
+    sys.exit(main())
