@@ -32,7 +32,7 @@ extension Chat {
     public func cannotFail(_ command: ChatCommand, of key: String, isFirst: Bool) -> Bool {
         guard case .room(let command) = command else { return false }
         switch command.action {
-        case .create, .deleteRoom, .removeUser, .setRole, .setClosed: return false
+        case .create, .deleteRoom, .removeUser, .setRole, .setClosed, .restrict: return false
         // An earlier publication may trim the history, and an earlier deletion prevents an edit.
         case .edit, .deleteMessage: guard isFirst else { return false }
         case .publish(let draft):
@@ -40,7 +40,7 @@ extension Chat {
                 return false
             }
             return rooms.mayPost(id, as: command.requester)
-        case .markRead, .addUser, .update: break
+        case .markRead, .addUser, .update, .subscribe, .unsubscribe: break
         }
         return (try? check(command, for: key)) != nil
     }
@@ -82,6 +82,10 @@ extension Chat {
             }
         case .removeUser(let name):
             rooms.removeUser(name, from: room, by: initiator, at: origin.at, &entry)
+        case .subscribe(let name): rooms.subscribe(name, to: room, &entry)
+        case .unsubscribe(let name): rooms.unsubscribe(name, from: room, &entry)
+        case .restrict(let name, let restriction):
+            rooms.restrict(name, to: restriction, in: room, at: origin.at, &entry)
         }
         return .done
     }
@@ -184,7 +188,9 @@ extension Room {
     /// Why a command for this room fails, if it does.
     fileprivate func failure(of command: RoomCommand) -> RoomFailure? {
         let requester = command.requester
-        if let failure = failure(for: requester) { return failure }
+        if let failure = failure(for: requester) {
+            guard failure == .banned, case .unsubscribe = command.action else { return failure }
+        }
         guard requester.user != nil || !command.needsUser else { return .invalidRequest }
         let isModerator = requester.role == .moderator
         switch command.action {
@@ -210,6 +216,13 @@ extension Room {
         case .addUser, .removeUser, .setRole:
             guard isModerator else { return .unauthorized }
             return isPrivate ? nil : .invalidState
+        case .subscribe(let user), .unsubscribe(let user):
+            guard isModerator || requester.isUser(user) else { return .unauthorized }
+            if case .subscribe = command.action, restriction(of: user) == .banned { return .banned }
+            return isPrivate ? .invalidState : nil
+        case .restrict:
+            guard isModerator else { return .unauthorized }
+            return isPrivate ? .invalidState : nil
         }
     }
 }

@@ -26,6 +26,11 @@ extension Chat {
                 ? read { .history($0.history.page(range)) } : .failed(.invalidRequest)
         case .members(let paging): return read { Self.page(of: $0.members, paging) }
         case .users(let paging): return read { Self.page(ofUsersIn: $0, paging) }
+        case .roster(let roster, let paging):
+            let isModerator = query.requester.role == .moderator
+            return read {
+                isModerator ? Self.page(of: roster, in: $0, paging) : .failed(.unauthorized)
+            }
         case .signal: return .failed(.invalidRequest)
         case .message(let number):
             return read { room in
@@ -53,6 +58,7 @@ extension Chat {
         var page: [RoomInfo] = []
         var bytes = 0
         func add(_ position: RoomPosition) -> Bool {
+            guard !rooms.hides(position.second, from: user, visibility) else { return true }
             guard page.count < paging.limit, bytes < HistoryPage.maximumBytes else { return false }
             guard let room = rooms.table[position.second] else { return true }
             page.append(room.info(for: user, admin: admin(room.admin)))
@@ -93,6 +99,20 @@ extension Chat {
         return .roles(names, names.map(room.role), next: next)
     }
 
+    private static func page(of roster: Roster, in room: Room, _ paging: Paging) -> RoomAnswer {
+        let answer =
+            switch roster {
+            case .subscribers: page(of: room.inboxUsers, paging)
+            case .restricted: page(of: room.restrictions, paging)
+            case .readers: page(of: room.readPositions, paging)
+            }
+        guard case .names(let names, let total, let next) = answer else { return answer }
+        let entries = names.map {
+            RosterEntry(position: room.readPosition(of: $0), restriction: room.restriction(of: $0))
+        }
+        return .roster(entries, total: total, next: next)
+    }
+
     private static func page<Value>(
         of names: OrderedMap<TextKey, Value>, _ paging: Paging
     ) -> RoomAnswer {
@@ -117,6 +137,7 @@ extension Room {
         details.unreadableCount =
             details.readSequence.map { history.unreadableCount(after: $0) } ?? 0
         (details.isClosed, details.role, details.data) = (isClosed, role(of: user), data)
+        (details.isSubscribed, details.restriction) = (isSubscribed(user), restriction(of: user))
         return details
     }
 

@@ -11,6 +11,7 @@ extension Chat {
                 )
             case .rooms(nil, let paging, _): (2 * Self.maxExaminedRooms, min(paging.limit, count))
             case .history(let range): (0, range.limit)
+            case .roster(_, let paging): (0, paging.limit)
             case .changes, .members, .users: (0, ChatQuery.maximumScatteredItems)
             case .rooms, .room, .message, .signal: (0, 0)
             }
@@ -34,6 +35,7 @@ extension RoomAnswer {
         case .history(let page): page.messages.count * Work.item
         case .rooms(let page, _): page.count * Work.item
         case .inbox(let page, _): page.count * 2 * Work.item
+        case .roster(let page, _, _): page.count * Work.item
         case .names(let names, _, _), .roles(let names, _, _): names.count / 4
         default: 0
         }

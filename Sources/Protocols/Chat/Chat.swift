@@ -29,11 +29,12 @@ public struct Chat: Service {
     public static func traits(of command: ChatCommand) -> CommandTraits {
         guard case .room(let command) = command else { return CommandTraits() }
         switch command.action {
-        case .create, .publish, .edit, .markRead, .addUser, .setRole:
+        case .create, .publish, .edit, .markRead, .addUser, .setRole, .subscribe:
             return CommandTraits(since: command.since)
         case .update(let edit):
             return CommandTraits(growsState: !edit.onlyRemoves, since: command.since)
-        case .deleteRoom, .deleteMessage, .removeUser, .setClosed:
+        // The agent bounds restrictions: see `Rooms.hasManyRestrictions`.
+        case .deleteRoom, .deleteMessage, .removeUser, .setClosed, .unsubscribe, .restrict:
             return CommandTraits(growsState: false, since: command.since)
         }
     }
@@ -45,7 +46,7 @@ public struct Chat: Service {
     public static func isList(_ query: ChatQuery) -> Bool {
         switch query.subject {
         case .rooms, .inbox: true
-        case .room, .history, .members, .users, .signal, .message, .changes: false
+        case .room, .history, .members, .users, .signal, .message, .changes, .roster: false
         }
     }
 

@@ -19,11 +19,12 @@ public struct ChatQuery: Wire {
         case changes(after: UInt64, limit: Int)
         /// Like `rooms`, but by latest activity, and with each room's last message.
         case inbox(prefix: String, Paging, RoomVisibility = RoomVisibility())
+        case roster(Roster, Paging)
     }
 
     public var subject: Subject
     public var requester: RoomRequester
-    /// For `inbox`: the node leaves the visibility empty, which selects the rooms that list the user.
+    /// For `inbox`: only the user's private and subscribed rooms.
     public var isListedOnly = false
 
     /// The longest page of changes, or of an inbox. Each item may be in another evicted block.
@@ -48,6 +49,7 @@ public struct ChatQuery: Wire {
         case .changes(let revision, let limit): writer.write(kind: 8, revision, limit)
         case .inbox(let prefix, let paging, let visibility):
             writer.write(kind: isListedOnly ? 10 : 9, prefix, paging, visibility)
+        case .roster(let roster, let paging): writer.write(kind: 11, roster, paging)
         }
         requester.write(to: &writer)
     }
@@ -64,6 +66,7 @@ public struct ChatQuery: Wire {
         case 8: subject = try reader.read(Subject.changes)
         case 9: subject = try reader.read(Subject.inbox)
         case 10: (subject, isListedOnly) = (try reader.read(Subject.inbox), true)
+        case 11: subject = try reader.read(Subject.roster)
         default: throw .malformed
         }
         requester = try reader.read()

@@ -15,6 +15,8 @@ struct RoomSupplement: Sendable {
         case data
         /// Follows the revision pages.
         case deletedPage
+        /// Follows all others.
+        case restriction = 17
     }
 
     private var data: [UInt8]?
@@ -23,10 +25,11 @@ struct RoomSupplement: Sendable {
     private var revisionPages: OrderedMap<UInt64, [UInt8]>.Iterator
     private var deletedPages: ArraySlice<DeletionIndex.Page>
     private var isPrivate: Bool
-    private var users: OrderedMap<TextKey, Nothing>.Iterator?
+    private var users: OrderedMap<TextKey, Nothing>.Iterator
     private var readPositions: OrderedMap<TextKey, UInt64>.Iterator
     private var roles: OrderedMap<TextKey, UserRole>.Iterator
     private var isClosed: Bool
+    private var restrictions: OrderedMap<TextKey, Restriction>.Iterator
 
     init(_ room: Room) {
         data = room.data
@@ -35,10 +38,11 @@ struct RoomSupplement: Sendable {
         revisionPages = room.history.revisions.pages.makeIterator()
         deletedPages = room.history.deletions.pages[...]
         isPrivate = room.isPrivate
-        users = room.users?.makeIterator()
+        users = room.inboxUsers.makeIterator()
         readPositions = room.readPositions.makeIterator()
         roles = room.roles.makeIterator()
         isClosed = room.isClosed
+        restrictions = room.restrictions.makeIterator()
     }
 
     /// Returns false if no part is left.
@@ -57,7 +61,7 @@ struct RoomSupplement: Sendable {
         } else if isPrivate {
             writer.item { $0.write(kind: Part.privacy.rawValue) }
             isPrivate = false
-        } else if let (user, _) = users?.next() {
+        } else if let (user, _) = users.next() {
             writer.item { $0.write(kind: Part.user.rawValue, user.text) }
         } else if let (user, number) = readPositions.next() {
             writer.item { $0.write(kind: Part.readPosition.rawValue, user.text, number) }
@@ -66,6 +70,8 @@ struct RoomSupplement: Sendable {
         } else if isClosed {
             writer.item { $0.write(kind: Part.closure.rawValue) }
             isClosed = false
+        } else if let (user, restriction) = restrictions.next() {
+            writer.item { $0.write(kind: Part.restriction.rawValue, user.text, restriction) }
         } else {
             return false
         }
@@ -102,7 +108,7 @@ extension Rooms {
         case .privacy: return makePrivate(id)
         case .user:
             let user = TextKey(try reader.string())
-            isValid = table.read(id) { $0.users?.last.map { $0.key < user } ?? true }
+            isValid = table.read(id) { $0.inboxUsers.last.map { $0.key < user } ?? true }
             addUser(user.text, to: id)
         case .readPosition:
             let (user, number) = (TextKey(try reader.string()), try reader.number())
@@ -119,6 +125,10 @@ extension Rooms {
             }
             change(id) { $0.setRole(role, of: user) }
         case .closure: return describe(id) { $0.isClosed = true }
+        case .restriction:
+            let user = TextKey(try reader.string())
+            isValid = table.read(id) { $0.restrictions.lastKey.map { $0 < user } ?? true }
+            setRestriction(try Restriction(from: &reader), of: user, in: id)
         }
         guard isValid == true else { throw .malformed }
     }
@@ -127,16 +137,19 @@ extension Rooms {
 extension Room {
     /// False if the part would be out of order after those that were restored.
     fileprivate func canBeFollowed(by part: RoomSupplement.Part) -> Bool {
-        guard host == nil, !isClosed, roles.isEmpty || part == .role || part == .closure else {
+        guard host == nil, !isClosed && restrictions.isEmpty || part == .restriction,
+            roles.isEmpty || part == .role || part == .closure
+        else {
             return false
         }
-        let isEarly = !isPrivate && readPositions.isEmpty
+        let isEarly = !isPrivate && inboxUsers.isEmpty && readPositions.isEmpty
         switch part {
         case .data:
             return data == nil && history.revision == 0 && canBeFollowed(by: .revision)
         case .revision, .change, .revisionPage: return isEarly && history.deletions.count == 0
         case .deletedPage, .privacy: return isEarly
-        case .user: return isPrivate && readPositions.isEmpty
+        case .user: return readPositions.isEmpty
+        case .restriction: return !isPrivate
         case .readPosition, .role, .closure: return true
         }
     }

@@ -33,17 +33,20 @@ public struct Room: Equatable, Sendable {
     package var keys = MessageKeys()
     /// When to sweep expired message keys.
     package var sweepAt: ClusterTime?
-    /// The users who may use a private room; nil for a public room.
-    public internal(set) var users: OrderedMap<TextKey, Nothing>?
+    /// The list of a private room, or the subscribers of a public one.
+    public internal(set) var inboxUsers = OrderedMap<TextKey, Nothing>()
+    /// The muted and banned users of a public room.
+    public internal(set) var restrictions = OrderedMap<TextKey, Restriction>()
     /// The listed users who are no `editor`.
     package internal(set) var roles = OrderedMap<TextKey, UserRole>()
+    public internal(set) var isPrivate = false
     /// Nobody can post in a closed room or edit its messages.
     public internal(set) var isClosed = false
     /// For each user who has read anything, the number of the last such message, without its epoch.
     public internal(set) var readPositions = OrderedMap<TextKey, UInt64>()
-    /// Estimated memory use of `users`, `roles` and `readPositions`.
+    /// Estimated memory use of `inboxUsers`, `restrictions`, `roles` and `readPositions`.
     var userBytes = 0
-    /// The connections of each member, in a private room or a mirror.
+    /// The connections of each member.
     var userConnections = OrderedMap<Pair<TextKey, MemberConnection>, Nothing>()
 
     static let roomBytes = 640
@@ -63,7 +66,8 @@ public struct Room: Equatable, Sendable {
     }
 
     public var memberCount: Int { members.count }
-    public var isPrivate: Bool { if case .some = users { true } else { false } }
+    /// The users who may use a private room; nil for a public room.
+    public var users: OrderedMap<TextKey, Nothing>? { isPrivate ? inboxUsers : nil }
 
     /// Estimated memory use, without members, messages and keys.
     var baseBytes: Int {
@@ -83,7 +87,7 @@ public struct Room: Equatable, Sendable {
     /// The `Work` of finding the receivers of an event.
     var fanOutWork: Int { memberCount / 256 }
 
-    /// The connections through which a user is in a private room or a mirror, ascending.
+    /// The connections through which a user is in the room, ascending.
     package func connections(of user: String) -> [MemberConnection] {
         userConnections.secondKeys(of: TextKey(user), from: .nobody)
     }
@@ -116,7 +120,8 @@ public struct Room: Equatable, Sendable {
     mutating func shrinkBlocks(to length: Int) {
         members.shrinkBlocks(to: length)
         keys.shrinkBlocks(to: length)
-        users?.shrinkBlocks(to: length)
+        inboxUsers.shrinkBlocks(to: length)
+        restrictions.shrinkBlocks(to: length)
         roles.shrinkBlocks(to: length)
         readPositions.shrinkBlocks(to: length)
         userConnections.shrinkBlocks(to: length)

@@ -51,6 +51,10 @@ public struct RoomCommand: Wire {
         case setRole(String, UserRole)
         case setClosed(Bool)
         case update(RoomEdit)
+        case subscribe(String)
+        case unsubscribe(String)
+        /// Nil lifts the user's restriction.
+        case restrict(String, Restriction?)
 
         public static func publish(content: String, data: [UInt8]?, clientMessageID: String?)
             -> Self
@@ -130,6 +134,7 @@ public struct RoomCommand: Wire {
     var since: UInt32 {
         switch action {
         case .setRole, .setClosed: UserRole.since
+        case .subscribe, .unsubscribe, .restrict: ClusterFeature.subscriptions.version
         case .update: ClusterFeature.roomUpdates.version
         case .create where data != nil: ClusterFeature.roomUpdates.version
         case .create where !roles.isEmpty: InitialRole.since
@@ -143,7 +148,7 @@ public struct RoomCommand: Wire {
         switch action {
         case .create, .publish, .markRead: true
         case .deleteRoom, .edit, .deleteMessage, .addUser, .removeUser, .setRole, .setClosed,
-            .update:
+            .update, .subscribe, .unsubscribe, .restrict:
             false
         }
     }
@@ -179,6 +184,9 @@ extension RoomCommand.Action: Wire {
         case .setRole(let user, let role): writer.write(kind: 9, user, role)
         case .setClosed(let isClosed): writer.write(kind: 10, isClosed)
         case .update(let update): writer.write(kind: 11, update)
+        case .subscribe(let user): writer.write(kind: 12, user)
+        case .unsubscribe(let user): writer.write(kind: 13, user)
+        case .restrict(let user, let restriction): writer.write(kind: 14, user, restriction)
         }
     }
 
@@ -195,6 +203,9 @@ extension RoomCommand.Action: Wire {
         case 9: self = try reader.read(Self.setRole)
         case 10: self = try reader.read(Self.setClosed)
         case 11: self = try reader.read(Self.update)
+        case 12: self = try reader.read(Self.subscribe)
+        case 13: self = try reader.read(Self.unsubscribe)
+        case 14: self = try reader.read(Self.restrict)
         default: throw .malformed
         }
     }

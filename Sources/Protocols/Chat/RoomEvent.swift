@@ -78,15 +78,18 @@ public enum RoomEvent: Writable {
     case historyJumped(room: UniqueID)
     /// A message was edited or deleted.
     case messageChanged(room: UniqueID, ChatMessage)
-    /// A user was removed from a private room's list. If the user had joined through
-    /// `connections`, the event for the other members follows.
+    /// A user was removed from a private room, or banned from a public one. If the user had joined
+    /// through `connections`, the event for the other members follows.
     indirect case userRemoved(room: UniqueID, MemberEvent, connections: [MemberConnection])
     /// A user's read position has moved.
     case markedRead(room: UniqueID, ReadPosition)
     /// A moderator has changed the room or its list.
     indirect case notice(room: UniqueID, RoomNotice)
-    /// A private room was created or deleted, or may have lost its last message to age or damage.
+    /// The room has changed in these users' inboxes: it was created, deleted, subscribed or
+    /// unsubscribed, has muted the user, or has lost messages to age or damage.
     indirect case inboxesChanged(room: UniqueID, users: OrderedMap<TextKey, Nothing>)
+    /// A user has this restriction now.
+    indirect case restricted(room: UniqueID, user: String, Restriction?)
 
     /// Replicas compare a digest of their events, so a new event of an existing command must wait
     /// for its cluster version. Nil for the events that are as old as their commands.
@@ -96,7 +99,7 @@ public enum RoomEvent: Writable {
         case .notice: .roomUpdates
         case .inboxesChanged: .liveInboxes
         case .message, .member, .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin,
-            .guestLeft, .historyJumped, .messageChanged, .userRemoved:
+            .guestLeft, .historyJumped, .messageChanged, .userRemoved, .restricted:
             nil
         }
     }
@@ -129,6 +132,7 @@ public enum RoomEvent: Writable {
         case .markedRead(let room, let position): writer.write(kind: 12, room, position)
         case .notice(let room, let notice): writer.write(kind: 13, room, notice)
         case .inboxesChanged(let room, let users): writer.write(kind: 14, room, users.count)
+        case .restricted(let room, let user, let new): writer.write(kind: 15, room, user, new)
         }
     }
 }

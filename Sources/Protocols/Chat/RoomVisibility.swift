@@ -33,6 +33,8 @@ public struct RoomVisibility: Wire {
     public var readable: [Pattern]
     /// The public and private rooms with these names.
     public var moderated: [Pattern]
+    /// An inbox has only the rooms that list the user, and the visible ones that they subscribe to.
+    public var isListedOnly = false
 
     /// By default, nothing is visible.
     public init(readable: [Pattern] = [], moderated: [Pattern] = []) {
@@ -50,13 +52,16 @@ public struct RoomVisibility: Wire {
         includes(room.name, isPrivate: room.isPrivate) || room.lists(user)
     }
 
-    public func write(to writer: inout ByteWriter) { writer.write(fields: readable, moderated) }
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: readable, moderated, isListedOnly)
+    }
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self = try reader.read(Self.init)
+        isListedOnly = try reader.flag()
     }
 }
 
-/// The hosted rooms that a caller may see, in order of creation.
+/// The hosted rooms that a caller may see, and those that a ban `hides`, in order of creation.
 ///
 /// Rooms are looked up by name and by user, so the cost does not depend on the invisible ones.
 package struct RoomSelection {
@@ -94,9 +99,10 @@ package struct RoomSelection {
             for pattern in visibility.moderated {
                 add(matching: pattern, of: rooms) { isPrivate in isPrivate || !readsAll }
             }
-            for position in user.map(rooms.privateRooms) ?? [] {
+            for position in user.map(rooms.listedRooms) ?? [] {
                 cost += 1
-                others[position] = Nothing()
+                // A subscription makes no room visible.
+                if !rooms.publicPositions.contains(position) { others[position] = Nothing() }
             }
         }
     }

@@ -41,13 +41,14 @@ extension Room {
     /// This binds moderators too: a member's message does not say what its token allows.
     @inline(__always)  // A call would copy the room.
     func failure(ofPostBy user: @autoclosure () -> String?) -> RoomFailure? {
-        isClosed
-            ? .invalidState : !roles.isEmpty && role(of: user()) == .reader ? .unauthorized : nil
+        if isClosed { return .invalidState }
+        if !restrictions.isEmpty { return restriction(of: user())?.failure }
+        return !roles.isEmpty && role(of: user()) == .reader ? .unauthorized : nil
     }
 
     /// Why a user who is no moderator cannot change or delete what is theirs, if at all.
     func failure(ofChangeBy user: String?) -> RoomFailure? {
-        isClosed ? .invalidState : role(of: user) == .editor ? nil : .unauthorized
+        failure(ofPostBy: user) ?? (role(of: user) == .editor ? nil : .unauthorized)
     }
 
     mutating func setRole(_ role: UserRole, of user: TextKey) {
@@ -64,7 +65,7 @@ extension Rooms {
         failure(for: requester, in: room) == nil
     }
 
-    /// Like `mayRead`, but also false for a closed room and for a `reader`.
+    /// Like `mayRead`, but also false for a closed room, a `reader` and a muted user.
     package func mayPost(_ room: UniqueID, as requester: RoomRequester) -> Bool {
         failure(ofPostBy: requester, in: room) == nil
     }
@@ -81,6 +82,8 @@ extension Refusal {
     init(_ failure: RoomFailure) {
         switch failure {
         case .unauthorized: self = .unauthorized
+        case .muted: self = .muted
+        case .banned: self = .banned
         case .invalidState: self = .invalidState
         case .roomNotFound: self = .roomNotFound
         case .nameTaken, .messageIDReused: self = .nameTaken

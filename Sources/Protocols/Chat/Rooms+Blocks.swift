@@ -65,7 +65,7 @@ extension Rooms {
         case .inbox(let prefix, let paging, let visibility):
             let page = inboxPage(prefix, paging, visibility, of: query.requester.user)
             return page?.positions.flatMap { blocks(readByInboxEntryOf: $0.room) } ?? []
-        case .rooms, .room, .members, .users, .signal: return []
+        case .rooms, .room, .members, .users, .signal, .roster: return []
         }
     }
 
@@ -101,7 +101,7 @@ extension Rooms {
             case .edit(let number, _), .deleteMessage(let number):
                 return blocks(of: room, changedWith: number)
             case .create, .deleteRoom, .markRead, .addUser, .removeUser, .setRole, .setClosed,
-                .update:
+                .update, .subscribe, .unsubscribe, .restrict:
                 return []
             }
         case .createRoom, .join, .leave, .disconnect, .deleteRoom, .decideDeletion,

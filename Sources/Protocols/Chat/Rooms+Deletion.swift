@@ -121,7 +121,10 @@ extension Rooms {
         if room.host == nil { names[TextKey(room.name)] = nil }
         positions[room.position] = nil
         publicPositions[room.position] = nil
-        if let users = room.users { deletedLists.append((room.position, users.makeIterator())) }
+        if !room.inboxUsers.isEmpty {
+            deletedLists.append((room.position, room.inboxUsers.makeIterator()))
+        }
+        restrictionCount -= room.restrictions.count
         countByOwner.add(-1, to: room.owner)
         keyExpiry.cancel(id)
         byteCount -= room.baseBytes + room.contentBytes

@@ -136,8 +136,12 @@ extension Rooms {
                 return false
             }
             let listed = RoomPosition(LogIndex(position.creationIndex), position.room)
-            return visibility.includes(name, isPrivate: !publicPositions.contains(listed))
-                || user.map { privateRoomsByUser.contains(Pair(TextKey($0), listed)) } == true
+            let isListed = user.map { roomsByUser.contains(Pair(TextKey($0), listed)) } == true
+            guard isListed || !visibility.isListedOnly else { return false }
+            guard publicPositions.contains(listed) else {
+                return isListed || visibility.includes(name, isPrivate: true)
+            }
+            return visibility.includes(name) && !hides(position.room, from: user, visibility)
         }
         var page: [InboxPosition] = []
         for position in positions.sorted() where position != page.last && isIncluded(position) {
@@ -151,12 +155,11 @@ extension Rooms {
 
     /// An upper bound for the number of `candidates`, without looking at them.
     func maxCandidates(_ visibility: RoomVisibility, of user: String?) -> Int {
-        guard let user, visibility.moderated.isEmpty,
+        let listed = user.map { listedRoomCount(of: $0) } ?? Self.maxInboxRooms
+        if visibility.isListedOnly { return min(listed, Self.maxInboxRooms) }
+        guard visibility.moderated.isEmpty,
             visibility.readable.isEmpty || visibility.readable.contains(.all)
         else { return Self.maxInboxRooms }
-        let lowest = RoomPosition(.zero, .minimum)
-        let listed = privateRoomsByUser.count(
-            in: Pair(TextKey(user), lowest)..<Pair(TextKey(user + "\0"), lowest))
         return min(
             listed + (visibility.readable.isEmpty ? 0 : publicPositions.count), Self.maxInboxRooms)
     }
@@ -174,22 +177,25 @@ extension Rooms {
                 ids.append(id)
             }
         }
-        var patterns = visibility.moderated
+        let readable = visibility.isListedOnly ? [] : visibility.readable
+        var patterns = visibility.isListedOnly ? [] : visibility.moderated
         if !patterns.contains(where: { $0.narrowed(to: prefix) == prefix }) {
             if let user = user.map({ TextKey($0) }) {
                 let lowest = Pair(user, RoomPosition(.zero, .minimum))
-                for (key, _) in privateRoomsByUser.elements(from: lowest) {
+                for (key, _) in roomsByUser.elements(from: lowest) {
                     guard hasRoom, key.first == user else { break }
+                    // The patterns find the subscribed rooms, which must not count twice.
+                    if !readable.isEmpty, publicPositions.contains(key.second) { continue }
                     ids.append(key.second.second)
                 }
             }
-            if visibility.readable.contains(.all) {
+            if readable.contains(.all) {
                 for (position, _) in publicPositions {
                     guard hasRoom else { break }
                     ids.append(position.second)
                 }
             } else {
-                patterns += visibility.readable
+                patterns += readable
             }
             for case let pattern? in patterns.map({ $0.narrowed(to: prefix) }) {
                 add(matching: pattern)

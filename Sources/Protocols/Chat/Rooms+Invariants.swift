@@ -15,10 +15,10 @@ extension Rooms {
                 hosted += 1
                 if !room.isPrivate { open += 1 }
             }
-            for (user, _) in room.users ?? OrderedMap() {
+            for (user, _) in room.inboxUsers {
                 check(
-                    "a private room is listed for its users",
-                    privateRoomsByUser.contains(Pair(user, room.position)))
+                    "a room is listed for its users or subscribers",
+                    roomsByUser.contains(Pair(user, room.position)))
                 listed += 1
             }
             check(
@@ -41,7 +41,10 @@ extension Rooms {
                 && keyExpiry.count == sweeps && deleting.count == deletions)
         check(
             "only a pending sweep leaves former users in the index",
-            privateRoomsByUser.count == listed || !deletedLists.isEmpty)
+            roomsByUser.count == listed || !deletedLists.isEmpty)
+        check(
+            "restrictions are counted",
+            restrictionCount == table.reduce(0) { $0 + $1.value.restrictions.count })
         check("the sizes of the blocks add up", sizes == blockSizes)
         var memberships = 0
         for (key, users) in usersByKey {
@@ -66,12 +69,15 @@ extension Rooms {
             for user in usersByKey[key] ?? [] {
                 check("a connected user is a member", room.members.contains(user))
                 counts[user] = (counts[user] ?? 0) + 1
-                guard room.isPrivate || room.host != nil else { continue }
                 check(
-                    "a private room or mirror knows each user's connections",
+                    "a room knows each user's connections",
                     room.userConnections.contains(Pair(user, key.member)))
                 indexed += 1
             }
+        }
+        for (user, restriction) in room.restrictions where restriction == .banned {
+            check("a banned user is no member", !room.members.contains(user))
+            check("a banned user is no subscriber", !room.inboxUsers.contains(user))
         }
         check("a user who left has no connections", room.userConnections.count == indexed)
         for (user, count) in room.members {

@@ -83,7 +83,9 @@ extension Rooms {
 
     /// For a change that has no other event, or after which the room's list is gone.
     func notifyInboxes(of id: UniqueID, _ entry: inout AppliedEntry) {
-        guard let users = table.read(id, { $0.users }) ?? nil else { return }
+        guard let users = table.read(id, { $0.inboxUsers }), !users.isEmpty || isPrivate(id) else {
+            return
+        }
         entry.emit(.inboxesChanged(room: id, users: users))
     }
 }

@@ -3,16 +3,17 @@
 extension Room {
     /// True if the room is private and the user is on its list.
     public func lists(_ user: String?) -> Bool {
-        guard let user else { return false }
-        return users?.contains(TextKey(user)) ?? false
+        guard isPrivate, let user else { return false }
+        return inboxUsers.contains(TextKey(user))
     }
 
     /// Why the requester cannot use this room without joining it, if at all.
     public func failure(for requester: RoomRequester) -> RoomFailure? {
         guard requester.role != .nobody else { return .roomNotFound }
         guard host == nil else { return .invalidState }
-        let isAllowed = !isPrivate || requester.role == .moderator || lists(requester.user)
-        return isAllowed ? nil : .unauthorized
+        guard requester.role != .moderator else { return nil }
+        guard !isPrivate || lists(requester.user) else { return .unauthorized }
+        return restriction(of: requester.user) == .banned ? .banned : nil
     }
 }
 
@@ -32,10 +33,17 @@ extension Rooms {
         room(named: name).flatMap { failure(for: requester, in: $0) == .unauthorized ? nil : $0 }
     }
 
-    /// The private rooms that list a user, in order of creation.
-    func privateRooms(of user: String) -> [RoomPosition] {
-        privateRoomsByUser.secondKeys(of: TextKey(user), from: RoomPosition(.zero, .minimum))
+    /// The private and the subscribed rooms of a user, in order of creation.
+    func listedRooms(of user: String) -> [RoomPosition] {
+        roomsByUser.secondKeys(of: TextKey(user), from: RoomPosition(.zero, .minimum))
             .filter { deletedLists.isEmpty || positions.contains($0) }
+    }
+
+    /// Their number, which may include deleted rooms.
+    func listedRoomCount(of user: String) -> Int {
+        let lowest = RoomPosition(.zero, .minimum)
+        return roomsByUser.count(
+            in: Pair(TextKey(user), lowest)..<Pair(TextKey(user + "\0"), lowest))
     }
 
     /// Removes some users of deleted rooms from the index. No result depends on how far this has got.
@@ -43,7 +51,7 @@ extension Rooms {
         for _ in 0..<limit {
             guard let last = deletedLists.indices.last else { return }
             if let user = deletedLists[last].users.next()?.key {
-                privateRoomsByUser[Pair(user, deletedLists[last].room)] = nil
+                roomsByUser[Pair(user, deletedLists[last].room)] = nil
             } else {
                 deletedLists.removeLast()
             }
@@ -53,7 +61,7 @@ extension Rooms {
     /// Gives a new room an empty list.
     mutating func makePrivate(_ id: UniqueID) {
         let position = table.update(id) { room -> RoomPosition in
-            room.users = OrderedMap()
+            room.isPrivate = true
             return room.position
         }
         if let position { publicPositions[position] = nil }
@@ -64,11 +72,11 @@ extension Rooms {
         sweepLists(limit: 2)
         let user = TextKey(name)
         let position = change(id) { room -> RoomPosition in
-            if !room.lists(name) { room.userBytes += Room.bytes(ofListed: user) }
-            room.users?[user] = Nothing()
+            if !room.inboxUsers.contains(user) { room.userBytes += Room.bytes(ofListed: user) }
+            room.inboxUsers[user] = Nothing()
             return room.position
         }
-        if let position { privateRoomsByUser[Pair(user, position)] = Nothing() }
+        if let position { roomsByUser[Pair(user, position)] = Nothing() }
     }
 
     /// Puts a user on the list. Without `role`, a listed user keeps theirs.
@@ -107,20 +115,34 @@ extension Rooms {
         _ name: String, from id: UniqueID, by initiator: String, at: WallTime,
         _ entry: inout AppliedEntry
     ) {
-        let user = TextKey(name)
         guard table.read(id, { $0.lists(name) }) == true else { return }
-        let result = change(id) { room -> (RoomPosition, Int) in
-            room.users?[user] = nil
+        forgetUser(name, in: id)
+        expel(name, from: id, at: at, &entry)
+        announce(nil, of: name, in: id, by: initiator, &entry)
+    }
+
+    /// Removes a user's place on the list or subscription, role and read position.
+    mutating func forgetUser(_ name: String, in id: UniqueID) {
+        let user = TextKey(name)
+        let position = change(id) { room -> RoomPosition in
             room.setRole(.editor, of: user)
-            room.userBytes -= Room.bytes(ofListed: user)
+            if room.inboxUsers.removeValue(forKey: user) != nil {
+                room.userBytes -= Room.bytes(ofListed: user)
+            }
             if room.readPositions.removeValue(forKey: user) != nil {
                 room.userBytes -= Room.bytes(ofReader: user)
             }
-            return (room.position, room.memberCount - (room.members.contains(user) ? 1 : 0))
+            return room.position
         }
-        guard let (position, memberCount) = result else { return }
-        privateRoomsByUser[Pair(user, position)] = nil
+        if let position { roomsByUser[Pair(user, position)] = nil }
+    }
+
+    /// Ends the memberships and watches of a removed or banned user.
+    mutating func expel(
+        _ name: String, from id: UniqueID, at: WallTime, _ entry: inout AppliedEntry
+    ) {
         let connections = table.read(id) { $0.connections(of: name) } ?? []
+        let memberCount = (table.read(id) { $0.memberCount } ?? 0) - (connections.isEmpty ? 0 : 1)
         entry.work += table.read(id) { $0.fanOutWork } ?? 0
         let event = MemberEvent(
             kind: .left, user: name, memberCount: memberCount, reason: .removed, at: at)
@@ -128,6 +150,5 @@ extension Rooms {
         for connection in connections {
             _ = try? leave(id, user: name, via: connection, reason: .removed, at: at, &entry)
         }
-        announce(nil, of: name, in: id, by: initiator, &entry)
     }
 }

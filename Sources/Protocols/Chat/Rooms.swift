@@ -22,10 +22,12 @@ public struct Rooms: Equatable, Sendable {
     package var positions = OrderedMap<RoomPosition, Nothing>()
     /// Those that are not private.
     var publicPositions = OrderedMap<RoomPosition, Nothing>()
-    /// The private rooms that list each user, and some that are deleted.
-    var privateRoomsByUser = OrderedMap<Pair<TextKey, RoomPosition>, Nothing>()
-    /// The users of deleted rooms that `privateRoomsByUser` still has.
+    /// The private and the subscribed rooms of each user, and some that are deleted.
+    var roomsByUser = OrderedMap<Pair<TextKey, RoomPosition>, Nothing>()
+    /// The users of deleted rooms that `roomsByUser` still has.
     var deletedLists: [(room: RoomPosition, users: OrderedMap<TextKey, Nothing>.Iterator)] = []
+    /// The mutes and bans in all rooms.
+    var restrictionCount = 0
     /// How often a message was edited or deleted, or a room was deleted, since cluster version 13.
     package internal(set) var erasureCount: UInt64 = 0
     /// The entry of the last erasure; zero if that was before cluster version 15.
@@ -188,6 +190,7 @@ public struct Rooms: Equatable, Sendable {
         guard let lastSequence = table.read(room, { $0.history.lastSequence }) else {
             throw .roomNotFound
         }
+        guard restriction(of: user.text, in: room) != .banned else { throw .banned }
         if addMembership(user, at: MembershipKey(connection, room)) {
             let memberCount = table.update(room) { $0.memberCount } ?? 0
             let event = MemberEvent(
@@ -240,6 +243,7 @@ public struct Rooms: Equatable, Sendable {
         let room = submission.room
         let isMember = usersByKey.read(MembershipKey(connection, room)) { submission.user.isIn($0) }
         guard isMember == true else {
+            if restriction(of: submission.user.string, in: room) == .banned { throw .banned }
             throw table.contains(room) ? .notMember : .roomNotFound
         }
         do {
@@ -354,9 +358,7 @@ public struct Rooms: Equatable, Sendable {
         membershipCount += 1
         byteCount += Rooms.membershipBytes + user.text.utf8.count
         let isFirst = table.update(key.room) { room -> Bool in
-            if room.isPrivate || room.host != nil {
-                room.userConnections[Pair(user, key.member)] = Nothing()
-            }
+            room.userConnections[Pair(user, key.member)] = Nothing()
             // The host may have reported the user already.
             let isKnown = room.host != nil && room.members.contains(user)
             return room.members.update(user, default: 0) { connections -> Bool in
@@ -432,7 +434,7 @@ public struct Rooms: Equatable, Sendable {
         names.shrinkBlocks(to: length)
         positions.shrinkBlocks(to: length)
         publicPositions.shrinkBlocks(to: length)
-        privateRoomsByUser.shrinkBlocks(to: length)
+        roomsByUser.shrinkBlocks(to: length)
         usersByKey.shrinkBlocks(to: length)
         connections.shrinkBlocks(to: length)
         keyExpiry.shrinkBlocks(to: length)

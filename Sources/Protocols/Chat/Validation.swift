@@ -102,8 +102,10 @@ extension RoomCommand.Action {
                 ?? TextRules.fault(
                     ofName: users?.first { !TextRules.isName($0) }, in: "users has a name that")
         case .publish(let draft): draft.fieldFault
-        case .addUser(let user), .setRole(let user, _): TextRules.fault(ofName: user, in: "user")
-        case .removeUser(let user): TextRules.fault(ofReference: user, in: "user")
+        case .addUser(let user), .setRole(let user, _), .subscribe(let user):
+            TextRules.fault(ofName: user, in: "user")
+        case .removeUser(let user), .unsubscribe(let user), .restrict(let user, _):
+            TextRules.fault(ofReference: user, in: "user")
         case .deleteRoom, .edit, .deleteMessage, .markRead, .setClosed: nil
         }
     }
@@ -116,7 +118,7 @@ extension RoomCommand.Action {
         case .update(let update):
             TextRules.fault(ofContent: nil, data: update.data.applied(to: nil))
         case .create, .deleteRoom, .deleteMessage, .markRead, .addUser, .removeUser, .setRole,
-            .setClosed:
+            .setClosed, .subscribe, .unsubscribe, .restrict:
             nil
         }
     }

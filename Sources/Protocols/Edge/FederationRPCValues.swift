@@ -132,9 +132,11 @@ extension MemberEvent {
             let count = Int(exactly: count)
         else { return nil }
         let reason = kind == .left ? value["reason"]?.text : nil
+        // Only a room's host can report a ban.
+        let isBan = reason == LeaveReason.removed.wireText
         self.init(
             kind: kind, user: user, memberCount: count,
-            reason: reason.map { LeaveReason(text: $0) } ?? .requested,
+            reason: isBan ? .removed : reason.map { LeaveReason(text: $0) } ?? .requested,
             at: value.timestamp)
     }
 }

@@ -56,4 +56,8 @@ public enum Refusal: UInt8, Error, WireCase {
     case hostUnavailable = 9
     /// A later call from the same cluster has already been applied.
     case superseded = 10
+    /// A moderator has muted the user in the room.
+    case muted = 11
+    /// A moderator has banned the user from the room.
+    case banned = 12
 }

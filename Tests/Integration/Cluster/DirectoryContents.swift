@@ -17,6 +17,7 @@ struct DirectoryContents {
     private var hasInitialRoles: Bool { version >= 18 }
     private var hasRoomUpdates: Bool { version >= 21 }
     private var hasBlockedJobs: Bool { version >= 22 }
+    private var hasSubscribers: Bool { version >= 23 }
 
     private static let lines = 60
 
@@ -57,11 +58,13 @@ struct DirectoryContents {
         if hasJobs { try writeJobs(to: "early", at: node) }
         if hasPrivateRooms { try writePrivateRoom("early", at: node) }
         if hasSources { try writeTicket("early-ticket", at: node) }
+        if hasSubscribers { try writeForum("early-forum", at: node) }
         if withSnapshot { try fillLog(of: node) }
         if hasServices { try writeServices(to: node) }
         if hasJobs { try writeJobs(to: "late", at: node) }
         if hasPrivateRooms { try writePrivateRoom("late", at: node) }
         if hasSources { try writeTicket("late-ticket", at: node) }
+        if hasSubscribers { try writeForum("late-forum", at: node) }
         if withSnapshot { try writeCheckpoint(at: node) }
     }
 
@@ -204,6 +207,26 @@ struct DirectoryContents {
         try put("POST", "/queue/\(name)-named?key=a&delay=316000000", "{}")
     }
 
+    /// Leaves a public room with a muted subscriber who has one of two unread messages left, a
+    /// banned user and a former subscriber.
+    private func writeForum(_ name: String, at node: NodeProcess) throws {
+        let creation = #"{"room_name": "\#(name)", "creator_id": "ann"}"#
+        let id = try sendRequest("POST", node, "/rooms", creation).json["room_id"] as? String ?? ""
+        func put(_ method: String, _ path: String, _ body: String = "") throws {
+            let answer = try sendRequest(method, node, "/rooms/\(id)/\(path)", body)
+            guard answer.status < 300 else { throw LiveFailure("\(path): \(answer.status)") }
+        }
+        let message = #"{"username": "ann", "content": "hello"}"#
+        try put("POST", "messages", message)
+        for user in ["ben", "cat", "dan"] { try put("PUT", "subscribers/\(user)") }
+        for _ in 0..<2 { try put("POST", "messages", message) }
+        try put("DELETE", "messages/3")
+        try put("PUT", "read", #"{"username": "dan", "sequence_number": 2}"#)
+        try put("PUT", "restrictions/ben?restriction=muted")
+        try put("PUT", "restrictions/cat?restriction=banned")
+        try put("DELETE", "subscribers/dan")
+    }
+
     private func upload(
         _ method: String, _ path: String, _ fields: String, _ body: [UInt8], to node: NodeProcess
     ) throws -> HTTPAnswer {
@@ -229,6 +252,7 @@ struct DirectoryContents {
         let list = try socket.request("discover_rooms", for: "global_rooms_list")
         let rooms = (list.data["rooms"] as? [[String: Any]] ?? []).filter {
             $0["private"] as? Bool != true
+                && ($0["room_name"] as? String)?.hasSuffix("-forum") != true
         }
         expect(rooms.count == 3, "rooms: there are \(rooms.count)")
         for (number, room) in rooms.enumerated() {
@@ -265,7 +289,25 @@ struct DirectoryContents {
         for name in hasSources ? ["early-ticket", "late-ticket"] : [] {
             missing += try missingInTicket(name, at: node)
         }
+        for name in hasSubscribers ? ["early-forum", "late-forum"] : [] {
+            missing += try missingInForum(name, at: node)
+        }
         return missing
+    }
+
+    private func missingInForum(_ name: String, at node: NodeProcess) throws -> [String] {
+        func list(_ field: String, _ path: String) throws -> [[String: Any]] {
+            try sendRequest("GET", node, path).json[field] as? [[String: Any]] ?? []
+        }
+        let room = try list("rooms", "/users/ben/inbox?listed=true&prefix=\(name)").first ?? [:]
+        let path = "/rooms/\(room["room_id"] as? String ?? "")"
+        let subscribers = try list("subscribers", "\(path)/subscribers")
+        let restrictions = try list("restrictions", "\(path)/restrictions")
+        let isComplete =
+            room["unread_count"] as? Int == 2 && room["badge_count"] as? Int == 1
+            && subscribers.count == 1
+            && restrictions.map { $0["restriction"] as? String } == ["muted", "banned"]
+        return isComplete ? [] : ["\(name): \(room), \(subscribers), \(restrictions)"]
     }
 
     private func missingInTicket(_ name: String, at node: NodeProcess) throws -> [String] {

@@ -19,7 +19,7 @@ extension RoomDriver {
     }
 
     /// Why each action fails if it is the next one.
-    fileprivate func failures(_ actions: [RoomCommand.Action], by user: String?) -> [RoomFailure?] {
+    func failures(_ actions: [RoomCommand.Action], by user: String?) -> [RoomFailure?] {
         actions.map { action in
             var copy = self
             guard case .failed(let failure)? = copy.run(action, by: user) else { return nil }

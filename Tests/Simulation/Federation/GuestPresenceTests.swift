@@ -78,6 +78,37 @@ struct GuestPresenceTests {
         #expect(net.state(1).room(tea) == nil)
     }
 
+    @Test(
+        "a banned guest receives nothing more, with or without other guests",
+        arguments: [false, true])
+    func ban(isAlone: Bool) {
+        var net = FederationNet.ready([1, 1]) { $0.supportAllVersions() }
+        let (tea, ann, bob) = net.shareRoom()
+        let (cat, join) = (net.client(1), ChatRequest.joinRoom(room: tea, user: "cat", since: nil))
+        if !isAlone { _ = net.send(1, cat, join) }
+        net.nets[0].run(.restrict("bob", .banned), in: tea, by: nil)
+        net.run(500)
+        _ = net.send(1, cat, join)
+        _ = net.send(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
+        _ = net.send(0, ann, sendMessage(tea, "ann", "secret", key: "k"), for: 500)
+        #expect([bob, cat].map { net.nets[1].events(1, $0).contains("secret") } == [false, true])
+        #expect(net.nets[1].events(1, bob).contains("-bob banned"))
+        #expect([0, 1].allSatisfy { net.state($0).members(of: tea) == ["ann", "cat"] })
+    }
+
+    @Test("a ban is not discarded along with the guest's undelivered events")
+    func undeliveredBan() {
+        var net = FederationNet.ready([1, 1]) { $0.supportAllVersions() }
+        net.refused = [(0, 1)]
+        let (tea, cat) = (net.shareRoom().room, net.client(1))
+        #expect(net.state(1).members(of: tea) == ["ann", "bob"])
+        net.nets[0].run(.restrict("bob", .banned), in: tea, by: nil)
+        _ = net.send(1, cat, .joinRoom(room: tea, user: "cat", since: nil))
+        net.heal()
+        net.run(3_000)
+        #expect(net.state(1).members(of: tea) == ["ann", "cat"])
+    }
+
     @Test("a node does not log mirrors as rooms that it takes over")
     func mirrorIsNoOrphan() {
         var net = FederationNet.ready([1, 3])

@@ -131,6 +131,9 @@ extension Chat {
             corrected[user] = Nothing()
             event.kind = isMember ? .joined : .left
             event.memberCount = members.count
+            // The mirror must learn of a ban, but not of one that has been lifted.
+            if event.reason == .removed { event.reason = .disconnected }
+            if rooms.restriction(of: event.user, in: room) == .banned { event.reason = .removed }
             clusters.push(.memberEvent(room: room, event), to: name)
         }
     }
@@ -228,10 +231,19 @@ extension Chat {
                 notifyGuests(of: room, .message(room: room, sequence: message.sequence))
             case .member(let room, let event, _):
                 notifyGuests(of: room, .memberEvent(room: room, event))
+            case .userRemoved(let room, let event, let connections):
+                // A cluster that has lost its last user to a ban is no guest any more.
+                for (name, cluster) in clusters.table
+                where connections.contains(
+                    MemberConnection(session: cluster.visit, connection: .guest))
+                    && !rooms.hasMembership(.guest, of: cluster.visit, in: room)
+                {
+                    clusters.push(.memberEvent(room: room, event), to: name)
+                }
             case .guestLeft(let room, let host, let user, let reason):
                 clusters.push(.leave(room: room, user: user, reason: reason), to: host)
             case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .historyJumped,
-                .messageChanged, .userRemoved, .markedRead, .notice, .inboxesChanged:
+                .messageChanged, .markedRead, .notice, .inboxesChanged, .restricted:
                 break
             }
         }
@@ -270,7 +282,7 @@ extension Chat {
             case .member(_, let event, _): return event.at
             case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .guestLeft,
                 .historyJumped, .messageChanged, .userRemoved, .markedRead, .notice,
-                .inboxesChanged:
+                .inboxesChanged, .restricted:
                 continue
             }
         }

@@ -2,8 +2,8 @@
 //
 // `Room.members` holds the members that the host reported, each with its number of local
 // connections. That is 0 for users of other clusters, and `Room.leaving` for a local user whose
-// leave the host has not yet reported. A user with a local connection is a member, whatever the
-// host reports.
+// leave the host has not yet reported. A user with a local connection is a member, unless the
+// host reports a ban.
 
 extension Rooms {
     /// The valid sequence numbers of another cluster's messages.
@@ -100,6 +100,9 @@ extension Rooms {
         switch event.kind {
         case .joined: addMember(user, to: id, at: event.at, &entry)
         case .left:
+            if event.reason == .removed, entry.version.supports(.subscriptions) {
+                expel(event.user, from: id, at: event.at, &entry)
+            }
             guard let connectionCount = table.read(id, { $0.members[user] }) ?? nil,
                 connectionCount <= 0
             else { return }

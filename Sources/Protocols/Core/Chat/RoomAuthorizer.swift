@@ -5,6 +5,7 @@
 /// | has `moderate` for the room's name, and acts as itself | nothing else |
 /// | uses a public room | `room` for its name, and the right to act as the user |
 /// | uses a private room | the right to act as the user; the state checks the room's list |
+/// | unsubscribes a user | the right to act as the user |
 package struct RoomAuthorizer {
     /// The result for one request.
     package struct Decision {
@@ -17,8 +18,10 @@ package struct RoomAuthorizer {
     /// What a request does in a room.
     package enum Use {
         case read, write
-        /// Changes the list of a private room, or updates, closes or reopens a room.
+        /// Changes the list of a private room, restricts a user, or updates, closes or reopens a room.
         case moderate
+        /// Reads a `Roster`.
+        case inspect
     }
 
     private let access: Access?
@@ -64,8 +67,9 @@ package struct RoomAuthorizer {
         _ use: Use, of id: UniqueID?, as user: String?, in rooms: Rooms, mayBeForeign: Bool = false
     ) -> Decision {
         let room = id.flatMap { rooms.table.read($0) { (name: $0.name, isPrivate: $0.isPrivate) } }
-        let moderation = Permission(ChatRequest.moderationScope, room?.name, isWrite: use != .read)
-        let usage = Permission(ChatRequest.scope, room?.name, isWrite: use != .read)
+        let isWrite = use == .write || use == .moderate
+        let moderation = Permission(ChatRequest.moderationScope, room?.name, isWrite: isWrite)
+        let usage = Permission(ChatRequest.scope, room?.name, isWrite: isWrite)
         var decision = Decision(
             requester: RoomRequester(actingUser(user)), permissions: permissions(toActAs: user),
             hasUnknownRoom: room == nil)
@@ -75,7 +79,7 @@ package struct RoomAuthorizer {
         } else if room == nil, isCaughtUp, !mayBeForeign, access?.allows(usage) != true {
             decision.requester.role = .nobody
             decision.hasUnknownRoom = false
-        } else if use == .moderate, room != nil || !isCaughtUp {
+        } else if use == .moderate || use == .inspect, room != nil || !isCaughtUp {
             decision.permissions.insert(moderation, at: 0)
         } else if let room, room.isPrivate {
             if decision.requester.user == nil { decision.permissions = [moderation] }
@@ -101,9 +105,26 @@ package struct RoomAuthorizer {
             return decideCreation(of: key, by: user, isPrivate: users != nil)
         case .markRead: use = isReadOnly ? .write : .read
         case .deleteRoom, .publish, .edit, .deleteMessage: use = .write
-        case .addUser, .removeUser, .setRole, .setClosed, .update: use = .moderate
+        case .addUser, .removeUser, .setRole, .setClosed, .update, .restrict: use = .moderate
+        case .subscribe(let name), .unsubscribe(let name):
+            return decide(command, ofSubscriber: name, to: UniqueID(key), in: rooms)
         }
         return decide(use, of: UniqueID(key), as: user, in: rooms)
+    }
+
+    /// A caller who is no moderator acts for the subscriber, whichever user the request names.
+    private func decide(
+        _ command: RoomCommand, ofSubscriber name: String, to id: UniqueID?, in rooms: Rooms
+    ) -> Decision {
+        let moderation = decide(.moderate, of: id, as: command.requester.user, in: rooms)
+        if moderation.requester.role == .moderator { return moderation }
+        if case .unsubscribe = command.action, !isReadOnly, let id, rooms.table.contains(id) {
+            return decideWithoutRoom(as: name)
+        }
+        let own = decide(isReadOnly ? .write : .read, of: id, as: name, in: rooms)
+        // The moderator of a deleted room gets "not found" without the right to act as the user.
+        return moderation.requester.role == .nobody && own.requester.role == .nobody
+            ? moderation : own
     }
 
     /// A moderator may create a private room in the name of any user whom it may act as.
@@ -123,6 +144,7 @@ package struct RoomAuthorizer {
         // The answer includes only the rooms that the caller may see.
         case .rooms, .inbox: return decideWithoutRoom(as: user)
         case .signal(let signal): return decide(signal, in: rooms)
+        case .roster: return decide(.inspect, of: UniqueID(key), as: user, in: rooms)
         case .room, .history, .members, .users, .message, .changes:
             return decide(.read, of: UniqueID(key), as: user, in: rooms)
         }
@@ -164,9 +186,10 @@ package struct RoomAuthorizer {
         case .rooms(let name, let paging, _):
             query.subject = .rooms(name: name, paging, visibility(as: user))
         case .inbox(let prefix, let paging, _):
-            let visibility = query.isListedOnly ? RoomVisibility() : visibility(as: user)
+            var visibility = visibility(as: user)
+            visibility.isListedOnly = query.isListedOnly
             query.subject = .inbox(prefix: prefix, paging, visibility)
-        case .room, .history, .members, .users, .signal, .message, .changes: break
+        case .room, .history, .members, .users, .signal, .message, .changes, .roster: break
         }
         query.requester = decide(query, for: key, in: rooms).requester
     }

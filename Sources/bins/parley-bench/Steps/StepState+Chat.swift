@@ -55,6 +55,7 @@ extension StepState {
                     .ask("delete the room", frees: true) { _ in command(room, .deleteRoom) },
                 ]
             },
+            StepState("chat-subscribers", 20_000, subscribers),
             StepState("chat-guests", 990, guests),
             StepState("chat-mirror", 990, mirror),
         ]
@@ -108,6 +109,24 @@ extension StepState {
             .ask("room") { _ in query(room, .room) },
             .chat("delete the room", .deleteRoom(room: room, user: "ann")),
             .sessionEnd, .sessionLoss,
+        ]
+    }
+
+    /// One in twenty has also joined.
+    private static func subscribers(_ node: inout TimedNode, _ size: Int) -> [StepRow] {
+        let room = create("r", &node)
+        node.fill(1) { _ in publish(room) }
+        node.fill(size) { command(room, .subscribe("u\($0)")) }
+        for number in 0..<size / 20 {
+            node.send(.chat(join(room, as: "u\(number)")), from: node.connect(as: "u\(number)"))
+        }
+        return [
+            .ask("subscribe") { command(room, .subscribe("u\($0 * 997)x")) },
+            .ask("unsubscribe") { command(room, .unsubscribe("u\($0 * 19)")) },
+            .ask("ban") { command(room, .restrict("u\($0)", .banned)) },
+            .ask("publish") { _ in publish(room) },
+            .ask("list") { _ in query(room, .roster(.subscribers, Paging())) },
+            .ask("delete the room", frees: true) { _ in command(room, .deleteRoom) },
         ]
     }
 
