@@ -34,7 +34,11 @@ struct ClientToken {
 
     /// The token to send to `host`, if any. A locally signed token allows everything, so it goes
     /// only to this machine and to the cluster's own nodes.
-    static func find(for host: String) throws(UsageError) -> ClientToken? {
+    ///
+    /// - Parameter namesOperator: Without it, a locally signed token's caller is just `parley`.
+    static func find(for host: String, namesOperator: Bool = true) throws(UsageError)
+        -> ClientToken?
+    {
         if let configured = ClusterLocator.variable("PARLEY_ACCESS").map(SettingValue.trimmed) {
             guard configured.hasPrefix("/") || configured.hasPrefix("@") else {
                 return try ClientToken(configured, from: "PARLEY_ACCESS")
@@ -52,9 +56,8 @@ struct ClientToken {
         let expiry = WallTime(
             milliseconds: WallTime.now.milliseconds + lifetime.milliseconds + clockOffset)
         let token = AccessKeys.token(
-            issuer: "parley", user: operatorName, write: [Scope("*")!], issued: .now,
-            expires: expiry,
-            cluster: key)
+            issuer: "parley", user: namesOperator ? operatorName : nil, write: [Scope("*")!],
+            issued: .now, expires: expiry, cluster: key)
         return try ClientToken(token, from: "the CLUSTER_KEY of this machine")
     }
 
@@ -166,7 +169,12 @@ extension HTTPClient {
         _ method: String, _ path: String, _ headers: HTTPFields = [:], _ body: [UInt8] = [],
         within timeout: Interval
     ) throws -> HTTPResponse {
-        let token = try ClientToken.find(for: endpoint.host)
+        // A room shows its users who has changed it, and its moderators who owns an attachment.
+        let changesRoom =
+            method != "GET" && (path.hasPrefix("/rooms") || path == "/bulk")
+            || headers["upload-metadata"]?.split(separator: ",")
+                .contains { $0.hasPrefix(NewImage.roomKey) } == true
+        let token = try ClientToken.find(for: endpoint.host, namesOperator: !changesRoom)
         var fields = headers
         if let token {
             fields.append("Authorization", "Bearer \(token.text)")

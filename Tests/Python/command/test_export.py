@@ -18,6 +18,7 @@ from test_command import running
 
 from cluster import PROGRAMS, Cluster
 from gateway import Gateway, Request, page, problem
+from parley import Parley
 
 ODD_TEXT = 'a "quoted"\ttab,\nline\r \\ 漢 \u2028'
 
@@ -108,7 +109,7 @@ def test_an_export_loads_into_sqlite_and_equals_the_cluster(
 
     assert rows("messages", "room_id", room) == history(closed, room)
     described = closed.call("GET", f"/rooms/{room}")
-    for field in ["read_sequence_number", "unread_count"]:
+    for field in ["read_sequence_number", "unread_count", "badge_count"]:
         described.pop(field, None)
     assert rows("rooms", "room_id", room) == [described]
     users = {user["username"]: user["role"] for user in rows("users", "room_id", room)}
@@ -295,7 +296,7 @@ def test_erasing_writes_only_where_needed(closed: Cluster, name: str) -> None:
     namesakes = begin(closed, token_of(closed, name, "app"))[1]
     closed.call("DELETE", f"/rooms/{left}/users/{name}")
     closed.call("POST", f"/rooms/{listed}/close")
-    counts = "203 messages, 2 images and 1 membership"
+    counts = "203 messages, 2 images, 1 membership, 0 subscriptions and 0 read positions"
 
     def erase(*words: str, code: int = 0) -> tuple[str, list[str]]:
         with Gateway(closed.url(1)) as gateway:
@@ -318,6 +319,93 @@ def test_erasing_writes_only_where_needed(closed: Cluster, name: str) -> None:
     assert statuses == [404, 404, 200]
     assert send(closed, token, "GET", "/rooms")[0] == 401
     assert erase("--yes")[1] == [revocation]
+
+
+def test_subscriptions_and_read_positions_are_exported_and_erased(
+    closed: Cluster, name: str, tmp_path: Path
+) -> None:
+    subscribed, read, banned = (create_room(closed, f"{name}/{n}") for n in range(3))
+    private = create_room(closed, f"{name}/3", [name, "ben"])
+    backend = closed.token("--issuer", "web", "--write", "*")
+    with Parley(closed.nodes, token=backend) as parley:
+        for user in name, "ben":
+            parley.chat.subscribe(subscribed, user)
+            parley.chat.ban(banned, user)
+            for room in read, private:
+                parley.chat.mark_read(room, user, parley.chat.publish(room, "ben", "hello"))
+        parley.upload(b"GIF89a", room=read, user=name)
+    token = closed.token("--read", "moderate*:", "--read", "image*:")
+
+    def export(*words: str) -> list[list[Any]]:
+        run(closed, "export", tmp_path, *words, token=token)
+        return [lines(tmp_path, it) for it in ["subscriptions", "read_positions", "restrictions"]]
+
+    own = {"username": name}
+    ban = {**own, "room_id": banned, "restriction": "banned"}
+    positions = [{**own, "room_id": room, "read_sequence_number": 1} for room in (read, private)]
+    assert export("--user", f"web/{name}") == [[{**own, "room_id": subscribed}], positions, [ban]]
+    assert len(lines(tmp_path, "rooms")) == 4
+    [image] = lines(tmp_path, "images")
+    assert image["uploaded_at"] in run(closed, "images", "list", "--owner", f"web/{name}")
+
+    token = closed.token(*(f"--write={kind}*:" for kind in ["moderate", "image", "node"]))
+    output = run(closed, "erase", f"web/{name}", "--yes", token=token)
+    assert "1 image, 1 membership, 1 subscription and 1 read position." in output
+    assert "banned in 1 room" in output
+    assert "Images that a backend uploaded" in output
+    assert export("--user", f"web/{name}") == [[], [], [ban]]
+    assert [len(table) for table in export("--rooms", name)] == [1, 2, 2]
+
+    # As an older node answers.
+    with Gateway(closed.url(1)) as gateway:
+        gateway.intercept = lambda it: problem(404, "No") if "/subscribers" in it.path else None
+        assert "read positions are missing" in run(closed, "export", tmp_path, nodes=gateway.url)
+        output = run(closed, "erase", f"web/{name}", "--yes", nodes=gateway.url)
+        assert "with read positions in public rooms" in output
+
+
+def test_an_exported_file_has_the_extension_of_its_content(
+    closed: Cluster, name: str, tmp_path: Path
+) -> None:
+    files = {
+        "blob.jpg": ("blob", b"\xff\xd8\xff\xe0"),
+        "wrong.gif": ("wrong.png", b"GIF89a"),
+        "Scan_1.2.pdf": ("Scan 1.2", b"%PDF-1.7"),
+        "phone.heic": ("phone", b"\0\0\0\x18ftypheic"),
+        "voice.webm": ("voice", b"\x1a\x45\xdf\xa3"),
+        "letter.docx": ("letter.docx", b"PK\3\4"),
+        "cars.txt": ("cars.txt", b"BMW"),
+    }
+    room = create_room(closed, name)
+    with Parley(closed.nodes, token=closed.access) as parley:
+        wanted = {
+            f"files/{parley.upload(content, given, room=room)}_{file}"
+            for file, (given, content) in files.items()
+        }
+    run(closed, "export", tmp_path, "--rooms", name)
+    assert {image["file"] for image in lines(tmp_path, "images")} == wanted
+    assert {f"files/{path.name}" for path in tmp_path.glob("files/*")} > wanted
+    assert [path.read_bytes() for path in tmp_path.glob("files/*_wrong.*")] == [b"GIF89a"] * 2
+
+
+def test_no_change_to_a_room_names_the_operator(closed: Cluster, name: str) -> None:
+    def operate(*words: str) -> None:
+        with running(closed.nodes, *words, CLUSTER_KEY=closed.settings["CLUSTER_KEY"]) as process:
+            errors = process.communicate()[1]
+        assert process.returncode == 0, errors
+
+    say(closed, room := create_room(closed, name, [name, "ben"]), name, "hello")
+    with Parley(closed.nodes, token=closed.access) as parley:
+        with parley.room(name, "ben", room_changes=True) as joined:
+            operate("images", "send-image", __file__, "--room", room)
+            operate("room", "add", room, "cat")
+            operate("erase", f"web/{name}", "--yes")
+            operate("room", "close", room)
+            changes = (it.changed_by for it in joined.events() if it.kind.endswith("_changed"))
+            assert [next(changes) for _ in range(3)] == ["parley"] * 3
+        assert [image.owner for image in parley.images(room=room)] == ["parley"]
+    assert history(closed, room)[0]["changed_by"] == "parley"
+    operate("room", "delete", room)
 
 
 @pytest.mark.parametrize(("answer", "code", "text"), [("", 1, "hello"), ("yes", 0, "[deleted]")])

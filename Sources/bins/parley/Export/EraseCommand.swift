@@ -8,9 +8,10 @@ enum EraseCommand {
     static let usage = """
         usage: parley erase ISSUER/USER [--issuer URL] [--dry-run | --yes]
 
-        Revokes a user, such as web/ann, removes their messages, images and memberships for good, and
-        says what remains. It reads every room, and touches no job or value. It first shows what it
-        has found, and asks for confirmation. After an interruption, repeat the command.
+        Revokes a user, such as web/ann, removes their messages, images, memberships, subscriptions and
+        read positions for good, and says what remains. It reads every room, and touches no job or
+        value. It first shows what it has found, and asks for confirmation. After an interruption,
+        repeat the command.
 
           --issuer URL   the part of ISSUER/USER that is the issuer, if that is a URL with a path
           --dry-run      only show what would be removed
@@ -100,9 +101,13 @@ enum EraseCommand {
         What remains:
         - The name: in the revocation, as the author of \(Progress.count(eraser.authored, "deleted message")), \
         as the creator of \(Progress.count(eraser.created, "room")),
-          in changed_by of \(Progress.count(eraser.changed, "message")), and with read positions in public rooms.
-        - What others wrote about the user, and the names, descriptions and data of rooms.
-        - All jobs, schedules, sources and values, and images that were uploaded without a token.
+          in changed_by of \(Progress.count(eraser.changed, "message")), \
+        \(eraser.keepsPositions ? "with read positions in public rooms, " : "")\
+        and as muted or banned in \(Progress.count(eraser.restricted, "room")).
+        - What others wrote about the user. Rooms' names, descriptions and data, even if they name the user.
+        - Images that a backend uploaded for the user under its own name, without parley-user, and those
+          uploaded without a token. parley images list shows each image's owner, room and time.
+        - All jobs, schedules, sources and values.
         - Copies in backups, exports, clients and other clusters. The nodes' disks keep the removed
           data until their next purge, which is due within 30 minutes of deleting a message.
         - Access for '\(user.name)' of another issuer, who is the same user in chat, and for anybody if
@@ -115,6 +120,9 @@ enum EraseCommand {
             $0.field("messages", eraser.messages)
             $0.field("images", eraser.images)
             $0.field("memberships", eraser.memberships)
+            $0.field("subscriptions", eraser.subscriptions)
+            $0.field("read_positions", eraser.positions)
+            $0.field("named_in_restrictions", eraser.restricted)
             $0.field("named_as_author", eraser.authored)
             $0.field("named_as_creator", eraser.created)
             $0.field("named_in_changed_by", eraser.changed)

@@ -14,6 +14,9 @@ final class Eraser {
     private(set) var messages = 0
     private(set) var images = 0
     private(set) var memberships = 0
+    private(set) var subscriptions = 0
+    /// In public rooms. In a private room, the position is part of the membership.
+    private(set) var positions = 0
 
     // What remains.
     /// The user's messages, including those that were deleted before.
@@ -21,6 +24,10 @@ final class Eraser {
     /// Other users' messages that name the user in `changed_by`.
     private(set) var changed = 0
     private(set) var created = 0
+    /// The rooms in which the user is muted or banned.
+    private(set) var restricted = 0
+    /// The cluster is too old to remove read positions from public rooms.
+    private(set) var keepsPositions = false
     /// An owner of images that has the same name at another issuer, which suggests a typo.
     private(set) var namesake: String?
 
@@ -28,15 +35,25 @@ final class Eraser {
         (self.user, self.cluster, self.isDryRun) = (user, cluster, isDryRun)
     }
 
-    var isUnknown: Bool { authored + changed + created + images + memberships == 0 }
+    var isUnknown: Bool {
+        [authored, changed, created, restricted, images, memberships, subscriptions, positions]
+            .allSatisfy { $0 == 0 }
+    }
 
     var summary: String {
-        "\(Progress.count(messages, "message")), \(Progress.count(images, "image")) and "
-            + Progress.count(memberships, "membership")
+        "\(Progress.count(messages, "message")), \(Progress.count(images, "image")), "
+            + "\(Progress.count(memberships, "membership")), "
+            + "\(Progress.count(subscriptions, "subscription")) and "
+            + Progress.count(positions, "read position")
     }
 
     func run() throws {
+        // The token of a dry run may lack the permission to ask.
+        if !isDryRun, let version = try cluster.get("/cluster")?.cell("cluster_version") {
+            keepsPositions = UInt32(version)?.supports(.subscriptions) != true
+        }
         try cluster.forEach("rooms", of: "/rooms", erase(in:))
+        if cluster.lacksRosters { keepsPositions = true }
         try user.forEachImage(in: cluster) { image in
             try delete([image.imagePath])
             images += 1
@@ -59,6 +76,7 @@ final class Eraser {
             try delete(["\(room.roomPath)/users/\(pathSegment(user.name))"])
             memberships += 1
         }
+        if room.cell("private") != "true", !keepsPositions { try unsubscribe(from: room) }
         _ = try cluster.history(of: room) { page in
             let own = page.filter { user.matches($0.string("username")) }
             let paths = own.filter { $0.cell("deleted") != "true" }
@@ -70,6 +88,23 @@ final class Eraser {
             reportProgress()
         }
         roomsRead += 1
+    }
+
+    /// This also removes the read position of a user who has not subscribed.
+    private func unsubscribe(from room: JSONObject) throws {
+        func count(_ roster: Roster) throws -> Int {
+            var found = 0
+            try cluster.forEach(roster, of: room) {
+                if user.matches($0.string("username")) { found = 1 }
+            }
+            return found
+        }
+        restricted += try count(.restricted)
+        let (subscription, position) = try (count(.subscribers), count(.readers))
+        guard subscription + position > 0 else { return }
+        try delete(["\(room.roomPath)/subscribers/\(pathSegment(user.name))"])
+        subscriptions += subscription
+        positions += position
     }
 
     private func delete(_ paths: [String]) throws {

@@ -6,12 +6,13 @@ enum ExportCommand {
     static let usage = """
         usage: parley export DIRECTORY [--rooms PREFIX | --user ISSUER/USER [--issuer URL]]
 
-        Writes rooms, their users, messages, images, jobs and schedules as JSON Lines, and each image
-        as a file. DIRECTORY must be new, empty or an earlier export, which is replaced. The export is
-        complete once it has a manifest.json; after an interruption, repeat the command.
+        Writes rooms with their users, subscriptions, read positions, mutes and bans, and messages,
+        images, jobs and schedules as JSON Lines, and each image as a file. DIRECTORY must be new, empty
+        or an earlier export, which is replaced. The export is complete once it has a manifest.json;
+        after an interruption, repeat the command.
 
           --rooms PREFIX       only the rooms whose names begin with PREFIX, and their attachments
-          --user ISSUER/USER   only this user's messages, images and memberships, from all rooms
+          --user ISSUER/USER   only this user's data, from all rooms
           --issuer URL         the part of ISSUER/USER that is the issuer, if that is a URL with a path
 
         The token must list read moderate*: and image*:, and write queue*: to see jobs. --user needs
@@ -57,6 +58,9 @@ enum ExportCommand {
         do {
             let exporter = try Exporter(selection, from: cluster, to: directory)
             let manifest = String(decoding: try exporter.run(), as: UTF8.self)
+            if cluster.lacksRosters {
+                Output.error("parley: read positions are missing; a node is too old to list them")
+            }
             warn(about: exporter, selection)
             Output.line(nodes.isJSON ? manifest : "Exported \(exporter.summary) to \(path).")
             return 0

@@ -17,9 +17,12 @@ final class ExportDirectory {
     static let format = "parley-export"
     private static let manifest = "manifest.json"
     private static let marker = "parley-export.unfinished"
+    private static let tables = [
+        "rooms", "users", "messages", "images", "jobs", "schedules", "read_positions",
+        "subscriptions", "restrictions",
+    ]
     private static let ownNames =
-        [manifest, marker, marker + ".part", "files"]
-        + ["rooms", "users", "messages", "images", "jobs", "schedules"].map { $0 + ".jsonl" }
+        [manifest, marker, marker + ".part", "files"] + tables.map { $0 + ".jsonl" }
 
     /// Creates the directory, or takes over an earlier export and removes its images.
     init(_ path: String) throws {
@@ -87,6 +90,11 @@ final class ExportDirectory {
 
     func image(_ name: String) throws -> ExportFile {
         try ExportFile(name, in: files, path + "/files")
+    }
+
+    /// Gives an image a second name. Returns the first on a file system without hard links.
+    func linkImage(_ name: String, as new: String) -> String {
+        linkat(files, name, files, new, 0) == 0 ? new : name
     }
 
     func removeImage(_ name: String) throws {

@@ -16,6 +16,7 @@ final class Exporter {
     private let directory: ExportDirectory
     private let selection: Selection
     private let rooms, users, messages, images, jobs, schedules: ExportFile
+    private let positions, subscriptions, restrictions: ExportFile
     private var progress = Progress()
     private var roomsRead = 0
     private var imageBytes = 0
@@ -23,7 +24,9 @@ final class Exporter {
     private(set) var vanished = 0
 
     /// A room's fields that describe the caller, not the room.
-    private static let callerFields = ["role", "read_sequence_number", "unread_count"]
+    private static let callerFields = [
+        "role", "read_sequence_number", "unread_count", "badge_count", "subscribed", "restriction",
+    ]
     /// The other fields of a room may have been written by others after the user has left.
     private static let fieldsForUser = ["room_id", "room_name", "private", "closed"]
     /// In the order in which a job passes through them, so that one that moves on is not missed.
@@ -37,12 +40,16 @@ final class Exporter {
         images = try directory.table("images")
         jobs = try directory.table("jobs")
         schedules = try directory.table("schedules")
+        positions = try directory.table("read_positions")
+        subscriptions = try directory.table("subscriptions")
+        restrictions = try directory.table("restrictions")
     }
 
     private var tables: KeyValuePairs<String, ExportFile> {
         [
             "room": rooms, "user": users, "message": messages, "image": images, "job": jobs,
-            "schedule": schedules,
+            "schedule": schedules, "read position": positions, "subscription": subscriptions,
+            "restriction": restrictions,
         ]
     }
 
@@ -74,7 +81,7 @@ final class Exporter {
             writer.field("started_at", start)
             writer.field("finished_at", WallTime.now)
             for (name, table) in tables {
-                writer.key(name + "s")
+                writer.key(name.split(separator: " ").joined(separator: "_") + "s")
                 writer.value(table.position.lines)
             }
         }
@@ -99,19 +106,17 @@ final class Exporter {
         case .user(let name): user = name
         }
         roomsRead += 1
-        let start = (users: users.position, messages: messages.position)
+        let starts = tables.map { (table: $0.value, position: $0.value.position) }
+        try addRosters(of: room, only: user)
         guard try addUsers(of: room, only: user), try addMessages(of: room, only: user) else {
-            try users.rewind(to: start.users)
-            try messages.rewind(to: start.messages)
+            for (table, position) in starts { try table.rewind(to: position) }
             vanished += 1
             return
         }
         if let user {
             let isCreator = user.matches(room.string("creator_id"))
-            guard
-                isCreator || users.position.lines > start.users.lines
-                    || messages.position.lines > start.messages.lines
-            else { return }
+            let hasLines = starts.contains { $0.table.position.lines > $0.position.lines }
+            guard isCreator || hasLines else { return }
             let fields = Self.fieldsForUser + (isCreator ? ["creator_id"] : [])
             return try rooms.addLine(room.line(keeping: fields.contains))
         }
@@ -131,6 +136,20 @@ final class Exporter {
         }
     }
 
+    private func addRosters(of room: JSONObject, only user: UserName?) throws {
+        func copy(_ roster: Roster, _ fields: [String], to table: ExportFile) throws {
+            try cluster.forEach(roster, of: room) { entry in
+                guard user?.matches(entry.string("username")) ?? true else { return }
+                try table.addLine(
+                    entry.line(setting: ("room_id", room.cell("room_id")), keeping: fields.contains)
+                )
+            }
+        }
+        try copy(.readers, ["username", "read_sequence_number"], to: positions)
+        try copy(.subscribers, ["username"], to: subscriptions)
+        try copy(.restricted, ["username", "restriction"], to: restrictions)
+    }
+
     private func addMessages(of room: JSONObject, only user: UserName?) throws -> Bool {
         // Stop at the message that the room's own line names, however busy the room is.
         try cluster.history(of: room, upTo: Int(room.cell("last_sequence_number"))) { page in
@@ -148,10 +167,12 @@ final class Exporter {
 
     private func add(image: JSONObject) throws {
         guard image.cell("complete") != "false" else { return }
-        let name = ImageName.sanitized(image.cell("name"), startingWith: [])
-        let fileName = "\(pathSegment(image.cell("id")))_\(name)"
+        let (id, name) = (pathSegment(image.cell("id")), image.cell("name"))
+        let fileName = "\(id)_\(ImageName.sanitized(name, startingWith: []))"
         let file = try directory.image(fileName)
+        var start: [UInt8] = []
         let exists = try cluster.download(image) {
+            if start.isEmpty { start = Array($0.prefix(12)) }
             try file.add($0)
             imageBytes += $0.count
             reportProgress()
@@ -162,7 +183,9 @@ final class Exporter {
             return try directory.removeImage(fileName)
         }
         try file.finish()
-        try images.addLine(image.line(setting: ("file", "files/" + fileName)))
+        let corrected = "\(id)_\(ImageName.exported(name, startingWith: start))"
+        let path = "files/" + directory.linkImage(fileName, as: corrected)
+        try images.addLine(image.line(setting: ("file", path)))
     }
 
     private func add(queue: JSONObject) throws {
@@ -176,6 +199,25 @@ final class Exporter {
         try cluster.forEach("schedules", of: path + "/schedules") {
             try schedules.addLine($0.line())
         }
+    }
+}
+
+extension ImageName {
+    /// These do not overrule a name: a `.docx` is a ZIP archive, and a text may begin with `BM`.
+    private static let weakSignatures: [(offset: Int, text: String, fileExtension: String)] = [
+        (0, "BM", "bmp"), (0, "%PDF", "pdf"), (0, "PK\u{3}\u{4}", "zip"), (0, "ID3", "mp3"),
+        (0, "OggS", "ogg"), (0, "\u{1A}E\u{7E3}", "webm"), (8, "WAVE", "wav"),
+        (4, "ftyphei", "heic"), (4, "ftypavi", "avif"), (4, "ftypqt", "mov"), (4, "ftyp", "mp4"),
+    ]
+
+    /// A safe name with an extension by which a desktop can open the file.
+    fileprivate static func exported(_ name: String, startingWith start: [UInt8]) -> String {
+        let format = weakSignatures.first { start.dropFirst($0.offset).starts(with: $0.text.utf8) }
+        guard let format else { return sanitized(name, startingWith: start) }
+        let safe = sanitized(name, startingWith: [])
+        if safe.hasSuffix(".bin") { return "\(safe.dropLast(4)).\(format.fileExtension)" }
+        let hasExtension = safe.reversed().prefix { $0 != "." }.contains { $0.isLetter }
+        return hasExtension ? safe : "\(safe).\(format.fileExtension)"
     }
 }
 

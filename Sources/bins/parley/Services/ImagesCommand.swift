@@ -198,30 +198,31 @@ enum ImagesCommand {
 
     private static func listImages(of owner: String?, _ nodes: NodeClient) throws -> Int32 {
         let query = owner.map { "?owner=\(pathSegment($0))" } ?? ""
-        let header = ["ID", "BYTES", "OWNER", "ROOM", "NAME"]
+        let header = ["ID", "BYTES", "OWNER", "ROOM", "UPLOADED", "NAME"]
         return try nodes.list("/images" + query, header, of: "images") { image in
             let isUnfinished = image.bool("complete") == false
             let length = isUnfinished ? "unfinished" : "\(image.int64("length") ?? 0)"
-            return [image.string("id") ?? "", length] + ownerRoomAndName(of: image)
+            return [image.string("id") ?? "", length] + commonCells(of: image)
         }
     }
 
     private static func listUploads(of owner: String?, _ nodes: NodeClient) throws -> Int32 {
         let query = owner.map { "&owner=\(pathSegment($0))" } ?? ""
-        let header = ["ID", "BYTES", "OF", "NODES", "OWNER", "ROOM", "NAME"]
+        let header = ["ID", "BYTES", "OF", "NODES", "OWNER", "ROOM", "UPLOADED", "NAME"]
         return try nodes.list("/images?unfinished=true" + query, header, of: "uploads") { upload in
             let cells: [String] = [
                 upload.string("id") ?? "", "\(upload.int64("offset") ?? 0)",
                 "\(upload.int64("length") ?? 0)",
                 (upload.strings("nodes") ?? []).joined(separator: ","),
             ]
-            return cells + ownerRoomAndName(of: upload)
+            return cells + commonCells(of: upload)
         }
     }
 
     /// A dash for a missing value keeps the fields in place for `awk`.
-    private static func ownerRoomAndName(of image: JSONReader) -> [String] {
-        [image.string("owner") ?? "-", image.string("room_id") ?? "-", image.string("name") ?? ""]
+    private static func commonCells(of image: JSONReader) -> [String] {
+        let cells = [image.string("owner"), image.string("room_id"), image.string("uploaded_at")]
+        return cells.map { $0 ?? "-" } + [image.string("name") ?? ""]
     }
 
     /// `Node 3` for `node3`.
