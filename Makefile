@@ -96,7 +96,7 @@ load-test: ### load every HTTP route of the local nodes with locust
 bench-peers: ### compare Parley with NATS, Redis, RabbitMQ, etcd and others: ROUNDS=5, PART=servers,tmpfs,library,lean,celery,memory; OTHER_NODE=file adds another build
 	@scripts/benchmarks/bench-peers
 
-bench-node: ### measure the gain from THREADS and the cost of ten times the data: PART=threads or growth; PART=history for chat and jobs on disk, PART=storage for deleting, repair and backups, PART=packs for 100 GB of packs, PART=sources for what a source costs, PART=export for an export of 2 GB, PART=inbox for what live inboxes cost, PART=builds to compare with OTHER_NODE=file
+bench-node: ### measure the gain from THREADS and the cost of ten times the data: PART=threads or growth; PART=history for chat and jobs on disk, PART=storage for deleting, repair and backups, PART=packs for 100 GB of packs, PART=sources for what a source costs, PART=export for an export of 2 GB, PART=inbox for what live inboxes cost, PART=subscribers for what offline subscribers cost, PART=builds to compare with OTHER_NODE=file
 	@scripts/benchmarks/bench-node
 
 bench-instructions: ### count instructions and allocations per request: LOADS=chat,queue, ACCESS=open, KEEP=dir, TABLE=check or write

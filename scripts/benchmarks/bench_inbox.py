@@ -4,6 +4,9 @@
 USERS=10000 stay connected, and are in ROOMS=50000 private rooms. In each of ROUNDS=5, the same
 messages go to random rooms while nobody listens, and while everybody does. The nodes' CPU time
 counts until the last notice has arrived.
+
+With SUBSCRIBERS=50000, it compares two public rooms instead. One has that many subscribers, of whom
+USERS=1000 listen, and the other has only those. Each gets MESSAGES=15 in a round.
 """
 
 import contextlib
@@ -17,9 +20,20 @@ import statistics
 import time
 from pathlib import Path
 
-from bench_cluster import Connection, Node, cluster, row, send_operation, until
+from bench_cluster import (
+    BULK_SIZE,
+    Connection,
+    Node,
+    cluster,
+    row,
+    send_operation,
+    until,
+    wait_until_applied,
+)
 
-USERS, ROOMS = int(os.environ.get("USERS", "10000")), int(os.environ.get("ROOMS", "50000"))
+SUBSCRIBERS = int(os.environ.get("SUBSCRIBERS", "0"))
+USERS = int(os.environ.get("USERS", "1000" if SUBSCRIBERS else "10000"))
+ROOMS, MESSAGES = int(os.environ.get("ROOMS", "50000")), int(os.environ.get("MESSAGES", "15"))
 ROUNDS = int(os.environ.get("ROUNDS", "5"))
 HANDSHAKE = (
     b"GET / HTTP/1.1\r\nHost: 127.0.0.1\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
@@ -46,7 +60,9 @@ class Listeners:
             connection, received = self.received[descriptor]
             received += connection.recv(1 << 18)
 
-    def wait_for(self, texts: dict[int, list[bytes]]) -> None:
+    def wait_for(self, texts: dict[int, list[bytes]]) -> int:
+        """Returns how many notices have arrived since the last call."""
+
         def has_arrived() -> bool:
             self.read()
             while texts:
@@ -58,8 +74,11 @@ class Listeners:
             return True
 
         until(has_arrived, "the notices", 60)
+        count = 0
         for _, received in self.received.values():
+            count += received.count(b'"inbox_changed"')
             received.clear()
+        return count
 
     def listen(self, is_on: bool) -> None:
         for user, connection in enumerate(self.sockets):
@@ -139,41 +158,85 @@ def publish(
     return expected
 
 
+def compare_listening(nodes: list[Node]) -> None:
+    connections = [Connection(nodes[number % 3]) for number in range(33)]
+    paths, listeners = create_rooms(connections), Listeners(nodes)
+    print(f"{USERS} users in {ROOMS} rooms; medians of {ROUNDS} rounds")
+    loads = [
+        ("one request at a time", 1, 1, 3_000),
+        ("33 requests at a time", 33, 1, 33_000),
+        ("3 bulks of 100 at a time", 3, 100, 45_000),
+    ]
+    for name, width, per_request, count in loads:
+        costs: dict[bool, list[float]] = {False: [], True: []}
+        rates, delays = [], []
+        for number in range(2 * ROUNDS):
+            is_on = number % 4 in (1, 2)
+            listeners.listen(is_on)
+            # No room gets two messages at once, so its last one is known.
+            rooms = random.Random(number // 2).sample(range(ROOMS), min(count, ROOMS))
+            before, start = cpu_seconds(nodes), time.monotonic()
+            expected = publish(connections[:width], paths, rooms, per_request, listeners)
+            end = time.monotonic()
+            if is_on:
+                listeners.wait_for(expected)
+                rates.append(len(rooms) / (end - start))
+                delays.append(time.monotonic() - end)
+            costs[is_on].append((cpu_seconds(nodes) - before) / len(rooms) * 1e6)
+        without, listening = statistics.median(costs[False]), statistics.median(costs[True])
+        row(f"{name}, messages/s", f"{statistics.median(rates):.0f}")
+        row(
+            "  CPU per message without and with listeners, µs",
+            f"{without:.0f}, {listening:.0f}",
+        )
+        row("  ratio", f"{listening / without:.2f}")
+        row("  from the last message to the last notice, s", f"{statistics.median(delays):.2f}")
+
+
+def create_public_room(connection: Connection, name: str, subscribers: int) -> str:
+    body = json.dumps({"room_name": name, "creator_id": "shop"}).encode()
+    path = f"/rooms/{json.loads(connection.call('POST', '/rooms', body))['room_id']}"
+    # In the order of names, the offline users are spread between those who listen.
+    users = [f"u{n}" if n < USERS else f"u{n % USERS}-{n}" for n in range(subscribers)]
+    puts = [
+        json.dumps({"method": "PUT", "path": f"{path}/subscribers/{u}"}).encode() for u in users
+    ]
+    for first in range(0, subscribers, BULK_SIZE):
+        connection.bulk(puts[first : first + BULK_SIZE])
+    page = json.loads(connection.call("GET", f"{path}/subscribers?limit=1"))
+    assert page["subscriber_count"] == subscribers, page
+    return f"{path}/messages"
+
+
+def compare_subscribers(nodes: list[Node]) -> None:
+    connection = Connection(nodes[0])
+    small = create_public_room(connection, "small", USERS)
+    large = create_public_room(connection, "large", SUBSCRIBERS)
+    wait_until_applied(nodes)
+    listeners = Listeners(nodes)
+    listeners.listen(True)
+    costs: dict[str, list[float]] = {small: [], large: []}
+    notices = {small: 0, large: 0}
+    for number in range(2 * ROUNDS):
+        path, before = large if number % 4 in (1, 2) else small, cpu_seconds(nodes)
+        for message in range(MESSAGES):
+            text = b"News #%d.%d." % (number, message)
+            connection.call("POST", path, b'{"username":"shop","content":"%b"}' % text)
+            # Without this wait, the slower room would put more messages into one notice.
+            notices[path] += listeners.wait_for({user: [text] for user in range(USERS)})
+        costs[path].append((cpu_seconds(nodes) - before) / MESSAGES * 1e3)
+    print(f"{USERS} users with live inboxes; medians of {ROUNDS} rounds")
+    for path, count in (small, USERS), (large, SUBSCRIBERS):
+        row(f"{count} subscribers, CPU per message, ms", f"{statistics.median(costs[path]):.1f}")
+        row("  lowest and highest round", f"{min(costs[path]):.1f}, {max(costs[path]):.1f}")
+        row("  notices", str(notices[path]))
+    row("ratio", f"{statistics.median(costs[large]) / statistics.median(costs[small]):.2f}")
+
+
 def main() -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with cluster(ROOM_LIMIT="0", PING_INTERVAL="3600") as nodes:
-        connections = [Connection(nodes[number % 3]) for number in range(33)]
-        paths, listeners = create_rooms(connections), Listeners(nodes)
-        print(f"{USERS} users in {ROOMS} rooms; medians of {ROUNDS} rounds")
-        loads = [
-            ("one request at a time", 1, 1, 3_000),
-            ("33 requests at a time", 33, 1, 33_000),
-            ("3 bulks of 100 at a time", 3, 100, 45_000),
-        ]
-        for name, width, per_request, count in loads:
-            costs: dict[bool, list[float]] = {False: [], True: []}
-            rates, delays = [], []
-            for number in range(2 * ROUNDS):
-                is_on = number % 4 in (1, 2)
-                listeners.listen(is_on)
-                # No room gets two messages at once, so its last one is known.
-                rooms = random.Random(number // 2).sample(range(ROOMS), min(count, ROOMS))
-                before, start = cpu_seconds(nodes), time.monotonic()
-                expected = publish(connections[:width], paths, rooms, per_request, listeners)
-                end = time.monotonic()
-                if is_on:
-                    listeners.wait_for(expected)
-                    rates.append(len(rooms) / (end - start))
-                    delays.append(time.monotonic() - end)
-                costs[is_on].append((cpu_seconds(nodes) - before) / len(rooms) * 1e6)
-            without, listening = statistics.median(costs[False]), statistics.median(costs[True])
-            row(f"{name}, messages/s", f"{statistics.median(rates):.0f}")
-            row(
-                "  CPU per message without and with listeners, µs",
-                f"{without:.0f}, {listening:.0f}",
-            )
-            row("  ratio", f"{listening / without:.2f}")
-            row("  from the last message to the last notice, s", f"{statistics.median(delays):.2f}")
+        (compare_subscribers if SUBSCRIBERS else compare_listening)(nodes)
 
 
 if __name__ == "__main__":
