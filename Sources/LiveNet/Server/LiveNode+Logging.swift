@@ -237,7 +237,8 @@ extension LiveNode {
             .createFailed, .joinFailed, .leaveFailed, .newMessage,
             .memberJoined, .memberLeft, .answer, .watching, .unwatched, .watchEnded, .history,
             .changeDone, .messageChanged, .readPosition, .signal, .listening, .stoppedListening,
-            .requestFailed, .markedRead, .roomNotice, .inboxChanged:
+            .requestFailed, .markedRead, .roomNotice, .inboxChanged, .watcherBanned,
+            .restrictionChanged:
             break
         }
     }

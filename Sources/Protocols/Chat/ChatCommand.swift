@@ -156,6 +156,8 @@ public enum LeaveReason: UInt8, WireCase, CaseIterable {
     case inactive = 3
     /// The user was removed from the list of a private room.
     case removed = 4
+    /// How clients are told of `removed` in a public room. The state never has it.
+    case banned = 5
 
     /// The reasons that clusters report to each other. They do not share private rooms.
     public static let federated: [LeaveReason] = [

@@ -18,6 +18,10 @@ extension Rooms {
             && table.read(room) { $0.isSubscribed(user) } != true
     }
 
+    package func hasSubscriptions(_ user: String) -> Bool {
+        listedRooms(of: user).contains { publicPositions.contains($0) }
+    }
+
     /// A new subscriber has nothing unread.
     mutating func subscribe(_ name: String, to id: UniqueID, _ entry: inout AppliedEntry) {
         guard table.read(id, { $0.isSubscribed(name) }) == false else { return }

@@ -18,12 +18,13 @@ extension ChatAgent {
         case .markedRead(let room, let position): deliver(position, in: room, &node)
         case .notice(let room, let notice): deliver(notice, in: room, &node)
         case .inboxesChanged: break
+        case .restricted(let room, let user, let new): deliver(new, of: user, in: room, &node)
         case .userRemoved(let room, let event, let connections):
             onUserRemoved(event, from: room, connections, &node)
         case .member(let room, let event, let by):
             var receivers = others(in: room, than: event.user, node)
             if by.session == node.session { receivers.removeAll { $0 == by.connection } }
-            ChatReply(event, in: room).deliver(to: receivers, &node)
+            ChatReply(event, in: room, node).deliver(to: receivers, &node)
         case .deletionBegun(let room, _, let by, let user):
             let requester = by.session == node.session ? by.connection : nil
             let reply = ChatReply.deletionBegun(room: room, transaction: nil, initiator: user)
@@ -163,13 +164,14 @@ extension ChatAgent {
             return fail(pending, .roomNotFound, &node)
         }
         // The snapshot that brought the outcome may also have removed the user.
-        guard !room.isPrivate || room.lists(user) || pending.isModerator else {
-            return fail(pending, .unauthorized, &node)
+        guard !room.excludes(user) || room.isPrivate && pending.isModerator else {
+            return fail(pending, room.isPrivate ? .unauthorized : .banned, &node)
         }
         fanOut.followers.setUpdates(pending.wantsUpdates, for: user, connection, in: id)
         fanOut.recordJoin(of: connection, to: id)
         beginDelivery(
-            of: id, from: pending.start, wantsUpdates: pending.wantsUpdates, to: connection,
+            of: id, as: user, from: pending.start, wantsUpdates: pending.wantsUpdates,
+            to: connection,
             ChatReply.joined, &node)
     }
 
@@ -209,6 +211,7 @@ extension ChatAgent {
         notifyRemovals(before: old, &node)
         notifyMemberChanges(before: old, &node)
         notifyRoomChanges(before: old, &node)
+        notifyRestrictions(before: old, &node)
         notifyDeletions(before: old, &node)
         inboxes.markAll()
         notifyReadPositions(before: old, &node)

@@ -2,8 +2,8 @@
 extension ChatAgent {
     /// Confirms a join or a watch of an existing room with `reply`, and starts sending the history.
     mutating func beginDelivery(
-        of id: UniqueID, from start: DeliveryStart, wantsUpdates: Bool, to connection: ConnectionID,
-        _ reply: (JoinReply) -> ChatReply, _ node: inout AgentContext
+        of id: UniqueID, as user: String?, from start: DeliveryStart, wantsUpdates: Bool,
+        to connection: ConnectionID, _ reply: (JoinReply) -> ChatReply, _ node: inout AgentContext
     ) {
         guard let room = node.state.room(id), let summary = node.state.summary(of: id) else {
             preconditionFailure("a client subscribes to a missing room")
@@ -32,7 +32,12 @@ extension ChatAgent {
         var confirmation = JoinReply(
             room: summary, members: node.state.members(of: id), historyFrom: from,
             historyComplete: isComplete)
-        if wantsUpdates { confirmation.revision = revision }
+        if wantsUpdates {
+            confirmation.revision = revision
+            confirmation.room.details?.role = room.role(of: user)
+            confirmation.room.details?.isSubscribed = room.isSubscribed(user)
+            confirmation.room.details?.restriction = room.restriction(of: user)
+        }
         // Count the size of the member list: thousands may join a room of thousands at once, and
         // every member is notified of each join.
         node.recordAnswer(bytes: 50 * confirmation.members.count)

@@ -8,6 +8,8 @@ extension ChatAgent {
     private static let pausePerExaminedUser = Interval.microseconds(2)
     /// Unlike the messages of a busy room, notices do not share a write.
     private static let workPerWrite = 10
+    /// Checking a connection's token for a room costs about as much as sending it this much.
+    private static let bytesPerTokenCheck = 256
     /// Notices go out together until their pauses add up to this.
     private static let maxPause = Interval.milliseconds(25)
 
@@ -37,20 +39,28 @@ extension ChatAgent {
         }
     }
 
+    /// The connection's new token may allow subscribed rooms that its inboxes lack.
+    package mutating func reloadInboxes(of connection: ConnectionID, _ node: AgentContext) {
+        for user in fanOut.followers.listenedUsers(of: connection)
+        where node.state.rooms.hasSubscriptions(user.text) {
+            inboxes.markAll(for: user)
+        }
+    }
+
     mutating func markInboxes(for event: RoomEvent, _ node: inout AgentContext) {
         switch event {
         case .message(let room, _), .messageChanged(let room, _), .notice(let room, .changed):
-            guard let users = node.state.rooms.table.read(room, { $0.users }) ?? nil else { return }
+            guard let users = node.state.rooms.table.read(room, { $0.inboxUsers }) else { return }
             inboxes.mark(room, for: users)
         case .inboxesChanged(let room, let users): inboxes.mark(room, for: users)
         case .notice(let room, .users(let user?, _, _)): inboxes.mark(room, for: TextKey(user))
         case .markedRead(let room, let position):
-            guard node.state.rooms.table.read(room, { $0.lists(position.user) }) == true else {
-                return
+            let user = TextKey(position.user)
+            if node.state.rooms.table.read(room, { $0.inboxUsers.contains(user) }) == true {
+                inboxes.mark(room, for: user)
             }
-            inboxes.mark(room, for: TextKey(position.user))
         case .notice, .member, .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin,
-            .guestLeft, .historyJumped, .userRemoved:
+            .guestLeft, .historyJumped, .userRemoved, .restricted:
             break
         }
     }
@@ -80,37 +90,61 @@ extension ChatAgent {
     ) -> Interval {
         guard let first = listener.connections.first else { return .zero }
         let budget = min(node.configuration.limits.clientBacklog / 32, 128 << 10)
-        var (notice, bytes) = (InboxNotice(user: user.text, needsReload: listener.needsReload), 0)
+        // Connections whose tokens allow the same rooms share a notice.
+        var notices = [
+            (
+                receivers: listener.connections,
+                notice: InboxNotice(user: user.text, needsReload: listener.needsReload)
+            )
+        ]
+        var bytes = 0
         for id in listener.rooms where !listener.needsReload {
             guard bytes * listener.connections.count <= budget else {
                 inboxes.mark(id, for: user)
                 continue
             }
-            let admin = node.state.rooms.table.read(id) { $0.lists(user.text) ? $0.admin : nil }
-            guard let admin = (admin ?? nil).map({ node.state.admin(of: $0) }),
-                let entry = node.state.rooms.table.read(
-                    id, { $0.inboxEntry(of: user.text, admin: admin) })
-            else {
-                notice.removed.append(id)
-                continue
-            }
-            if entry.lastMessage == nil {
-                let needed = node.state.rooms.blocks(
-                    of: id, holding: [entry.room.details.lastSequence])
-                if node.awaits(needed, for: .inbox(id, user), caller: node.caller(of: first)) {
-                    continue
+            var receivers = listener.connections
+            if let name = node.state.rooms.table.read(id, { $0.isPrivate ? nil : $0.name }) ?? nil {
+                bytes += Self.bytesPerTokenCheck
+                receivers.removeAll {
+                    !RoomAuthorizer(of: $0, node).visibility(as: user.text).includes(name)
                 }
             }
-            notice.rooms.append(entry)
-            bytes += entry.byteCount
+            guard !receivers.isEmpty else { continue }
+            let index = notices.firstIndex { $0.receivers == receivers } ?? notices.count
+            if index == notices.count { notices.append((receivers, InboxNotice(user: user.text))) }
+            bytes += add(id, to: &notices[index].notice, chargedTo: receivers[0], &node)
         }
-        if notice.needsReload || !notice.rooms.isEmpty || !notice.removed.isEmpty {
-            ChatReply.inboxChanged(notice).deliver(to: listener.connections, &node)
+        for (receivers, notice) in notices
+        where notice.needsReload || !notice.rooms.isEmpty || !notice.removed.isEmpty {
+            ChatReply.inboxChanged(notice).deliver(to: receivers, &node)
         }
         // A user with thousands of connections pays for them, instead of delaying all others.
         let copies = (listener.connections.count - 1) * (Self.workPerWrite + bytes >> 11)
         node.charge(copies, to: first)
         return Self.pausePerNotice + Self.pausePerKilobyte * Int64(bytes >> 10)
             + .microseconds(Int64(2 * copies))
+    }
+
+    /// Adds the room's entry or its removal, unless that must wait for blocks. Returns the entry's size.
+    private func add(
+        _ id: UniqueID, to notice: inout InboxNotice, chargedTo connection: ConnectionID,
+        _ node: inout AgentContext
+    ) -> Int {
+        let user = TextKey(notice.user)
+        let admin = node.state.rooms.table.read(id) {
+            $0.inboxUsers.contains(user) ? $0.admin : nil
+        }
+        guard let admin = (admin ?? nil).map({ node.state.admin(of: $0) }) else {
+            notice.removed.append(id)
+            return 0
+        }
+        let needed = node.state.rooms.blocks(readByInboxEntryOf: id)
+        guard !node.awaits(needed, for: .inbox(id, user), caller: node.caller(of: connection)),
+            let entry = node.state.rooms.table.read(
+                id, { $0.inboxEntry(of: user.text, admin: admin) })
+        else { return 0 }
+        notice.rooms.append(entry)
+        return entry.byteCount
     }
 }

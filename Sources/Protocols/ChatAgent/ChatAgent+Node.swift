@@ -75,6 +75,12 @@ extension ChatAgent: ServiceAgent {
             if let command = original.roomCommand?.resolved(for: key, from: connection, &node) {
                 info.messages[index] = .room(key, command)
                 if case .create = command.action { info.createsRoom = true }
+                // Moderators can stop a user who has filled the cluster, but not without bounds.
+                if case .restrict(_, _?) = command.action, info.growth != .full,
+                    node.state.rooms.hasManyRestrictions
+                {
+                    info.growth = .small
+                }
                 reserveWork(for: info.messages[index], &info, &node)
                 if batch == nil, let draft = command.draft, let user = command.requester.user {
                     info.growth = growth(of: draft, by: user, in: UniqueID(key), node)

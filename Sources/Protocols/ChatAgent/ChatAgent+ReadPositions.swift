@@ -9,8 +9,9 @@ extension ChatAgent {
         node.charge(listeners.count, to: first)
         // Listening takes no permission for any room, and a position tells how long its history is.
         let receivers = listeners.filter {
-            RoomAuthorizer(of: $0, node).visibility(as: position.user).includes(
-                room, for: position.user)
+            let visibility = RoomAuthorizer(of: $0, node).visibility(as: position.user)
+            return visibility.includes(room, for: position.user)
+                && !node.state.rooms.hides(id, from: position.user, visibility)
         }
         ChatReply.markedRead(room: id, position).deliver(to: receivers, &node)
     }

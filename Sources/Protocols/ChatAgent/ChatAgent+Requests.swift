@@ -158,6 +158,9 @@ extension ChatAgent {
         switch command.action {
         case .create where count > 1, .deleteRoom where count > 1: return .error(.invalidRequest)
         case .create: return refusal(ofRoom: key, by: node.caller(of: connection), node)
+        case .subscribe(let user):
+            let isFull = UniqueID(key).map { node.state.rooms.isInboxFull(of: user, for: $0) }
+            return isFull == true ? .limit(.subscriptions) : nil
         default: return nil
         }
     }

@@ -79,7 +79,8 @@ extension ChatAgent {
         }
         fanOut.followers.setWatcher(requester, connection, of: room)
         beginDelivery(
-            of: room, from: start, wantsUpdates: true, to: connection, ChatReply.watching, &node)
+            of: room, as: requester.user, from: start, wantsUpdates: true, to: connection,
+            ChatReply.watching, &node)
         return nil
     }
 
@@ -137,77 +138,6 @@ extension ChatAgent {
             }
         }
     }
-
-    // MARK: Removal from a private room
-
-    /// Ends the delivery to a removed user, before any later event of the same entry.
-    mutating func onUserRemoved(
-        _ event: MemberEvent, from room: UniqueID, _ connections: [MemberConnection],
-        _ node: inout AgentContext
-    ) {
-        let watchers = fanOut.followers.watchers(as: event.user, of: room)
-        endWatches(of: watchers, in: room, &node) { $0.utf8.elementsEqual(event.user.utf8) }
-        for member in connections where member.session == node.session {
-            // A connection that stays in the room is notified along with the other members.
-            if endDelivery(to: event.user, via: member.connection, in: room, &node) {
-                node.reply(member.connection, ChatReply(event, in: room))
-            }
-        }
-    }
-
-    /// Ends the delivery to the users whom an installed snapshot has removed. It must come before
-    /// anything else of that snapshot reaches the clients.
-    mutating func notifyRemovals(before old: ReplicatedState, _ node: inout AgentContext) {
-        for id in fanOut.subscribedRooms {
-            guard let room = node.state.room(id), room.isPrivate else { continue }
-            endWatches(of: fanOut.followers.connections(in: id), in: id, &node) { !room.lists($0) }
-            guard let session = node.session else { continue }
-            for connection in fanOut.receivers(in: id) {
-                let member = MemberConnection(session: session, connection: connection)
-                for ended in old.rooms.memberships(of: member)
-                where ended.room == id && !room.lists(ended.user)
-                    && old.room(id)?.lists(ended.user) == true
-                    && !node.state.rooms.isMember(ended.user, of: id, via: member)
-                {
-                    guard endDelivery(to: ended.user, via: connection, in: id, &node) else {
-                        continue
-                    }
-                    let reply = ChatReply.memberLeft(
-                        room: id, user: ended.user, memberCount: room.memberCount, reason: .removed,
-                        at: node.wallTime)
-                    node.reply(connection, reply)
-                }
-            }
-        }
-    }
-
-    /// Ends the watches that depend on the list entry of a removed user.
-    private mutating func endWatches(
-        of connections: [ConnectionID], in room: UniqueID, _ node: inout AgentContext,
-        where isRemoved: (String) -> Bool
-    ) {
-        for connection in connections {
-            guard let watcher = fanOut.followers.watcher(connection, of: room),
-                watcher.role != .moderator, watcher.user.map(isRemoved) ?? true
-            else { continue }
-            fanOut.endWatch(of: connection, in: room)
-            node.reply(connection, .watchEnded(room: room))
-        }
-    }
-
-    /// Returns true if this has unsubscribed the connection.
-    private mutating func endDelivery(
-        to user: String, via connection: ConnectionID, in room: UniqueID, _ node: inout AgentContext
-    ) -> Bool {
-        fanOut.followers.setUpdates(false, for: user, connection, in: room)
-        guard fanOut.hasJoined(connection, room),
-            !node.state.rooms.hasMembership(connection, of: node.session, in: room)
-        else {
-            return false
-        }
-        fanOut.endMembership(of: connection, in: room)
-        return !fanOut.isWatching(connection, room)
-    }
 }
 
 extension RoomAuthorizer {
@@ -235,7 +165,8 @@ extension RoomCommand {
         case .deleteRoom:
             resolved.origin.id = UniqueID(drawing: &node.prng)
             resolved.origin.peers = node.configuration.federation.peers
-        case .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole, .setClosed, .update:
+        case .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole, .setClosed, .update,
+            .subscribe, .unsubscribe, .restrict:
             break
         }
         return resolved

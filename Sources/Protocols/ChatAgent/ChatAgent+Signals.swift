@@ -2,7 +2,7 @@
 ///
 /// A signal to a private room must not reach a user who was removed before it was sent. So the
 /// sending node first catches up with the leader, and the receiving nodes hold the signal until
-/// they have applied as much.
+/// they have applied as much. The same holds for a public room in which anybody is restricted.
 extension ChatAgent {
     /// A signal that waits until this node has applied the log up to `index`.
     struct HeldSignal: Equatable, Sendable {
@@ -20,7 +20,7 @@ extension ChatAgent {
         _ node: inout AgentContext
     ) {
         if case .room(let room) = signal.target,
-            node.state.rooms.table.read(room, { $0.isPrivate }) != false
+            node.state.rooms.table.read(room, { $0.isPrivate || !$0.restrictions.isEmpty }) != false
         {
             return catchUp(before: request, for: connection, &node)
         }
@@ -101,6 +101,12 @@ extension ChatAgent {
 
     /// The message does not name the caller, so its user stands for it.
     private mutating func deliver(fromPeer signal: Signal, _ node: inout AgentContext) {
+        // The sending node may not have applied the room's first restriction yet.
+        if case .room(let room) = signal.target,
+            node.state.rooms.restriction(of: signal.user, in: room) != nil
+        {
+            return
+        }
         let listeners = listeners(of: signal, except: nil)
         let owner = node.configuration.access == .closed ? signal.user : nil
         if peerSignals.spend(listeners.count * SignalBudget.bytesPerReceiver, of: owner, node.now) {

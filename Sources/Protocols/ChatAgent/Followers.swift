@@ -44,6 +44,20 @@ struct Followers: Equatable, Sendable {
         byWatcher[Pair(room, TextKey(user))]
     }
 
+    /// The users as whom a connection follows a room, ascending.
+    func users(of connection: ConnectionID, in room: UniqueID) -> [TextKey] {
+        var users = table[Pair(room, connection)]?.users ?? []
+        if let user = watcher(connection, of: room)?.user { users.insertSorted(TextKey(user)) }
+        return users
+    }
+
+    /// The connections that follow a room as this user.
+    func connections(as user: String, in room: UniqueID) -> [ConnectionID] {
+        let watching = watchers(as: user, of: room)
+        let others = connections(of: user).subtractingSorted(watching)
+        return watching + others.filter { users(of: $0, in: room).containsSorted(TextKey(user)) }
+    }
+
     /// Starts watching, or stops if `watcher` is nil.
     mutating func setWatcher(
         _ watcher: RoomRequester?, _ connection: ConnectionID, of room: UniqueID

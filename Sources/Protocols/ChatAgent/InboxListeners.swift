@@ -83,7 +83,11 @@ struct InboxListeners: Equatable, Sendable {
 
     /// Anything may have changed.
     mutating func markAll() {
-        for user in listeners.map(\.key) { update(user, in: .largeRooms) { $0.needsReload = true } }
+        for user in listeners.map(\.key) { markAll(for: user) }
+    }
+
+    mutating func markAll(for user: TextKey) {
+        update(user, in: .largeRooms) { $0.needsReload = true }
     }
 
     private mutating func update(_ user: TextKey, in lane: Lane, _ change: (inout Listener) -> Void)

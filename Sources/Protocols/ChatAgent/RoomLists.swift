@@ -121,6 +121,7 @@ extension ChatAgent {
         var reach = lists.reach
         reach.isOld = request.isOutdated
         reach.next = page.next
+        reach.isBanned = page.isBanned
         if page.total > page.rooms.count { reach.total = page.total }
         return .globalRoomsList(page.rooms, reach)
     }

@@ -21,6 +21,8 @@ struct RoomPage {
     private(set) var total = 0
     /// How many rooms were examined to build the page.
     private(set) var cost = 0
+    /// The user is banned from the room with the requested name.
+    private(set) var isBanned = false
 
     /// Builds the page for a query. `foreign` holds the rooms of other clusters.
     init(
@@ -57,6 +59,10 @@ struct RoomPage {
         var free = bytes
         return matches.forEach(after: cursor.hosted) { position in
             cost += 1
+            if node.state.rooms.hides(position.second, from: user, filter.visibility) {
+                (total, isBanned) = (total - 1, query.name != nil)
+                return true
+            }
             guard let room = node.state.summary(of: position.second, for: user),
                 isOfAnyAdmin || room.admin == .node(node.configuration.id)
             else { return true }
@@ -97,7 +103,7 @@ extension RoomSummary {
         // contain some.
         let fixed =
             details.map {
-                ($0.readSequence == nil ? 280 : 340) + ($0.data.map { 8 + $0.count } ?? 0)
+                ($0.readSequence == nil ? 280 : 420) + ($0.data.map { 8 + $0.count } ?? 0)
             } ?? 200
         return [name, description, creator, admin.description, address ?? ""].reduce(fixed) {
             $1.utf8.reduce($0) { bytes, byte in bytes + (byte < 0x20 ? 6 : 2) }

@@ -94,7 +94,8 @@ extension LeaveReason {
         case .disconnected: "User disconnected"
         case .nodeUnreachable: "Node unreachable"
         case .inactive: "Inactivity"
-        case .removed: "Removed"
+        // Clients that do not know bans must not rejoin either.
+        case .removed, .banned: "Removed"
         }
     }
 

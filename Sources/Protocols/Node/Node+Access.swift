@@ -40,6 +40,9 @@ extension Node {
         {
             return drop(connection, .noAccess)
         }
+        if let access, previous?.includes(access) == false {
+            core.withContext { agents.chat.reloadInboxes(of: connection, $0) }
+        }
         let end = access.map { core.now + $0.remainingLifetime(at: core.wallTime) }
         core.tokens.setTokenDeadline(
             connection, until: end ?? core.now + TokenDeadlines.authenticationTimeout)

@@ -124,7 +124,7 @@ final class LineUI {
             hasLostLines = true
             let lineNumber = options.allowsCommands ? nil : lineNumbers.first
             printNotice(event.text + (lineNumber.map { " (line \($0) of the input)" } ?? ""))
-        case .waiting, .failed, .missed, .memberJoined, .memberLeft, .deleted, .notDeleted,
+        case .waiting, .failed, .missed, .memberJoined, .memberLeft, .muted, .deleted, .notDeleted,
             .unreadable:
             printNotice(event.text)
         }

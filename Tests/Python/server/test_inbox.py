@@ -64,6 +64,7 @@ def test_a_role_holds_on_every_transport(backend: Cluster, name: str) -> None:
         for kind, more in [("send_message", {"content": "c"}), ("signal", {"name": "typing"})]:
             assert error(chat, kind, **me, **more)["error_code"] == "UNAUTHORIZED"
         assert error(chat, "delete_room", **me)["error_code"] == "UNAUTHORIZED"
+        assert chat_request(chat, "watch_room", "watch_room_success", **me)["role"] == "reader"
     post = {"method": "POST", "path": f"{path}/messages", "body": {"content": "c"}}
     assert ann.call("POST", "/bulk", {"operations": [post]})["responses"][0]["status"] == 403
     assert ann.request("POST", "/batch", {"operations": [post]})[0] >= 400
@@ -158,7 +159,7 @@ def test_a_new_position_reaches_only_the_connections_that_asked(
         nodes.call("PUT", f"/rooms/{room}/read", {"sequence_number": 2}, node=3)
         for read in (1, 2):
             position = {"last_sequence_number": read, "read_sequence_number": read}
-            data = me | position | {"unread_count": 0}
+            data = me | position | {"unread_count": 0, "badge_count": 0}
             assert json.loads(new.recv(30)) == {"type": "marked_read", "data": data}
         old.send(json.dumps({"type": "ping"}))
         assert json.loads(old.recv(30))["type"] == "pong"

@@ -73,6 +73,9 @@ struct RoomJSONTests {
             .readPosition(room: room, ReadPosition(user: "u", readSequence: 1, lastSequence: 4)),
             .signal(Signal(to: .user("v"), from: "u", name: "n", data: data)),
             .memberLeft(room: room, user: "u", memberCount: 0, reason: .removed, at: at),
+            .memberLeft(room: room, user: "u", memberCount: 0, reason: .banned, at: at),
+            .watcherBanned(room: room), .restrictionChanged(room: room, user: "u", .muted),
+            .restrictionChanged(room: room, user: "u", nil),
         ]
         replies += failures.map { .requestFailed($0, .messageNotFound) }
         replies += [at, nil].map {
@@ -86,6 +89,26 @@ struct RoomJSONTests {
             ChatJSON.encode(.chat(reply), in: ChatJSON.Cluster(node: NodeID(1)), into: &text)
             #expect(try ChatJSON.message(parsing: text, with: reader) == .chat(reply))
         }
+    }
+
+    @Test("an inbox entry keeps its badge and its last readable message", arguments: [nil, 1, 3])
+    func inboxEntry(readable: Int?) throws {
+        let at = WallTime(milliseconds: 0)
+        func message(_ number: Int) -> ChatMessage {
+            ChatMessage(id: room, sequence: UInt64(number), user: "u", content: "c", at: at)
+        }
+        var details = RoomDetails(lastSequence: 3, readSequence: 0)
+        (details.unreadableCount, details.isSubscribed, details.restriction) = (2, true, .muted)
+        let creation = RoomCreation(
+            id: room, name: "tea", creator: "u", description: "", admin: NodeID(1), at: at)
+        let info = RoomInfo(creation: creation, memberCount: 0, details: details)
+        var (notice, text) = (InboxNotice(user: "u"), [UInt8]())
+        notice.rooms = [InboxEntry(room: info, lastMessage: message(3))]
+        notice.rooms[0].lastReadableMessage = readable.map(message)
+        let sent = ServerMessage.chat(.inboxChanged(notice))
+        ChatJSON.encode(sent, in: ChatJSON.Cluster(node: NodeID(1)), into: &text)
+        #expect(try ChatJSON.message(parsing: text, with: reader) == sent)
+        #expect(String(decoding: text, as: UTF8.self).contains("last_readable") == (readable != 3))
     }
 
     @Test("a client that has asked for nothing new gets no new field")

@@ -56,6 +56,19 @@ private struct Fixture {
         return fixture.repeating { _, _ in .service(.queue("q", command), request: nil) }
     }
 
+    func subscribing() -> Fixture {
+        var fixture = self
+        let room = fixture.createRoom("public")
+        let creation = RoomCommand(.create(description: "", users: ["ann"]), by: "ann")
+        for number in 0..<Rooms.maxListedRooms {
+            fixture.net.step(
+                1, .request(client, .service(.room("\(number)", creation), request: nil)))
+            if number % 100 == 99 { fixture.net.run(20) }
+        }
+        let command = RoomCommand(.subscribe("ann"), by: nil)
+        return fixture.repeating { _, _ in .service(.room("\(room)", command), request: nil) }
+    }
+
     func onDisk(free: Int, files: Int = 0) -> Fixture {
         var (fixture, usage) = (self, DiskUsage(capacity: 1 << 20, free: free))
         usage.files = files
@@ -226,6 +239,7 @@ struct RefusalTests {
             }
         case .listenedUsers:
             return Fixture(access: .open).repeating { .chat(.listen(user: "u\($1)")) }
+        case .subscriptions: return Fixture(access: .open) { $0.roomLimit = 0 }.subscribing()
         case .signals:
             let data = Array("\"\(String(repeating: "a", count: 4_000))\"".utf8)
             return Fixture().repeating(atOnce: true) { _, _ in

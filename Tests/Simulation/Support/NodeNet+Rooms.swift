@@ -44,6 +44,8 @@ extension NodeNet {
             case .chat(.watching): "watching"
             case .chat(.unwatched): "unwatched"
             case .chat(.watchEnded): "watch ended"
+            case .chat(.watcherBanned): "watcher banned"
+            case .chat(.restrictionChanged(_, _, let new)): new.map { "\($0)" } ?? "unrestricted"
             case .chat(.listening): "listening"
             case .chat(.memberJoined(_, let user, _, _)): "+\(user)"
             case .chat(.memberLeft(_, let user, _, let reason, _)): "-\(user) \(reason)"

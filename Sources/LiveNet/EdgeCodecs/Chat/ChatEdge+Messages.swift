@@ -37,6 +37,11 @@ extension ChatEdge {
             return RoomShapes.members.response((room, names, total, next))
         case .roles(let names, let roles, let next):
             return RoomShapes.users.response((room, names, roles, next))
+        case .roster(let entries, let total, let next):
+            guard case .roster(.restricted, _)? = context.request.chatQuery?.subject else {
+                return RoomShapes.subscribers.response((room, entries, total, next))
+            }
+            return RoomShapes.restrictions.response((room, entries, next))
         case .done where answer.isQuery:
             return RoomShapes.signalSent.response((), status: .accepted)
         case .done: return status(of: command?.action, in: room)
@@ -56,6 +61,10 @@ extension ChatEdge {
         case .addUser(let user)?: RoomShapes.userAdded.response((room, user, nil))
         case .setRole(let user, let role)?: RoomShapes.userAdded.response((room, user, role))
         case .removeUser(let user)?: RoomShapes.userRemoved.response((room, user))
+        case .subscribe(let user)?: RoomShapes.subscribed.response((room, user))
+        case .unsubscribe(let user)?: RoomShapes.unsubscribed.response((room, user))
+        case .restrict(let user, let new?)?: RoomShapes.restricted.response((room, user, new))
+        case .restrict(let user, nil)?: RoomShapes.unrestricted.response((room, user))
         case .update?: RoomShapes.updated.response(room)
         case .setClosed(true)?: RoomShapes.closed.response(room)
         case .setClosed(false)?: RoomShapes.reopened.response(room)
@@ -119,6 +128,15 @@ extension ChatEdge {
         case .setRole(let name, let role):
             return HTTPRequest(
                 .put, "rooms", key, "users", name, query: ["username": user, "role": role.name])
+        case .subscribe(let name):
+            return HTTPRequest(.put, "rooms", key, "subscribers", name, query: ["username": user])
+        case .unsubscribe(let name):
+            return HTTPRequest(
+                .delete, "rooms", key, "subscribers", name, query: ["username": user])
+        case .restrict(let name, let restriction):
+            return HTTPRequest(
+                restriction == nil ? .delete : .put, "rooms", key, "restrictions", name,
+                query: ["username": user, "restriction": restriction?.name])
         case .update(let update):
             let body = body(by: user) {
                 $0.add(RoomFields.newDescription, update.description)
@@ -133,10 +151,13 @@ extension ChatEdge {
 
     private static func httpRequest(for query: ChatQuery, _ key: String) -> HTTPRequest {
         let user = query.requester.user
-        func names(_ path: String, _ paging: Paging) -> HTTPRequest {
+        func names(_ path: String, _ paging: Paging, readers: String? = nil) -> HTTPRequest {
             HTTPRequest(
                 .get, "rooms", key, path,
-                query: ["username": user, "after": paging.after, "limit": "\(paging.limit)"])
+                query: [
+                    "username": user, "after": paging.after, "limit": "\(paging.limit)",
+                    "readers": readers,
+                ])
         }
         switch query.subject {
         case .rooms(let name, let paging, _):
@@ -175,6 +196,9 @@ extension ChatEdge {
                 ])
         case .members(let paging): return names("members", paging)
         case .users(let paging): return names("users", paging)
+        case .roster(.subscribers, let paging): return names("subscribers", paging)
+        case .roster(.readers, let paging): return names("subscribers", paging, readers: "true")
+        case .roster(.restricted, let paging): return names("restrictions", paging)
         case .signal(let signal):
             let body = body(by: signal.user) {
                 $0.add(RoomFields.signalName, signal.name)

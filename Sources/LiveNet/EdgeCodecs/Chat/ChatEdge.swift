@@ -10,7 +10,7 @@ public enum ChatEdge: ServiceEdge {
     public static var service: UInt8 { Chat.number }
     public static var name: String { "chat" }
 
-    public static let routes = roomRoutes + messageRoutes + userRoutes
+    public static let routes = roomRoutes + messageRoutes + userRoutes + publicRoomRoutes
 
     /// True for the paths of these routes.
     static func serves(_ request: HTTPRequest) -> Bool {
@@ -216,7 +216,7 @@ public enum ChatEdge: ServiceEdge {
         ) { request throws(HTTPProblem) in try request.signal(to: .user(request[Fields.newUser])) },
         HTTPRoute(
             "user.inbox", .get, "/users/{user}/inbox",
-            "List the rooms that a user may read, by latest message, each with last_message and unread_count",
+            "List the rooms that a user may read, by latest message, each with its last message and its badge",
             query: [
                 Fields.prefix, Fields.isListedOnly, Fields.inboxPosition, Fields.shortLimit,
                 Fields.consistency("An inbox is never stale."), Fields.noIndex,
@@ -228,6 +228,61 @@ public enum ChatEdge: ServiceEdge {
             var query = ChatQuery(.inbox(prefix: request[Fields.prefix], paging), by: request.key)
             query.isListedOnly = request[Fields.isListedOnly]
             return .room("", query: query)
+        },
+    ]
+
+    private static let notPublic = HTTPResponseSpec(
+        409, "the room is private, or another cluster hosts it")
+
+    private static let publicRoomRoutes = [
+        HTTPRoute(
+            "room.subscribe", .put, "/rooms/{room}/subscribers/{user}",
+            "Add a public room to a user's live inbox, with a badge that starts at zero",
+            path: [Fields.room, Fields.newUser], query: [Fields.actingUser],
+            responses: [
+                .ok("the user is subscribed", RoomShapes.subscribed), noRoom, notPublic,
+                HTTPResponseSpec(429, Limit.subscriptions.info.cause),
+            ], isShareable: true
+        ) { request throws(HTTPProblem) in
+            try request.roomCommand(.subscribe(request[Fields.newUser]))
+        },
+        HTTPRoute(
+            "room.unsubscribe", .delete, "/rooms/{room}/subscribers/{user}",
+            "Remove a user's subscription and read position from a public room",
+            path: inRoom, query: [Fields.actingUser],
+            responses: [.ok("both are gone", RoomShapes.unsubscribed), noRoom, notPublic],
+            isShareable: true
+        ) { request throws(HTTPProblem) in try request.roomCommand(.unsubscribe(request.item)) },
+        HTTPRoute(
+            "room.subscribers", .get, "/rooms/{room}/subscribers",
+            "List the subscribers of a public room, or the users of a private one, with their badges",
+            path: inRoom, query: [Fields.listsReaders] + paging,
+            responses: [.ok("one page", RoomShapes.subscribers), noRoom, foreign]
+        ) { request throws(HTTPProblem) in
+            let roster: Roster = request[Fields.listsReaders] ? .readers : .subscribers
+            return try request.roomQuery(.roster(roster, request.paging))
+        },
+        HTTPRoute(
+            "room.restrict", .put, "/rooms/{room}/restrictions/{user}",
+            "Mute or ban a user in a public room",
+            path: [Fields.room, Fields.newUser], query: [Fields.restriction, Fields.actingUser],
+            responses: [.ok("the user is restricted", RoomShapes.restricted), noRoom, notPublic],
+            isShareable: true
+        ) { request throws(HTTPProblem) in
+            try request.roomCommand(.restrict(request[Fields.newUser], request[Fields.restriction]))
+        },
+        HTTPRoute(
+            "room.unrestrict", .delete, "/rooms/{room}/restrictions/{user}", "Lift a mute or a ban",
+            path: inRoom, query: [Fields.actingUser],
+            responses: [.ok("it is lifted", RoomShapes.unrestricted), noRoom, notPublic],
+            isShareable: true
+        ) { request throws(HTTPProblem) in try request.roomCommand(.restrict(request.item, nil)) },
+        HTTPRoute(
+            "room.restrictions", .get, "/rooms/{room}/restrictions",
+            "List the muted and banned users of a room", path: inRoom, query: paging,
+            responses: [.ok("one page", RoomShapes.restrictions), noRoom, foreign]
+        ) { request throws(HTTPProblem) in
+            try request.roomQuery(.roster(.restricted, request.paging))
         },
     ]
 }

@@ -45,7 +45,7 @@ extension ChatJSON {
         case .memberLeft(let room, let user, let count, let reason, let at):
             out.text(#"{"type":"member_left","data":{"room_id":"#, room)
             memberEvent(user, count, at, &out)
-            out.text(#","reason":"#, ifAny: reason.wireText.unlessEmpty)
+            append(reason, &out)
         case .roomsList(let rooms):
             out.text(#"{"type":"rooms_list","data":{"rooms":"#)
             list(rooms, &out)
@@ -92,7 +92,7 @@ extension ChatJSON {
         case .answer: preconditionFailure("another cluster is answered over XML-RPC")
         case .watching, .unwatched, .watchEnded, .history, .changeDone, .messageChanged,
             .readPosition, .signal, .listening, .stoppedListening, .markedRead, .roomNotice,
-            .inboxChanged:
+            .inboxChanged, .watcherBanned, .restrictionChanged:
             encode(requested: reply, &out)
         }
     }
@@ -107,9 +107,13 @@ extension ChatJSON {
         case .watching(let reply): joined(reply, as: "watch_room_success", &out)
         case .unwatched(let room):
             out.text(#"{"type":"unwatch_room_success","data":{"room_id":"#, room)
-        case .watchEnded(let room):
+        case .watchEnded(let room), .watcherBanned(let room):
             out.text(#"{"type":"watch_ended","data":{"room_id":"#, room)
-            out.text(#","reason":"#, LeaveReason.removed.wireText)
+            append(reply == .watchEnded(room: room) ? LeaveReason.removed : .banned, &out)
+        case .restrictionChanged(let room, let user, let restriction):
+            out.text(#"{"type":"restriction_changed","data":{"room_id":"#, room)
+            out.text(#","username":"#, user)
+            out.text(#","restriction":"#, restriction?.name)
         case .history(let room, let page): event("history", RoomShapes.page, (room, page))
         case .changeDone(let room, let receipt):
             event(
@@ -168,6 +172,11 @@ extension ChatJSON {
         out.text(#","timestamp":"#, at)
     }
 
+    private static func append(_ reason: LeaveReason, _ out: inout [UInt8]) {
+        out.text(#","reason":"#, ifAny: reason.wireText.unlessEmpty)
+        if reason == .banned { out.text(#","cause":"#, RefusalCause.banned.rawValue) }
+    }
+
     /// A signal has the same form in both directions.
     static func append(_ signal: Signal, _ out: inout [UInt8]) {
         begin("signal", &out)
@@ -203,6 +212,7 @@ extension ChatJSON {
         out.text(#"{"type":"global_rooms_list","data":{"rooms":"#)
         list(rooms, of: reach.total, next: reach.next, &out)
         if reach.isOld { out.text(#","outdated":"#, true) }
+        if reach.isBanned { out.text(#","cause":"#, RefusalCause.banned.rawValue) }
         out.text(#","nodes_queried":"#, queried)
         out.text(#","nodes_available":"#, available)
         out.text(#","nodes_unavailable":"#, unavailable)

@@ -55,6 +55,15 @@ struct ReplyObject {
     private var user: String { get throws { try required("username") } }
     private var transaction: UniqueID? { try? id("transaction_id") }
     private var role: UserRole? { UserRole(name: text("role")) }
+    private var isBanned: Bool { text("cause") == RefusalCause.banned.rawValue }
+    private var restriction: Restriction? {
+        Restriction.allCases.first { $0.name == text("restriction") }
+    }
+    private var unreadableCount: UInt64 {
+        let unread: UInt64 = self["unread_count"] ?? 0
+        let badge: UInt64 = self["badge_count"] ?? unread
+        return unread - min(badge, unread)
+    }
 
     private func reply(_ type: String) throws -> ChatReply? {
         switch type {
@@ -71,7 +80,8 @@ struct ReplyObject {
             let isRemoved = text("reason") == LeaveReason.removed.wireText
             return try .memberLeft(
                 room: room, user: user, memberCount: required("member_count"),
-                reason: isRemoved ? .removed : LeaveReason(text: text("reason")),
+                reason: isBanned
+                    ? .banned : isRemoved ? .removed : LeaveReason(text: text("reason")),
                 at: time("timestamp"))
         case "rooms_list":
             let (rooms, next) = (try list("rooms") { try $0.summary() }, self["next"] as String?)
@@ -104,7 +114,9 @@ struct ReplyObject {
         let target = (self["to_user"] as String?).map(Signal.Target.user) ?? .room(room)
         switch type {
         case "unwatch_room_success": return .unwatched(room: room)
-        case "watch_ended": return .watchEnded(room: room)
+        case "watch_ended": return isBanned ? .watcherBanned(room: room) : .watchEnded(room: room)
+        case "restriction_changed":
+            return .restrictionChanged(room: room, user: try user, restriction)
         case "history":
             let page = try HistoryPage(
                 messages: list("messages") { try $0.message() }, hasMore: required("has_more"),
@@ -182,6 +194,9 @@ struct ReplyObject {
         summary.details?.data = self["data"]
         summary.details?.isClosed = flag("closed")
         summary.details?.role = role ?? .editor
+        summary.details?.isSubscribed = flag("subscribed")
+        summary.details?.restriction = restriction
+        summary.details?.unreadableCount = unreadableCount
         return summary
     }
 
@@ -195,9 +210,11 @@ struct ReplyObject {
     }
 
     private func position() throws -> ReadPosition {
-        try ReadPosition(
+        var position = try ReadPosition(
             user: user, readSequence: sequence("read_sequence_number"),
             lastSequence: sequence("last_sequence_number"))
+        position.unreadableCount = unreadableCount
+        return position
     }
 
     /// The room lacks the time of its creation.
@@ -209,10 +226,15 @@ struct ReplyObject {
         let creation = RoomCreation(
             id: room.id, name: room.name, creator: room.creator, description: room.description,
             admin: admin, at: WallTime(milliseconds: 0))
-        return InboxEntry(
+        var entry = InboxEntry(
             room: RoomInfo(creation: creation, memberCount: room.memberCount, details: details),
             lastMessage: try? Self(reader: reader, key: "last_message").message(),
             sortKey: try required("sort_key"))
+        if reader.value("last_readable_message", nil).kind != .missing {
+            let last = Self(reader: reader, key: "last_readable_message")
+            entry.lastReadableMessage = try? last.message()
+        }
+        return entry
     }
 
     /// The nodes and clusters that were queried. Nodes of the server's own cluster are included.
@@ -220,7 +242,7 @@ struct ReplyObject {
         var reach = Reach(
             available: (try? names("nodes_available"))?.map { ClusterName($0) } ?? [],
             unavailable: (try? names("nodes_unavailable"))?.map { ClusterName($0) } ?? [])
-        (reach.isOld, reach.next) = (flag("outdated"), self["next"])
+        (reach.isOld, reach.next, reach.isBanned) = (flag("outdated"), self["next"], isBanned)
         return reach
     }
 }

@@ -75,6 +75,9 @@ enum RoomFields {
         "A reader cannot post, a poster cannot edit or delete, and an editor can change their own messages. Without it, a new user is an editor, and another keeps their role."
     )
     static let roleType = FieldType.choice([UserRole.reader, .poster, .editor], name: \.name)
+    static let restriction = Field(
+        required: "restriction", FieldType.choice(Restriction.allCases, name: \.name),
+        "A muted user can only read. A banned user cannot use the room at all.")
 
     // MARK: Messages
 
@@ -164,7 +167,11 @@ enum RoomFields {
         "Lists only rooms whose names begin with this. It has no wildcards.")
     static let isListedOnly = Field(
         "listed", .boolean, default: false,
-        "Lists only the private rooms that have the user on their list, as a live inbox does.")
+        "Lists only the private rooms that have the user on their list, and the user's subscriptions, as a live inbox does."
+    )
+    static let listsReaders = Field(
+        "readers", .boolean, default: false,
+        "Lists all users who have a read position instead, whether or not they are subscribed.")
     static let inboxPosition = CommonFields.after(
         FieldType<String>.parsed(
             "the next of a page of an inbox", example: "5.7.3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"

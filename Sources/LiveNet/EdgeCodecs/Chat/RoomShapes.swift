@@ -38,7 +38,9 @@ enum RoomShapes {
         $0.member("private", RoomFields.isPrivate.schema) { $0.isPrivate }
         $0.sequence("last_sequence_number", last) { $0.lastSequence }
         $0.member("revision", revision) { $0.revision }
-        $0.include(optional: unread) { room in room.readSequence.map { ($0, room.lastSequence) } }
+        $0.include(optional: unread) { room in
+            room.readSequence.map { ($0, room.lastSequence, room.unreadableCount) }
+        }
         $0.include(settings) { $0 }
     }
     static let settings = Shape<RoomDetails> {
@@ -46,15 +48,27 @@ enum RoomShapes {
         $0.optional("role", "The role of the acting user, unless it is `editor`.") {
             $0.role == .editor ? nil : $0.role
         }
+        $0.flag("subscribed", "Present if the acting user is a subscriber.") { $0.isSubscribed }
+        $0.optional("restriction", "Present if the acting user is restricted.") { $0.restriction }
         $0.data { $0.data }
     }
     private static let inboxEntry = Shape<InboxEntry> {
         let order = "In an inbox: the rooms are in descending order of this ASCII string."
         $0.member("sort_key", .string(order)) { $0.sortKey }
         $0.custom("last_message", message.schema("In an inbox: the latest message.").nullable) {
-            guard let last = $0.lastMessage else { return $1.text("null") }
-            message.append(($0.room.creation.id, last), to: &$1)
+            append($0.lastMessage, of: $0, to: &$1)
         }
+        $0.when(\.lastReadableDiffers) {
+            let text = "The latest message that is not deleted, if that is not `last_message`."
+            $0.custom("last_readable_message", message.schema(text).nullable) {
+                append($0.lastReadableMessage, of: $0, to: &$1)
+            }
+        }
+    }
+
+    private static func append(_ last: ChatMessage?, of entry: InboxEntry, to json: inout [UInt8]) {
+        guard let last else { return json.text("null") }
+        message.append((entry.room.creation.id, last), to: &json)
     }
 
     // MARK: History
@@ -83,16 +97,22 @@ enum RoomShapes {
     }
     static let position = Shape<(room: UniqueID, position: ReadPosition)> {
         $0.room { $0.room }
-        $0.member("username", user) { $0.position.user }
-        $0.sequence("last_sequence_number", last) { $0.position.lastSequence }
-        $0.include(unread) { ($0.position.readSequence, $0.position.lastSequence) }
+        $0.include(reader) { $0.position }
     }
-    private static let unread = Shape<(read: UInt64, last: UInt64)> {
+    private static let reader = Shape<ReadPosition> {
+        $0.member("username", user) { $0.user }
+        $0.sequence("last_sequence_number", last) { $0.lastSequence }
+        $0.include(unread) { ($0.readSequence, $0.lastSequence, $0.unreadableCount) }
+    }
+    private static let unread = Shape<(read: UInt64, last: UInt64, unreadable: UInt64)> {
         $0.member("read_sequence_number", "The last message that the user has read.") {
             History.numberInEpoch(of: $0.read)
         }
         $0.member("unread_count", "The number of messages after that one.") {
             $0.last - min($0.read, $0.last)
+        }
+        $0.member("badge_count", "How many of those are still in the history and not deleted.") {
+            $0.last - min($0.read + $0.unreadable, $0.last)
         }
     }
 
@@ -112,6 +132,21 @@ enum RoomShapes {
         }
         $0.member("next", .next) { $0.next }
     }
+    static let subscribers = Shape<(room: UniqueID, [RosterEntry], total: Int, next: String?)> {
+        $0.room { $0.room }
+        $0.list("subscribers", of: rosterEntry, "Ordered by name.") { $0.1 }
+        $0.member("subscriber_count", "Their number, on all pages.") { $0.total }
+        $0.member("next", .next) { $0.next }
+    }
+    static let restrictions = Shape<(room: UniqueID, [RosterEntry], next: String?)> {
+        $0.room { $0.room }
+        $0.list("restrictions", of: rosterEntry, "Ordered by name.") { $0.1 }
+        $0.member("next", .next) { $0.next }
+    }
+    private static let rosterEntry = Shape<RosterEntry>(named: "RoomUser") {
+        $0.include(reader) { $0.position }
+        $0.optional("restriction", "Present if the user is restricted.") { $0.restriction }
+    }
 
     // MARK: Outcomes
 
@@ -119,13 +154,23 @@ enum RoomShapes {
     static let (updated, deleted) = (done("room updated"), done("room deleted"))
     static let (closed, reopened) = (done("room closed"), done("room reopened"))
     static let userAdded = Shape<(room: UniqueID, user: String, role: UserRole?)> {
-        $0.include(done("user added")) { $0.room }
-        $0.member("user", user) { $0.user }
+        $0.include(doneForUser("user added")) { ($0.room, $0.user) }
         $0.optional("role", "The role that you sent.") { $0.role }
     }
-    static let userRemoved = Shape<(room: UniqueID, user: String)> {
-        $0.include(done("user removed")) { $0.room }
-        $0.member("user", user) { $0.user }
+    static let userRemoved = doneForUser("user removed")
+    static let subscribed = doneForUser("user subscribed")
+    static let unsubscribed = doneForUser("user unsubscribed")
+    static let restricted = Shape<(room: UniqueID, user: String, restriction: Restriction)> {
+        $0.include(doneForUser("user restricted")) { ($0.room, $0.user) }
+        $0.member("restriction", "The restriction that you sent.") { $0.restriction }
+    }
+    static let unrestricted = doneForUser("restriction lifted")
+
+    private static func doneForUser(_ status: String) -> Shape<(room: UniqueID, user: String)> {
+        Shape {
+            $0.include(done(status)) { $0.room }
+            $0.member("user", user) { $0.user }
+        }
     }
 
     private static func done(_ status: String) -> Shape<UniqueID> {
@@ -173,6 +218,13 @@ extension UserRole: SchemaValue {
         guard let role = Self.allCases.first(where: { $0.name == name }) else { return nil }
         self = role
     }
+}
+
+extension Restriction: SchemaValue {
+    public static var schema: Schema { .choice(allCases.map(\.name)) }
+    public func appendJSON(to json: inout [UInt8]) { name.appendJSON(to: &json) }
+
+    var name: String { self == .muted ? "muted" : "banned" }
 }
 
 /// An object with the role of at least one user.

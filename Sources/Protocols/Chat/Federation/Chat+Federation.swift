@@ -393,6 +393,11 @@ extension Chat {
         var refusal = Refusal.hostUnavailable
         if case .refused(.roomNotFound, _) = answer { refusal = .roomNotFound }
         if case .refused(.invalidRequest, _) = answer { refusal = .malformed }
+        if case .refused(.invalidRequest, FederationRefusal.bannedText) = answer,
+            entry.version.supports(.subscriptions)
+        {
+            refusal = .banned
+        }
         if let requester {
             entry.emit(.foreignJoin(by: requester, room: room, user: user, refused: refusal))
         }

@@ -39,6 +39,10 @@ public enum FederationRefusal: UInt8, WireCase, CaseIterable {
     /// `OUT_OF_ORDER`, to a join: a later call from the same caller was already accepted, and
     /// nothing was done. The caller may resend the join as its newest call.
     case outOfOrder = 7
+
+    /// The protocol has no codes for these, so guests recognize the texts of an `invalidRequest`.
+    package static let bannedText = "The user is banned from the room"
+    package static let mutedText = "The user is muted in the room"
 }
 
 /// The answer to a heartbeat.

@@ -297,6 +297,8 @@ extension Federation {
         // The protocol has no code for this, and the caller must not retry.
         case (.send, .failure(.invalidState)):
             return .refused(.invalidRequest, "The room is closed")
+        case (_, .failure(.banned)): return .refused(.invalidRequest, FederationRefusal.bannedText)
+        case (_, .failure(.muted)): return .refused(.invalidRequest, FederationRefusal.mutedText)
         case (.message, .success), (.memberEvent, .success), (.message, .failure(.superseded)),
             (.memberEvent, .failure(.superseded)):
             return .received(true)
@@ -446,9 +448,12 @@ extension FederationRefusal {
 
 extension RequestError {
     /// Maps another cluster's refusal to the error sent to a client.
-    init(_ refusal: FederationRefusal) {
+    init(_ refusal: FederationRefusal, text: String) {
         self =
             switch refusal {
+            case .invalidRequest where text == FederationRefusal.storageFullText: .stateFull
+            case .invalidRequest where text == FederationRefusal.bannedText: .banned
+            case .invalidRequest where text == FederationRefusal.mutedText: .muted
             case .invalidRequest: .invalidRequest
             case .invalidContent: .invalidContent
             case .roomNotFound: .roomNotFound

@@ -109,16 +109,13 @@ extension Federation {
             node.mark(.federationRejoined)
             retry(index, &node)
             submit(.rejoin(room: forward.message.room), &node)
-        case .answered(.refused(.invalidRequest, FederationRefusal.storageFullText)):
-            forwards.remove(at: index)
-            fail(forward, .stateFull, &node)
-        case .answered(.refused(let refusal, _)):
+        case .answered(.refused(let refusal, let text)):
             forwards.remove(at: index)
             if refusal == .roomNotFound {
                 // Rejoin, so that the host's answer removes the mirror.
                 submit(.rejoin(room: forward.message.room), &node)
             }
-            fail(forward, RequestError(refusal), &node)
+            fail(forward, RequestError(refusal, text: text), &node)
         case .answered, .fault, .failed:
             forwards.remove(at: index)
             fail(forward, .outcomeUnknown, &node)

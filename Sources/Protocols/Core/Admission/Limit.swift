@@ -28,6 +28,7 @@ public enum Limit: String, CaseIterable, Sendable {
     case roomMembers = "room_members"
     case watchedRooms = "watched_rooms"
     case listenedUsers = "listened_users"
+    case subscriptions
     case signals
     case uploads
     case uploadSize = "upload_size"
@@ -175,6 +176,10 @@ private let infos: [Limit: Limit.Info] = [
         error: .overloaded,
         cause: "The connection already listens as \(ChatRequest.maxListenedUsers) users",
         advice: "use another connection", remedy: "Spread the users over more connections."),
+    .subscriptions: .init(
+        error: .roomLimit, cause: "The user's inbox already has 5,000 rooms",
+        advice: "unsubscribe from one",
+        remedy: "End the subscriptions that the user no longer needs."),
     .signals: .init(
         error: .overloaded, cause: "The node has too many signals to deliver",
         remedy: "Send fewer or smaller signals, especially in large rooms."),

@@ -61,6 +61,10 @@ public enum ChatReply: Writable {
     /// To the clients that receive updates: the room itself has changed.
     indirect case roomNotice(room: UniqueID, RoomNotice)
     indirect case inboxChanged(InboxNotice)
+    /// Like `watchEnded`, for a ban from a public room.
+    case watcherBanned(room: UniqueID)
+    /// To the clients that receive updates as this user. Nil if the restriction was lifted.
+    case restrictionChanged(room: UniqueID, user: String, Restriction?)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -105,16 +109,19 @@ public enum ChatReply: Writable {
         case .markedRead(let room, let position): writer.write(kind: 31, room, position)
         case .roomNotice(let room, let notice): writer.write(kind: 32, room, notice)
         case .inboxChanged(let notice): writer.write(kind: 33, notice)
+        case .watcherBanned(let room): writer.write(kind: 34, room)
+        case .restrictionChanged(let room, let user, let restriction):
+            writer.write(kind: 35, room, user, restriction)
         }
     }
 }
 
-/// What has changed among the private rooms that list a user.
+/// What has changed among the private rooms that list a user, and the user's subscriptions.
 public struct InboxNotice: Writable {
     public var user: String
     /// Each replaces the client's copy.
     public var rooms: [InboxEntry] = []
-    /// The rooms that no longer list the user, or are deleted.
+    /// The rooms that have left the inbox, or are deleted.
     public var removed: [UniqueID] = []
     /// The client must read the whole inbox. The notice then has no rooms.
     public var needsReload: Bool
@@ -196,6 +203,8 @@ public struct Reach: Equatable, Sendable {
     public var total: Int?
     /// The list may be stale, because the node has no leader.
     public var isOld = false
+    /// The list lacks the room with the requested name, because the user is banned from it.
+    public var isBanned = false
     /// The `after` of the next page, if more rooms follow.
     public var next: String?
 

@@ -6,9 +6,9 @@ import Protocols
 enum RoomsCommand {
     static let usage = """
         usage: parley room list
-               parley room close|reopen|delete|users ID
+               parley room close|reopen|delete|users|subscribers|restrictions ID
                parley room add ID USER [--role reader|poster|editor]
-               parley room remove ID USER
+               parley room remove|subscribe|unsubscribe|mute|ban|unrestrict ID USER
                parley room inbox USER [--prefix TEXT]
 
         list     list the rooms, with the number of the last message in each
@@ -20,6 +20,13 @@ enum RoomsCommand {
         remove   remove a user from a private room
         inbox    list a user's rooms by latest message, with the number of unread ones; with
                  --prefix, only the rooms whose names begin with it
+
+        In a public room:
+        subscribe      add the room to a user's live inbox, until unsubscribe
+        subscribers    list its subscribers, with their badges
+        mute           let a user only read, until unrestrict
+        ban            keep a user out of the room, until unrestrict
+        restrictions   list its muted and banned users
 
         \(NodeClient.usage)
         """
@@ -41,7 +48,13 @@ enum RoomsCommand {
         }
         try positional.forEach(RequestFields.checkSegment)
         let room = "/rooms/\(pathSegment(positional.first ?? ""))"
-        let user = "/users/\(pathSegment(positional.last ?? ""))"
+        let user = pathSegment(positional.last ?? "")
+        if let (method, path) = change(action, of: user) {
+            guard positional.count == 2 else {
+                throw UsageError("\(action) expects a room's ID and a user")
+            }
+            return try nodes.show(method, room + path + query) { _ in "" }
+        }
         switch (action, positional.count) {
         case ("list", 0):
             return try nodes.list(
@@ -61,29 +74,45 @@ enum RoomsCommand {
                     table.add([name, roles?.string(name) ?? "editor"])
                 }
             }
-        case ("add", 2): return try nodes.show("PUT", room + user + query) { _ in "" }
-        case ("remove", 2): return try nodes.show("DELETE", room + user) { _ in "" }
+        case ("subscribers", 1), ("restrictions", 1):
+            return try nodes.list(
+                "\(room)/\(action)", of: action,
+                columns: ["USER": "username", "BADGE": "badge_count", "RESTRICTION": "restriction"])
         case ("inbox", 1):
             let header = ["ID", "NAME", "UNREAD", "LAST MESSAGE"]
-            return try nodes.list("\(user)/inbox\(query)", header) { _, body, table in
+            return try nodes.list("/users/\(user)/inbox\(query)", header) { _, body, table in
                 for entry in JSONObject(body).objects("rooms") { table.add(inboxRow(entry)) }
             }
-        case ("add", _), ("remove", _):
-            throw UsageError("\(action) expects a room's ID and a user")
         case ("inbox", _): throw UsageError("inbox expects a user")
         default:
             throw UsageError("room expects list, or an action such as close and a room's ID")
         }
     }
 
+    /// The request of an action on a user, with its path below the room.
+    private static func change(_ action: String, of user: String) -> (String, path: String)? {
+        switch action {
+        case "add": ("PUT", "/users/\(user)")
+        case "remove": ("DELETE", "/users/\(user)")
+        case "subscribe": ("PUT", "/subscribers/\(user)")
+        case "unsubscribe": ("DELETE", "/subscribers/\(user)")
+        case "mute": ("PUT", "/restrictions/\(user)?restriction=muted")
+        case "ban": ("PUT", "/restrictions/\(user)?restriction=banned")
+        case "unrestrict": ("DELETE", "/restrictions/\(user)")
+        default: nil
+        }
+    }
+
     private static func inboxRow(_ room: JSONObject) -> [String] {
         var last = ""
-        if let message = room.object("last_message"), message.has("username") {
+        let shown = room.object("last_readable_message") ?? room.object("last_message")
+        if let message = shown, message.has("username") {
             let content = message.cell("deleted") == "true" ? "(deleted)" : message.cell("content")
             let words = content.prefix(100).split(whereSeparator: \.isWhitespace)
             last = "\(message.cell("username")): \(words.joined(separator: " "))"
             if content.count > 100 { last += "..." }
         }
-        return [room.cell("room_id"), room.cell("room_name"), room.cell("unread_count"), last]
+        let badge = room.cell(room.has("badge_count") ? "badge_count" : "unread_count")
+        return [room.cell("room_id"), room.cell("room_name"), badge, last]
     }
 }

@@ -34,7 +34,8 @@ extension ChatApp {
         case .memberJoined where (session?.members.count ?? 0) > 100,
             .memberLeft where (session?.members.count ?? 0) > 100:
             break
-        case .failed, .missed, .memberJoined, .memberLeft, .notSent, .notDeleted, .unreadable:
+        case .failed, .missed, .memberJoined, .memberLeft, .notSent, .notDeleted, .unreadable,
+            .muted:
             showNotice(notification.text)
         }
     }

@@ -73,6 +73,8 @@ extension ChatSession {
         /// Another user joined the room.
         case memberJoined(String)
         case memberLeft(String, LeaveReason)
+        /// The user is muted in the room, or no longer is.
+        case muted(Bool)
         /// The user has left the room and is in none.
         case left
         /// A room's deletion has started. `by` is the initiator, if that is another user.
@@ -105,6 +107,8 @@ extension ChatSession.Notification {
         case .memberLeft(let user, .nodeUnreachable): "\(user) left (node unreachable)"
         case .memberLeft(let user, .inactive): "\(user) left (inactive)"
         case .memberLeft(let user, .removed): "\(user) was removed"
+        case .memberLeft(let user, .banned): "\(user) was banned"
+        case .muted(let isMuted): isMuted ? "you are muted in this room" : "you are no longer muted"
         case .deleted: "the room is deleted"
         case .notDeleted(let error, let reason): "not deleted: \(reason ?? "\(error.explanation)")"
         case .roomDeleted(let room): "\(room) was deleted"

@@ -80,7 +80,7 @@ extension ChatSession {
         if case .failed(let error) = message { return onFailed(error) }
         guard case .chat(let reply) = message else { return }
         switch reply {
-        case .globalRoomsList(let rooms, let reach): onRooms(rooms, next: reach.next)
+        case .globalRoomsList(let rooms, let reach): onRooms(rooms, reach)
         case .roomCreated(let room, _, _):
             guard phase == .creating else { return }
             target?.id = room.id
@@ -133,9 +133,11 @@ extension ChatSession {
             guard room == target?.id else { return }
             resetRoom()
             notify(.roomDeleted(name))
+        case .restrictionChanged(let room, _, let restriction):
+            if room == target?.id { notify(.muted(restriction != nil)) }
         case .roomsList, .roomsPage, .answer, .watching, .unwatched, .watchEnded, .history,
             .changeDone, .readPosition, .signal, .listening, .stoppedListening, .requestFailed,
-            .markedRead, .roomNotice, .inboxChanged:
+            .markedRead, .roomNotice, .inboxChanged, .watcherBanned:
             break
         }
     }
@@ -143,12 +145,14 @@ extension ChatSession {
     /// The placeholder id in a reply that has no room.
     private static let unnamed = UniqueID(high: 0, low: 0)
 
-    private mutating func onRooms(_ rooms: [RoomSummary], next: String?) {
+    private mutating func onRooms(_ rooms: [RoomSummary], _ reach: Reach) {
         guard let query = exchange(&roomQuery, with: nil) else { return }
         failures = 0
         if let name = query.name {
-            if phase == .finding, let target, target.name == name { onLookup(of: target, rooms) }
-        } else if let next {
+            if phase == .finding, let target, target.name == name {
+                if reach.isBanned { onRefused(.banned) } else { onLookup(of: target, rooms) }
+            }
+        } else if let next = reach.next {
             listedRooms += rooms
             return send(RoomQuery(after: next))
         } else {
@@ -194,6 +198,7 @@ extension ChatSession {
         self.target?.creates = false
         let before = reply.historyFrom - min(reply.historyFrom, 1)
         notify(.joined(reply, node: node, isRejoin: target.wasEntered))
+        if reply.room.details?.restriction != nil { notify(.muted(true)) }
         if !target.wasEntered {
             self.target?.beforeFirstSeen = before
             self.target?.lastSeen = before
@@ -239,6 +244,7 @@ extension ChatSession {
             // The node removes idle users, but this one never asked to leave: rejoin.
             case .inactive: return enter()
             case .removed: return onRefused(.unauthorized)
+            case .banned: return onRefused(.banned)
             case .requested: break
             }
         }
