@@ -7,7 +7,7 @@ const AS_USER = [...CALL, "user"];
 
 /** The options of each method. */
 const OPTIONS = {
-  "new Parley": ["token", "timeout", "shuffle", "batching", "ca", "log"],
+  "new Parley": ["token", "reuseToken", "timeout", "shuffle", "batching", "ca", "log"],
   "cache.get": CALL,
   "cache.getMany": CALL,
   "cache.entry": CALL,
@@ -73,6 +73,13 @@ const OPTIONS = {
   "chat.roles": AS_USER,
   "chat.addUser": [...CALL, "role"],
   "chat.removeUser": CALL,
+  "chat.subscribe": CALL,
+  "chat.unsubscribe": CALL,
+  "chat.subscribers": CALL,
+  "chat.mute": CALL,
+  "chat.ban": CALL,
+  "chat.unrestrict": CALL,
+  "chat.restrictions": CALL,
   "chat.publish": [...CALL, "data", "markRead", "clientMessageId"],
   "chat.message": AS_USER,
   "chat.history": [...AS_USER, "before", "after", "limit", "epoch"],
@@ -83,7 +90,7 @@ const OPTIONS = {
   "chat.signalUser": CALL,
   "chat.signals": [...CALL, "readPositions", "onChange"],
   "signals.listening": CALL,
-  "upload": [...CALL, "name", "room", "size", "progress", "pieceSize"],
+  "upload": [...CALL, "name", "room", "user", "size", "progress", "pieceSize"],
   "download": CALL,
   "images": [...CALL, "owner", "room"],
   "deleteImage": CALL,
@@ -142,7 +149,7 @@ const CALLER_PREFIXES = [
 ];
 const FLAGS = [
   "shuffle", "batching", "shared", "create", "watch", "private", "stale", "paused", "markRead",
-  "readPositions", "roomChanges", "listed",
+  "readPositions", "roomChanges", "listed", "reuseToken",
 ];
 /** These may be functions. `data` and `result` are checked when they are encoded. */
 const ANY_VALUE = ["token", "log", "onChange", "progress", "data", "result"];

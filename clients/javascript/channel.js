@@ -1,7 +1,7 @@
 // A WebSocket connection to one node: requests, responses, authentication and keepalive.
 
 import { probeInterval } from "./client.js";
-import { AttemptError, ParleyError, refusal } from "./errors.js";
+import { AttemptError, ParleyError } from "./errors.js";
 import { unsupported } from "./messages.js";
 import { statuses } from "./routes.js";
 import { after, Condition, now, onAbort, race, Scope, sleep } from "./time.js";
@@ -137,6 +137,7 @@ export class Channel {
    */
   async request(type, data, signal) {
     const text = encode(type, data);
+    const token = data.token ?? this.#authentication?.token;
     const key = `${type} ${data.client_message_id ?? data.room_id}`;
     const send = () => {
       signal.throwIfAborted();
@@ -148,7 +149,7 @@ export class Channel {
     answered.then(forget, forget);
     const answer = await race(answered, signal);
     if (type !== "authenticate") silentCounts.delete(this.#client);
-    if (answer.error_code || answer.success === false) throw this.#failure(type, answer);
+    if (answer.error_code || answer.success === false) throw this.#failure(type, answer, token);
     return answer;
   }
 
@@ -198,19 +199,20 @@ export class Channel {
   /**
    * @param {string} type
    * @param {Json} answer
+   * @param {string | undefined} token
    */
-  #failure(type, answer) {
+  #failure(type, answer, token) {
     if (isUnknownType(type, answer)) return unsupported(type, this.node);
     const status = statuses[answer.error_code] ?? 400;
     const detail = answer.error ?? answer.reason ?? answer.message;
-    if ([429, 503, 504].includes(status)) {
+    if ([429, 503, 504].includes(status) && answer.limit !== "user_rate") {
       const keepNode = status === 429;
       return new AttemptError(detail, {
         status, refused: status !== 504, keepNode, retryAfter: keepNode ? 1 : 0,
       });
     }
-    return this.#client.nodes.clockError(this, detail) ??
-      refusal({ status, node: this.node, json: { ...answer, detail } });
+    const json = { ...answer, detail };
+    return this.#client.onRefusal(this, { status, node: this.node, json }, token);
   }
 
   /** @param {string} text */
@@ -274,7 +276,7 @@ export class Channel {
     if (typeof expiresIn !== "number" || this.signal.aborted) return;
     this.#cancelRenewal = after(Math.max(1, expiresIn / 2), async () => {
       try {
-        const token = await race(this.#client.token.get(), this.signal);
+        const token = await race(this.#client.token.get(this.#authentication?.token), this.signal);
         if (!token) return this.#scheduleRenewal(expiresIn / 2);
         const answer = await this.request("authenticate", { token }, this.signal);
         this.#authentication = { token, accepted: Promise.resolve() };

@@ -4,7 +4,7 @@ import { kindOf, readOptions } from "./arguments.js";
 import { call } from "./call.js";
 import { ParleyError } from "./errors.js";
 import { LiveInbox } from "./inbox.js";
-import { unlessUnknown } from "./jobs.js";
+import { pages, unlessUnknown } from "./jobs.js";
 import {
   toChange, toHistoryPage, toMessage, toReadPosition, toRoomInfo, unsupported,
 } from "./messages.js";
@@ -19,6 +19,8 @@ import { Signals } from "./signals.js";
  * @typedef {"publish" | "message" | "history" | "edit" | "deleteMessage" | "markRead"
  * } MessageMethod
  * @typedef {"members" | "users" | "roles" | "addUser" | "removeUser"} UserMethod
+ * @typedef {"subscribe" | "unsubscribe" | "subscribers" | "mute" | "ban" | "unrestrict" |
+ *   "restrictions"} PublicRoomMethod
  * @typedef {"signal" | "signalUser" | "signals"} SignalMethod
  */
 
@@ -30,6 +32,7 @@ export function createChat(client) {
   return {
     ...roomMethods(client),
     ...userMethods(client),
+    ...publicRoomMethods(client),
     ...messageMethods(client),
     ...signalMethods(client),
   };
@@ -37,7 +40,7 @@ export function createChat(client) {
 
 /**
  * @param {Client} client
- * @returns {Omit<Chat, UserMethod | MessageMethod | SignalMethod>}
+ * @returns {Omit<Chat, UserMethod | PublicRoomMethod | MessageMethod | SignalMethod>}
  */
 function roomMethods(client) {
   return {
@@ -122,6 +125,48 @@ function userMethods(client) {
     async removeUser(room, user, given) {
       const options = client.check("chat.removeUser", given);
       await request(client, "room.removeUser", room, { user }, options);
+    },
+  };
+}
+
+/**
+ * @param {Client} client
+ * @returns {Pick<Chat, PublicRoomMethod>}
+ */
+function publicRoomMethods(client) {
+  /**
+   * @param {PublicRoomMethod} method
+   * @param {string} id
+   * @param {{restriction?: import("./index.js").Restriction}} [query]
+   * @returns {Chat["subscribe"]}
+   */
+  const change = (method, id, query) => async (room, user, given) => {
+    await request(client, id, room, { user, ...query }, client.check(`chat.${method}`, given));
+  };
+
+  return {
+    subscribe: change("subscribe", "room.subscribe"),
+    unsubscribe: change("unsubscribe", "room.unsubscribe"),
+    mute: change("mute", "room.restrict", { restriction: "muted" }),
+    ban: change("ban", "room.restrict", { restriction: "banned" }),
+    unrestrict: change("unrestrict", "room.unrestrict"),
+
+    async *subscribers(room, given) {
+      const options = client.check("chat.subscribers", given);
+      try {
+        for await (const { subscribers } of pages(client, "room.subscribers", room, options)) {
+          for (const it of subscribers) yield { username: it.username, ...toReadPosition(it) };
+        }
+      } catch (error) {
+        explain("room.subscribers")(error);
+      }
+    },
+
+    async restrictions(room, given) {
+      const options = client.check("chat.restrictions", given);
+      const all = await allPages(client, "room.restrictions", room, {}, options);
+      const entries = all.flatMap((page) => page.restrictions);
+      return new Map(entries.map(({ username, restriction }) => [username, restriction]));
     },
   };
 }
@@ -318,7 +363,7 @@ async function list(...query) {
 
 /**
  * @param {Client} client
- * @param {"room.list" | "room.members" | "room.users"} id
+ * @param {"room.list" | "room.members" | "room.users" | "room.restrictions"} id
  * @param {string | undefined} room
  * @param {{name?: string}} filter
  * @param {CallOptions & {user?: string}} options

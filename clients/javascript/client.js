@@ -73,11 +73,12 @@ export class Client {
     // Do not treat `nodes` in `new Parley(config.nodes, config)` as an unknown option.
     const repeatsNodes = nodes !== undefined && Reflect.get(Object(options), "nodes") === nodes;
     const given = repeatsNodes ? { ...options, nodes: undefined } : options;
-    const { token, timeout = 30, shuffle = true, batching, ca } = this.check("new Parley", given);
+    const { token, reuseToken, timeout = 30, shuffle = true, batching, ca } =
+      this.check("new Parley", given);
     this.batcher = new Batcher(batching ?? true);
     this.nodes = new Nodes(nodes ?? getEnv("PARLEY_HTTP_NODES") ?? LOCAL_NODES, shuffle);
     this.timeout = checkSeconds("timeout", timeout);
-    this.token = new Token(token, () => this.platform());
+    this.token = new Token(token, () => this.platform(), reuseToken);
     this.#ca = ca;
     // A browser marks such a page as insecure by itself.
     const exposed = nodeProcess && this.nodes.list.find(isExposed);
@@ -176,13 +177,25 @@ export class Client {
       : platform.exchange(attempt, outgoing));
     const answer = { ...incoming, node: attempt.node, json: decode(incoming), sentAt };
     if (!isFromNode({ ...request, headers }, incoming, answer.json)) {
+      if (answer.status === 401) this.token.onRefused(token);
       throw foreignError(incoming, hasWaited(attempt, sentAt));
     }
     if (answer.status < 300 || expected.includes(answer.status)) return answer;
     const job = request.job ?? platform.currentJob?.getStore();
     if (needsRoom(answer, job)) throw new NoRoom(answer, job);
-    throw retryableError(answer) ?? this.nodes.clockError(attempt, answer.json?.detail) ??
-      refusal(answer);
+    throw retryableError(answer) ?? this.onRefusal(attempt, answer, token);
+  }
+
+  /**
+   * Returns the error for a refusal. A 401 counts against the node's clock, or else the token.
+   * @param {import("./platform.js").Target} target
+   * @param {Parameters<typeof refusal>[0]} answer
+   * @param {string | undefined} token
+   */
+  onRefusal(target, answer, token) {
+    const clockError = this.nodes.clockError(target, answer.json?.detail);
+    if (answer.status === 401 && !clockError) this.token.onRefused(token);
+    return clockError ?? refusal(answer);
   }
 
   /**
@@ -268,7 +281,6 @@ export class Client {
       // A token may have expired while cached, or during the wait.
       const isFirst401 = status === 401 && (!wasUnauthorized || isAfterWait);
       wasUnauthorized = status === 401;
-      if (wasUnauthorized) this.token.invalidate();
       if (isFirst401 && this.token.canChange && !(failure instanceof AttemptError)) {
         last = { cause: "the token was refused", node, status };
         if (isAfterWait) onAlive();

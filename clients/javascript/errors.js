@@ -15,6 +15,7 @@ export class ParleyError extends Error {
     this.status = status;
     this.node = node;
     this.answer = answer;
+    this.reason = (answer?.answer ?? answer)?.cause;
   }
 }
 

@@ -4,6 +4,7 @@ import { checkUnicode, kindOf, spelling, warnOnce } from "./arguments.js";
 import { IMAGE_BYTES, TUS } from "./call.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { camelCase, pages } from "./jobs.js";
+import { unsupported } from "./messages.js";
 import { build } from "./request.js";
 import { blobSource, isStream, openStream } from "./streams.js";
 
@@ -23,8 +24,11 @@ const DOWNLOAD_PIECE_SIZE = 4 << 20;
  */
 export async function upload(client, image, given) {
   const options = client.check("upload", given);
-  const { pieceSize = 1 << 20, size, room, progress, signal, timeout } = options;
+  const { pieceSize = 1 << 20, size, room, user, progress, signal, timeout } = options;
   checkRoom(client, options);
+  if (user !== undefined && typeof user !== "string") {
+    throw new TypeError(`user must be a string, not ${kindOf(user)}.`);
+  }
   if (!Number.isInteger(pieceSize) || pieceSize < MIN_PIECE_SIZE) {
     throw new TypeError(`pieceSize must be ${MIN_PIECE_SIZE} bytes or more, not ${pieceSize}.`);
   }
@@ -42,6 +46,7 @@ export async function upload(client, image, given) {
     const pairs = name ? [`filename ${base64(checkUnicode("name", name))}`] : [];
     // A node refuses an empty ID. Leaving it out would make the attachment an ordinary image.
     if (room !== undefined) pairs.push(`parley-room ${base64(room)}`);
+    if (user !== undefined) pairs.push(`parley-user ${base64(checkUnicode("user", user))}`);
     const request = build("image.begin", undefined, {
       uploadLength: source.size,
       uploadMetadata: pairs.join(",") || undefined,
@@ -50,6 +55,11 @@ export async function upload(client, image, given) {
     const { header, node } = await client.request(withHeaders(request, TUS), { signal, timeout });
     const id = header("location")?.split("/").pop();
     if (!id) throw new ParleyError("The response to a new upload has no Location.", { node });
+    // An older node makes the caller the owner, so erasing the user would miss the image.
+    if (user !== undefined && header("parley-owner") === undefined) {
+      await deleteImage(client, id, { signal, timeout }).catch(() => {});
+      throw unsupported("uploads for a user", node);
+    }
     progress?.(0, source.size);
     for (let done = 0; done < source.size;) {
       const end = Math.min(source.size, done + pieceSize);
@@ -130,8 +140,14 @@ async function getProgress(client, attempt, id) {
  */
 export async function download(client, id, { signal, timeout }) {
   const policy = { signal, timeout };
-  let { durable, size, header } =
-    await client.withRetries(policy, (attempt) => getProgress(client, attempt, id));
+  const progress = client.withRetries(policy, (attempt) => getProgress(client, attempt, id));
+  let { durable, size, header } = await progress.catch(async (error) => {
+    // A response to HEAD has no body that could say why it is refused.
+    if (error?.name === "ParleyError" && [401, 403].includes(error.status)) {
+      await client.request(build("image.get", id, { range: "bytes=0-0" }), policy, [404, 416]);
+    }
+    throw error;
+  });
   if (durable < size) {
     throw new ParleyError(`The upload of ${id} is not finished.`, { status: 404 });
   }
@@ -175,7 +191,7 @@ export async function* listImages(client, given) {
   }
   const parameters = { owner, room, signal, timeout };
   for await (const page of pages(client, "image.list", undefined, parameters)) {
-    yield* page.images.map(camelCase);
+    yield* page.images.map((/** @type {{}} */ json) => camelCase({ uploaded_at: null, ...json }));
   }
 }
 

@@ -1,4 +1,4 @@
-// A user's private rooms, kept current by the node's notices.
+// A user's private and subscribed rooms, kept current by the node's notices.
 
 import { kindOf } from "./arguments.js";
 import { call } from "./call.js";
@@ -82,6 +82,10 @@ export class LiveInbox {
 
   get unreadCount() {
     return this.rooms.reduce((sum, room) => sum + (room.unreadCount ?? 0), 0);
+  }
+
+  get badgeCount() {
+    return this.rooms.reduce((sum, room) => sum + (room.badgeCount ?? 0), 0);
   }
 
   get error() {

@@ -9,9 +9,12 @@ export type Json = any;
 export interface ParleyOptions {
   /**
    * Defaults to `PARLEY_ACCESS` or the file that it names. A function is called for each request,
-   * and once more after a 401, so it should cache its token.
+   * unless `reuseToken` is set, and again after a 401. If it then returns the refused token, it is
+   * called with `true` so that it can clear its cache, and then asked again.
    */
   token?: string | (() => string | undefined | Promise<string | undefined>);
+  /** Keeps the function's token until it is refused, or an open WebSocket must renew it. */
+  reuseToken?: boolean;
   /** The time limit for one call, including retries. Default: 30. */
   timeout?: number;
   /** If false, start with the first node instead of a random one. */
@@ -563,6 +566,8 @@ export interface Room extends AsyncIterable<Message> {
   /** A watcher is also "joined" while it is connected. */
   readonly state: RoomState;
   readonly members: readonly string[];
+  /** "muted" while the user is. A ban closes the room instead. */
+  readonly restriction: Restriction | undefined;
   /**
    * Why the room closed itself: the first join timed out, a node refused it permanently, or the
    * user was removed from a private room (status 403).
@@ -698,6 +703,12 @@ export interface ReadPosition {
   readSequence: number;
   lastSequence: number;
   unreadCount: number;
+  /** The unread messages that can still be read. It is always set along with `unreadCount`. */
+  badgeCount?: number;
+}
+
+export interface Subscriber extends ReadPosition {
+  username: string;
 }
 
 /** Other clusters and older nodes report no position. Two of its fields also need a user. */
@@ -716,15 +727,24 @@ export interface RoomInfo extends Partial<ReadPosition> {
   role: Role;
   /** Only in an inbox. */
   lastMessage: Message | undefined;
+  /** Only in an inbox: the newest message that is not deleted, if any. */
+  lastReadableMessage?: Message;
+  /** True if the acting user subscribes to this public room. */
+  subscribed?: boolean;
+  /** That of the acting user, if any. */
+  restriction?: Restriction;
 }
 
 /** A reader cannot send, and a poster cannot edit or delete. */
 export type Role = "reader" | "poster" | "editor";
 
+/** A muted user of a public room can only read, and a banned one cannot use it at all. */
+export type Restriction = "muted" | "banned";
+
 export interface InboxOptions extends CallOptions {
   /** Only rooms whose names start with this. */
   prefix?: string;
-  /** Only private rooms that list the user, as in a live inbox. */
+  /** Only the user's private and subscribed rooms, as in a live inbox. */
   listed?: boolean;
   /** 1 to 100. Default: 50. */
   limit?: number;
@@ -748,7 +768,7 @@ export interface LiveInboxOptions extends CallOptions {
 }
 
 /**
- * The private rooms that list a user. It keeps itself current, and reloads after a reconnection.
+ * A user's private and subscribed rooms. It keeps itself current, and reloads after reconnecting.
  * Iterating yields it after each change of `rooms` or `isCurrent`; changes that a slow loop has
  * missed count as one. The loop throws `error` if it is set. Leaving the loop closes the inbox.
  */
@@ -760,6 +780,8 @@ export interface LiveInbox extends AsyncIterable<LiveInbox> {
   readonly rooms: readonly RoomInfo[];
   /** The total of all rooms. */
   readonly unreadCount: number;
+  /** The same without the messages that can no longer be read. */
+  readonly badgeCount: number;
   /** False until it is loaded, and from an interruption until it is reloaded. */
   readonly isCurrent: boolean;
   /** Why it closed itself: the first connection timed out, or a node refused it permanently. */
@@ -824,6 +846,20 @@ export interface Chat {
   addUser(room: string, user: string, options?: CallOptions & { role?: Role }): Promise<void>;
   /** The user stops receiving at once. */
   removeUser(room: string, user: string, options?: CallOptions): Promise<void>;
+
+  /** Adds a public room to the user's live inbox. A new subscriber's badge starts at zero. */
+  subscribe(room: string, user: string, options?: CallOptions): Promise<void>;
+  unsubscribe(room: string, user: string, options?: CallOptions): Promise<void>;
+  /** For moderators. Pages are fetched while you iterate. */
+  subscribers(room: string, options?: CallOptions): AsyncIterable<Subscriber>;
+  /** Lets a user only read a public room. It replaces a ban. */
+  mute(room: string, user: string, options?: CallOptions): Promise<void>;
+  /** Excludes a user from a public room at once, and ends their subscription. */
+  ban(room: string, user: string, options?: CallOptions): Promise<void>;
+  /** Lifts a mute or a ban. */
+  unrestrict(room: string, user: string, options?: CallOptions): Promise<void>;
+  /** The muted and banned users. */
+  restrictions(room: string, options?: CallOptions): Promise<Map<string, Restriction>>;
 
   /**
    * Returns the message's sequence number. Repeating a user's `clientMessageId` within ten minutes
@@ -903,6 +939,8 @@ export interface UploadOptions extends CallOptions {
    * `room.joined()` before you read `room.id`.
    */
   room?: string;
+  /** For a backend: the user who will own the image. It needs `write user:NAME`. */
+  user?: string;
   /** The length of a stream in bytes. Without it, the whole stream is buffered first. */
   size?: number;
   /** Called at the start and after each piece, with the number of durable bytes. */
@@ -928,6 +966,8 @@ export interface ImageInfo {
   /** The issuer and the user of the token that uploaded it, such as "web/ann". */
   owner: string | null;
   roomId: string | null;
+  /** When the upload began, in RFC 3339. Null if an older node has stored it. */
+  uploadedAt?: string | null;
 }
 
 /** Invalid arguments throw `TypeError`; all other failures throw this. */
@@ -940,6 +980,8 @@ export class ParleyError extends Error {
   readonly node: string | undefined;
   /** The JSON of the error response, such as `operation` and `answer` for a batch. */
   readonly answer: Json;
+  /** "banned", "muted" or "revoked", if that is why the user was refused. */
+  readonly reason?: string;
   /** After `sendMany`, for each item: its ID, its error, or undefined if it was not sent. */
   readonly results: readonly (string | ParleyError | undefined)[] | undefined;
 }

@@ -31,6 +31,7 @@ export function toMessage(json, gap = false) {
  * @returns {import("./index.js").RoomInfo}
  */
 export function toRoomInfo(json) {
+  const { last_readable_message: readable = json.last_message } = json;
   return {
     id: json.room_id,
     name: json.room_name,
@@ -42,9 +43,13 @@ export function toRoomInfo(json) {
     lastSequence: json.last_sequence_number,
     readSequence: json.read_sequence_number,
     unreadCount: json.unread_count,
+    ...ifPresent("badgeCount", json.badge_count ?? json.unread_count),
+    ...ifPresent("subscribed", json.subscribed),
+    ...ifPresent("restriction", json.restriction),
     closed: json.closed === true,
     role: json.role ?? "editor",
     lastMessage: json.last_message ? toMessage(json.last_message) : undefined,
+    ...ifPresent("lastReadableMessage", readable && toMessage(readable)),
   };
 }
 
@@ -78,6 +83,7 @@ export function toReadPosition(json) {
     readSequence: json.read_sequence_number,
     lastSequence: json.last_sequence_number,
     unreadCount: json.unread_count,
+    badgeCount: json.badge_count ?? json.unread_count,
   };
 }
 
@@ -124,6 +130,16 @@ function ifPresent(name, value) {
  */
 export function copyData(data) {
   return data === undefined ? undefined : JSON.parse(toJSON(data));
+}
+
+/**
+ * @param {string} room Its name.
+ * @param {string} node
+ * @param {Json} answer The message that tells of a removal or a ban.
+ */
+export function removal(room, node, answer) {
+  const detail = `The user was ${answer.cause ?? "removed"} from the room "${room}".`;
+  return new ParleyError(detail, { status: 403, node, answer });
 }
 
 /**

@@ -91,6 +91,8 @@ export function foreignError({ status, header }, hasWaited) {
  * @param {import("./client.js").Answer} answer
  */
 export function retryableError({ status, json, header }) {
+  // One user's excess must not pile up in the backend that relays it.
+  if (json?.limit === "user_rate") return undefined;
   const isBusy = status === 429 && (json?.title ?? "RATE_LIMITED") === "RATE_LIMITED";
   if (!isBusy && ![408, 500, 502, 503, 504].includes(status)) return undefined;
   return new AttemptError(json?.detail ?? `status ${status}`, {

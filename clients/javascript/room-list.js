@@ -3,7 +3,7 @@
 import { findOption } from "./arguments.js";
 import { Channel } from "./channel.js";
 import { AttemptError, Conflict, ParleyError } from "./errors.js";
-import { toRoomInfo } from "./messages.js";
+import { removal, toRoomInfo } from "./messages.js";
 import { onAbort } from "./time.js";
 
 /** @typedef {import("./index.js").Json} Json */
@@ -71,6 +71,7 @@ async function discover(channel, { name, user: username, stale }, signal) {
     if (page.outdated && !stale) {
       throw new AttemptError("the node has no leader", { status: 503, refused: true });
     }
+    if (name && page.cause) throw removal(name, channel.node, page);
     pages.push(page.rooms);
     after = page.next ?? undefined;
   } while (after !== undefined);

@@ -5,7 +5,7 @@ import { edit, publish } from "./chat.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { emitChange, Feed } from "./feed.js";
 import {
-  copyData, toChange, toHistoryPage, toMessage, toReadPosition, toSignal, unsupported,
+  copyData, removal, toChange, toHistoryPage, toMessage, toReadPosition, toSignal, unsupported,
 } from "./messages.js";
 import { uniqueId } from "./request.js";
 import { findRoom } from "./room-list.js";
@@ -23,6 +23,8 @@ export class Room {
   /** @type {string | undefined} */
   #id;
   private = false;
+  /** @type {import("./index.js").Restriction | undefined} */
+  restriction;
   /** @type {readonly string[]} */
   members = [];
   /** @type {string | undefined} After the last message or change that the program has read. */
@@ -302,12 +304,15 @@ export class Room {
       this.#feed.offer(toSignal(data));
     } else if (type === "room_changed") {
       this.#onRoomChanged(data);
+    } else if (type === "restriction_changed") {
+      this.restriction = data.restriction ?? undefined;
+      this.#emitChange();
     } else if (type === "users_changed") {
       this.#onUsersChanged(data);
     } else if (type === "join_room_success" || type === "watch_room_success") {
       this.#onJoined(data);
     } else if (isOwnLeave || type === "watch_ended") {
-      this.#onRemoved(data.reason, subscription);
+      this.#onRemoved(data, subscription);
     } else if (type === "member_joined" || type === "member_left") {
       const others = this.members.filter((member) => member !== data.username);
       this.members = type === "member_joined" ? [...others, data.username] : others;
@@ -332,6 +337,7 @@ export class Room {
     this.#revision = data.revision ?? 0;
     this.position ??= this.#bufferedPosition;
     this.private = data.private === true;
+    this.restriction = data.restriction;
     this.#feed.resume();
     if (this.#hasJoined) {
       const [before, after] = [new Set(this.members), new Set(members)];
@@ -381,15 +387,14 @@ export class Room {
   }
 
   /**
-   * @param {string} reason
+   * @param {Json} data
    * @param {Subscription} subscription
    */
-  #onRemoved(reason, subscription) {
+  #onRemoved(data, subscription) {
     subscription.forget();
+    const { reason } = data;
     if (reason === "Removed") {
-      const details = { status: 403, node: subscription.channel.node };
-      const detail = `The user was removed from the room "${this.name}".`;
-      this.#feed.end("closed", new ParleyError(detail, details));
+      this.#feed.end("closed", removal(this.name, subscription.channel.node, data));
     } else {
       subscription.end(new AttemptError(`the user was removed: ${reason}`, { keepNode: true }));
     }

@@ -3,10 +3,12 @@
 import { kindOf } from "./arguments.js";
 import { AttemptError, describe, ParleyError } from "./errors.js";
 import { getEnv } from "./platform.js";
-import { now } from "./time.js";
+import { now, Scope, sleep } from "./time.js";
 
 /** Mounted secrets rotate, so a file is read again after this many seconds. */
 const FILE_MAX_AGE = 1;
+/** A call of the token function is shared for this many seconds. After that, it may have hung. */
+const SHARING_TIME = 5;
 
 export class Token {
   #given;
@@ -18,24 +20,36 @@ export class Token {
   #reading;
   /** @type {string | undefined} */
   #lastGood;
+  #isReused;
+  /** The function's last token, while it is reused. */
+  #kept = "";
+  /** @type {{text: Promise<string>, at: number} | undefined} */
+  #fetching;
+  /** @type {{token: string, told?: Promise<void>} | undefined} The last refusal. */
+  #refusal;
 
   /**
    * @param {import("./index.js").ParleyOptions["token"]} option
    * @param {() => Promise<import("./platform.js").Platform>} platform
+   * @param {boolean} [isReused]
    */
-  constructor(option, platform) {
+  constructor(option, platform, isReused) {
     const isOption = option !== undefined && option !== null;
     const setting = isOption ? "" : unquote(getEnv("PARLEY_ACCESS") ?? "");
     this.#given = option ?? setting;
     this.#origin = isOption ? "The option token" : "PARLEY_ACCESS";
     this.#platform = platform;
+    this.#isReused = isReused;
     if (/^[/@]/.test(setting)) this.#path = setting.replace(/^@/, "");
     /** Fetching again may return a different token. */
     this.canChange = this.#path !== undefined || typeof option === "function";
   }
 
-  /** @returns {Promise<string | undefined>} */
-  async get() {
+  /**
+   * @param {string} [expiring] A token to replace. Other calls can go on using it meanwhile.
+   * @returns {Promise<string | undefined>}
+   */
+  async get(expiring) {
     if (this.#path !== undefined) {
       if (!this.#reading || now() - this.#reading.at >= FILE_MAX_AGE) {
         this.#reading = { text: this.#read(this.#path), at: now() };
@@ -43,19 +57,51 @@ export class Token {
       return this.#reading.text;
     }
     if (typeof this.#given !== "function") return clean(this.#given, this.#origin);
+    if (!this.#isReused) return await this.#fetch();
+    if (this.#kept && this.#kept !== expiring) return this.#kept;
+    if (!this.#fetching || now() - this.#fetching.at >= SHARING_TIME) {
+      const text = this.#fetch().then((token) => this.#kept = token);
+      this.#fetching = { text: text.finally(() => this.#fetching = undefined), at: now() };
+    }
+    return this.#fetching.text;
+  }
+
+  /** @param {string | undefined} token A late refusal must not discard its successor. */
+  onRefused(token) {
+    this.#reading = undefined;
+    if (token === this.#kept) this.#kept = "";
+    if (token && token !== this.#refusal?.token) this.#refusal = { token };
+  }
+
+  async #fetch() {
+    const refusal = this.#refusal;
+    const token = await this.#call();
+    if (token !== refusal?.token) return token;
+    await (refusal.told ??= this.#tell());
+    if (this.#refusal === refusal) this.#refusal = undefined;
+    return await this.#call();
+  }
+
+  /**
+   * Tells a function that has returned a refused token to clear its cache. The outcome is ignored,
+   * because its parameter may mean something else, as in `(user = "ann") => ...`.
+   */
+  async #tell() {
+    const done = new Scope();
+    this.#call(true).catch(() => {}).then(() => done.abort());
+    await sleep(SHARING_TIME, done.signal);
+  }
+
+  /** @param {boolean[]} values */
+  async #call(...values) {
     let result;
     try {
-      result = await this.#given();
+      result = await /** @type {Function} */ (this.#given)(...values);
     } catch (error) {
       // A brief outage of the token backend must not stop workers and rooms.
       throw new AttemptError(`the token function failed: ${describe(error)}`, { keepNode: true });
     }
     return clean(result ?? "", "The result of the token function");
-  }
-
-  /** Called when the token was refused. */
-  invalidate() {
-    this.#reading = undefined;
   }
 
   /** @param {string} path */
@@ -74,7 +120,7 @@ export class Token {
     } catch (error) {
       // The file may be in the middle of being replaced.
       if (this.#lastGood) return this.#lastGood;
-      this.invalidate();
+      this.#reading = undefined;
       throw error;
     }
   }

@@ -1,13 +1,15 @@
-"""Sources, roles, the inbox and attachments. Tests with a driver run once for each library."""
+"""Sources, rooms, refusals and attachments. Tests with a driver run once for each library."""
 
 import asyncio
 import json
+import re
 from collections.abc import Iterator
+from datetime import datetime
 from typing import Any
 
 import pytest
 
-from cluster import Cluster
+from cluster import Cluster, until
 from driving import Driver, Start
 from gateway import Gateway, Request, page
 from parley import AsyncJob, AsyncParley, Parley
@@ -194,7 +196,136 @@ def test_read_positions_arrive_among_the_signals(
         assert client.call("heard") == [room, 3, 0]
 
 
+# Public rooms
+
+
+def user_token(closed: Cluster, user: str, *options: str) -> str:
+    scopes = ["--write", "room*:", "--write", "own-image*:", "--write", "cache*:"]
+    return closed.token("--user", user, *scopes, *options)
+
+
+def sees(driver: Driver, do: str, expected: object) -> None:
+    until(lambda: driver.call(do) == expected, f"{do} to be {expected}")
+
+
+def refusal(driver: Driver, do: str, **fields: object) -> tuple[int, str | None]:
+    error = driver.failure(do, **fields)
+    return error["status"], error["reason"]
+
+
+def test_a_subscriber_has_a_badge(client: Driver, backend: Parley, name: str) -> None:
+    room = backend.chat.create_room(name, "ann").id
+    client.call("follow", user=name)
+    client.call("change_user", method="subscribe", room=room, user=name)
+    for text in "ab":
+        backend.chat.publish(room, "ann", text)
+    sees(client, "badges", [2, [2, "b", True, None]])
+    backend.chat.delete(room, 2)
+    sees(client, "badges", [1, [2, "a", True, None]])
+    assert client.call("subscribers", room=room) == [[name, 0, 2, 1]]
+    backend.chat.delete(room, 1)
+    backend.chat.mute(room, name)
+    sees(client, "badges", [0, [2, None, True, "muted"]])
+    client.call("change_user", method="unsubscribe", room=room, user=name)
+    sees(client, "badges", [0])
+
+
+def test_a_mute_and_a_ban_are_named(
+    start: Start, client: Driver, closed: Cluster, backend: Parley, name: str
+) -> None:
+    room = backend.chat.create_room(name, "ann").id
+    user = start(closed.nodes, PARLEY_ACCESS=user_token(closed, name))
+    image = backend.upload(b"a", room=room)
+    user.call("join", room=name, user=name)
+    client.call("change_user", method="mute", room=room, user=name)
+    sees(user, "restriction", "muted")
+    assert refusal(user, "say", text="a") == (403, "muted")
+    assert refusal(client, "publish", room=room, user=name, text="a") == (403, "muted")
+    client.call("change_user", method="unrestrict", room=room, user=name)
+    sees(user, "restriction", None)
+    client.call("change_user", method="ban", room=room, user=name)
+    assert client.call("restrictions", room=room) == {name: "banned"}
+    assert refusal(user, "next") == (403, "banned")
+    assert refusal(user, "upload", text="a", room=room) == (403, "banned")
+    assert refusal(user, "download", id=image) == (403, "banned")
+    assert refusal(user, "join", room=name, user=name) == (403, "banned")
+
+
+def test_an_older_node_has_badges_but_no_uploads_for_a_user(
+    start: Start, closed: Cluster, backend: Parley, name: str
+) -> None:
+    backend.chat.publish(create(backend, name, name), "ann", "a")
+    with Gateway(closed.url(1)) as gateway:
+        gateway.rewrite = lambda it: it.replace(b"badge_", b"other_").replace(b"-Owner", b"-Other")
+        client = start(gateway.url, PARLEY_ACCESS=closed.access)
+        client.call("follow", user=name)
+        assert client.call("badges") == [1, [1, "a", False, None]]
+        assert refusal(client, "upload", text="a", user=name) == (501, None)
+    assert [*backend.images(f"parley/{name}")] == []
+
+
+def test_a_users_rate_limit_is_not_waited_for(start: Start, gateway: Gateway) -> None:
+    body = json.dumps({"title": "RATE_LIMITED", "limit": "user_rate"})
+    gateway.intercept = lambda _: page(429, body, "application/problem+json")
+    error = start(gateway.url).failure("publish", room="a", user="ann", text="a")
+    assert (error["error"], len(gateway.seen("/messages"))) == ("Full", 1)
+
+
+# Tokens
+
+
+def test_calls_share_a_token_and_its_successor(start: Start, closed: Cluster, name: str) -> None:
+    commands: list[dict[str, Any]] = [
+        {"do": "create_all", "keys": [f"{name}{number}" for number in range(20)]},
+        {"do": "upload", "text": "a"},
+        {"do": "join", "room": name, "user": name},
+        {"do": "rooms"},
+    ]
+    for command in commands:
+        driver = start(closed.nodes, tokens=["expired.long.ago", closed.access], reuse=True)
+        driver.call(**command)
+        driver.call("get", key=name)
+        assert driver.call("fetches") == 2, command
+
+
+def test_a_reused_token_is_renewed_on_the_open_connection(
+    start: Start, closed: Cluster, name: str
+) -> None:
+    """The node is made to announce an early expiry, so that no refusal can cause the renewal."""
+    tokens = [user_token(closed, name), user_token(closed, name, "--for", "1h")]
+    with Gateway(closed.url(1)) as gateway:
+        gateway.rewrite = lambda data: re.sub(rb'(?<="expires_in":)4\d{4}', b"    1", data)
+        user = start(gateway.url, tokens=tokens, reuse=True)
+        user.call("join", room=name, user=name)
+        sees(user, "fetches", 2)
+
+
+def test_streams_outlive_a_token_but_not_a_revoked_user(
+    start: Start, closed: Cluster, backend: Parley, name: str
+) -> None:
+    room = create(backend, name, name)
+    tokens = [user_token(closed, name, "--issuer", issuer) for issuer in ["old", "new"]]
+    user = start(closed.url(1), tokens=tokens, reuse=True)
+    user.call("join", room=name, user=name)
+    user.call("follow", user=name)
+    closed.call("POST", f"/access/revoked/old%2F{name}")
+    backend.chat.publish(room, "ann", "a")
+    assert user.call("next") == "a"
+    sees(user, "badges", [1, [1, "a", False, None]])
+    assert user.call("fetches") == 2
+    closed.call("POST", f"/access/revoked/new%2F{name}")
+    for do in ["next", "inbox_end", "get", "upload"]:
+        assert refusal(user, do, key=name, text="a") == (401, "revoked"), do
+
+
 # Attachments
+
+
+def test_a_backend_uploads_for_a_user(client: Driver, closed: Cluster, name: str) -> None:
+    client.call("upload", text="a", user=name)
+    [image] = closed.call("GET", f"/images?owner=parley/{name}")["images"]
+    time = datetime.fromisoformat(image["uploaded_at"]).timestamp()
+    assert client.call("upload_times", owner=f"parley/{name}") == [pytest.approx(time, abs=0.01)]
 
 
 def test_an_attachment_is_for_the_users_of_its_room(
@@ -284,6 +415,16 @@ def test_the_async_client_has_all_of_it(closed: Cluster, name: str) -> None:
             await anext(parley.images(None))
         await chat.close_room(room)
         assert [each.closed for each in (await chat.inbox(name, prefix=name)).rooms] == [True]
+
+        room = (await chat.create_room(f"public/{name}", "ann")).id
+        for user, change in zip("abc", [chat.mute, chat.ban, chat.unsubscribe], strict=True):
+            await chat.subscribe(room, user)
+            await change(room, user)
+        assert [each.username async for each in chat.subscribers(room)] == ["a"]
+        await chat.unrestrict(room, "b")
+        assert await chat.restrictions(room) == {"a": "muted"}
+        image = await parley.upload(b"a", user=name)
+        assert [each.id async for each in parley.images(f"parley/{name}")] == [image]
 
     async def main() -> None:
         with Gateway(closed.url(1)) as gateway:

@@ -158,6 +158,10 @@ def use_rooms(call: Caller) -> None:
     call("room.get", username="ann")
     call.each("room.reopen room.removeUser room.delete")
     call("room.get", 404)
+    call.path["room"] = call("room.create", creator_id="ann")["room_id"]
+    call("room.restrict", restriction="muted")
+    call.each("room.subscribe room.subscribers room.restrictions user.inbox")
+    call.each("room.unrestrict room.unsubscribe")
 
 
 def use_public_rooms(call: Caller) -> None:

@@ -1,11 +1,11 @@
 """Controls a driver: a small program that makes the calls of one library on command.
 
 A driver gets its options as one JSON argument: `timeout`, and optionally `tokens`, which its token
-function returns one by one, the last one repeatedly, or else `addresses`. Everything else comes
-from PARLEY_* variables.
+function returns one by one, the last one repeatedly, or else `addresses`. `reuse` makes the client
+keep a token, as Python always does. Everything else comes from PARLEY_* variables.
 It reads one JSON command per line, such as `{"do": "get", "key": "a"}`, and prints
-`{"ok": VALUE}` or `{"error": KIND, "status": ..., "detail": ...}`. It creates its client in the
-first command. drivers/driver.py shows the commands.
+`{"ok": VALUE}` or `{"error": KIND, "status": ..., "reason": ..., "detail": ...}`. It creates its
+client in the first command. drivers/driver.py shows the commands.
 """
 
 import json

@@ -24,9 +24,11 @@ from ._messages import (
     Inbox,
     Message,
     ReadPosition,
+    Restriction,
     Role,
     RoomChange,
     RoomInfo,
+    Subscriber,
 )
 from ._queues import JobID
 from ._requests import Operation
@@ -78,6 +80,7 @@ __all__ = [
     "ReadPosition",
     "Register",
     "Registers",
+    "Restriction",
     "Role",
     "Room",
     "RoomChange",
@@ -87,5 +90,6 @@ __all__ = [
     "Signals",
     "Source",
     "Sources",
+    "Subscriber",
     "Unavailable",
 ]

@@ -485,15 +485,17 @@ class AsyncParley(BaseClient):
         name: str | None = None,
         *,
         room: str | None = None,
+        user: str | None = None,
         progress: Progress | None = None,
         piece_size: int = _images.PIECE_SIZE,
     ) -> str:
         """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total).
 
         With the ID of a `room`, its readers may download the image, which is deleted with it.
+        A backend passes the `user` who will own it.
         """
         async with _images.open_async_upload(
-            self._cluster, source, name, room, piece_size
+            self._cluster, source, name, room, user, piece_size
         ) as upload:
             while not upload.is_done:
                 await self._cluster.run_async(upload.advance)

@@ -434,14 +434,16 @@ class Parley(BaseClient):
         name: str | None = None,
         *,
         room: str | None = None,
+        user: str | None = None,
         progress: Progress | None = None,
         piece_size: int = _images.PIECE_SIZE,
     ) -> str:
         """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total).
 
         With the ID of a `room`, its readers may download the image, which is deleted with it.
+        A backend passes the `user` who will own it.
         """
-        with _images.open_upload(self._cluster, source, name, room, piece_size) as upload:
+        with _images.open_upload(self._cluster, source, name, room, user, piece_size) as upload:
             while not upload.is_done:
                 self._cluster.run(upload.advance)
                 if progress:

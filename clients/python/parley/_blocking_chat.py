@@ -7,7 +7,18 @@ from . import _chat_calls as calls
 from ._arguments import Duration
 from ._client import BaseLiveInbox, BaseRoom, BaseSignals, Core
 from ._live_inbox import InboxCopy
-from ._messages import Change, Event, History, Inbox, Message, ReadPosition, Role, RoomInfo
+from ._messages import (
+    Change,
+    Event,
+    History,
+    Inbox,
+    Message,
+    ReadPosition,
+    Restriction,
+    Role,
+    RoomInfo,
+    Subscriber,
+)
 from ._rooms import Listening, Membership
 from ._subscriptions import Subscription
 
@@ -63,13 +74,13 @@ class Chat:
     ) -> Inbox:
         """Returns a page of the user's rooms, each with its last message and unread count.
 
-        With `listed`, it has only the private rooms that list the user.
+        With `listed`, it has only the user's private and subscribed rooms.
         """
         cluster = self._core.cluster
         return cluster.run(calls.inbox, cluster, user, prefix, limit, after, listed)
 
     def live_inbox(self, user: str, prefix: str = "") -> "LiveInbox":
-        """Loads the private rooms that list the user, as an inbox that keeps itself current."""
+        """Loads the user's private and subscribed rooms, as an inbox that stays current."""
         return LiveInbox(InboxCopy(self._core.cluster, user, prefix))
 
     def get_room(self, id: str, user: str | None = None) -> RoomInfo:
@@ -175,6 +186,45 @@ class Chat:
         """Removes a user from a private room, which ends their deliveries at once."""
         cluster = self._core.cluster
         cluster.run(calls.change_user, cluster, "room.removeUser", room, user)
+
+    def subscribe(self, room: str, user: str) -> None:
+        """Adds a public room to the user's live inbox. A new subscriber's badge starts at zero."""
+        cluster = self._core.cluster
+        cluster.run(calls.change_user, cluster, "room.subscribe", room, user)
+
+    def unsubscribe(self, room: str, user: str) -> None:
+        """Ends a subscription, if there is one. A mute stays."""
+        cluster = self._core.cluster
+        cluster.run(calls.change_user, cluster, "room.unsubscribe", room, user)
+
+    def subscribers(self, room: str) -> Iterator[Subscriber]:
+        """Iterates over the subscribers of a public room, as a moderator."""
+        cluster, after = self._core.cluster, None
+        while True:
+            page, after = cluster.run(calls.subscribers, cluster, room, after)
+            yield from page
+            if after is None:
+                return
+
+    def mute(self, room: str, user: str) -> None:
+        """Lets a user only read a public room. It replaces a ban."""
+        cluster = self._core.cluster
+        cluster.run(calls.restrict, cluster, room, user, "muted")
+
+    def ban(self, room: str, user: str) -> None:
+        """Excludes a user from a public room at once, and ends their subscription."""
+        cluster = self._core.cluster
+        cluster.run(calls.restrict, cluster, room, user, "banned")
+
+    def unrestrict(self, room: str, user: str) -> None:
+        """Lifts a mute or a ban."""
+        cluster = self._core.cluster
+        cluster.run(calls.change_user, cluster, "room.unrestrict", room, user)
+
+    def restrictions(self, room: str) -> dict[str, Restriction]:
+        """Returns the muted and banned users of a public room."""
+        cluster = self._core.cluster
+        return cluster.run(calls.restrictions, cluster, room)
 
     def signal(self, room: str, user: str, name: str, data: object = None) -> None:
         """Sends a signal from `user` to a room. It is delivered at most once, and not stored."""
@@ -286,7 +336,7 @@ class Signals(BaseSignals):
 
 
 class LiveInbox(BaseLiveInbox):
-    """A user's private rooms. Iteration yields `rooms` after they or `is_current` have changed."""
+    """A user's rooms. Iteration yields `rooms` after they or `is_current` have changed."""
 
     def __init__(self, copy: InboxCopy) -> None:
         super().__init__(copy)

@@ -10,16 +10,18 @@ from ._arguments import flag
 from ._calls import call
 from ._cluster import Cluster
 from ._errors import ParleyError, outdated_error
-from ._jobs import unless_unknown
+from ._jobs import record, unless_unknown
 from ._messages import (
     Change,
     History,
     Inbox,
     Message,
     ReadPosition,
+    Restriction,
     Role,
     RoomChange,
     RoomInfo,
+    Subscriber,
     parse_message,
     parse_position,
     parse_room,
@@ -231,6 +233,24 @@ async def change_user(
     cluster: Cluster, operation_id: str, room: str, user: str, role: Role | None = None
 ) -> None:
     await _call(cluster, operation_id, room, user=user, role=role)
+
+
+async def subscribers(
+    cluster: Cluster, room: str, after: str | None
+) -> tuple[list[Subscriber], str | None]:
+    page = await _call(cluster, "room.subscribers", room, after=after)
+    entries = page["subscribers"]
+    found = [record(Subscriber, it, read_sequence=it["read_sequence_number"]) for it in entries]
+    return found, page["next"]
+
+
+async def restrict(cluster: Cluster, room: str, user: str, restriction: Restriction) -> None:
+    await _call(cluster, "room.restrict", room, user=user, restriction=restriction)
+
+
+async def restrictions(cluster: Cluster, room: str) -> dict[str, Restriction]:
+    pages = await _all_pages(cluster, "room.restrictions", room)
+    return {it["username"]: it["restriction"] for page in pages for it in page["restrictions"]}
 
 
 async def signal(

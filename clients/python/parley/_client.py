@@ -20,7 +20,7 @@ from ._deliveries import Delivery
 from ._live_inbox import InboxCopy
 from ._locks import Hold
 from ._loop import background_loop
-from ._messages import RoomChange, RoomInfo, parse_change
+from ._messages import Restriction, RoomChange, RoomInfo, parse_change
 from ._outcomes import result_fields
 from ._requests import operation, operation_with
 from ._rooms import Listening, Membership
@@ -202,6 +202,11 @@ class BaseRoom:
         return self._membership.position
 
     @property
+    def restriction(self) -> Restriction | None:
+        """`muted` while the user is. A ban ends the room with an error instead."""
+        return self._membership.restriction
+
+    @property
     def members(self) -> list[str]:
         """The users in the room, sorted by name."""
         return list(self._membership.members)
@@ -227,6 +232,11 @@ class BaseLiveInbox:
     def unread_count(self) -> int:
         """The total of the rooms' unread messages."""
         return self._copy.unread_count
+
+    @property
+    def badge_count(self) -> int:
+        """The total of the unread messages that can still be read."""
+        return self._copy.badge_count
 
     @property
     def is_current(self) -> bool:

@@ -26,6 +26,12 @@ class ParleyError(Exception):
         #: After `send_many`, for each item: its ID, its error, or None if it was not sent.
         self.results: list[str | ParleyError | None] = []
 
+    @property
+    def reason(self) -> str | None:
+        """`banned`, `muted` or `revoked`, if that is why the user was refused."""
+        cause = (self.answer.get("answer") or self.answer).get("cause")
+        return cause if isinstance(cause, str) else None
+
     def __str__(self) -> str:
         source = " from ".join(str(part) for part in (self.status, self.node) if part)
         return f"{self.detail} ({source})" if source else self.detail

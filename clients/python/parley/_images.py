@@ -10,7 +10,8 @@ import re
 import stat
 import tempfile
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from datetime import datetime
 from pathlib import Path
 from typing import IO, Any, Protocol
 from urllib.parse import unquote
@@ -18,8 +19,8 @@ from urllib.parse import unquote
 from ._arguments import check_has_run, log
 from ._calls import call
 from ._cluster import Cluster
-from ._errors import AttemptError, ParleyError
-from ._jobs import record
+from ._errors import AttemptError, ParleyError, outdated_error
+from ._jobs import parse_time, record
 from ._requests import Answer, Parameter, build_request
 from ._retries import RetryState
 
@@ -50,6 +51,8 @@ class ImageInfo:
     #: The issuer and the user of the token that uploaded it, such as "web/ann".
     owner: str | None
     room_id: str | None
+    #: When the upload began. None if an older node has stored it.
+    uploaded_at: datetime | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True)
@@ -66,7 +69,13 @@ class Upload:
     """The caller calls `advance` until `is_done`, so progress is reported on its own thread."""
 
     def __init__(
-        self, cluster: Cluster, file: IO[bytes], name: str, room: str | None, piece_size: int
+        self,
+        cluster: Cluster,
+        file: IO[bytes],
+        name: str,
+        room: str | None,
+        user: str | None,
+        piece_size: int,
     ) -> None:
         self.id = ""
         self.done = 0
@@ -77,6 +86,7 @@ class Upload:
         self._file = file
         self._name = name
         self._room = room
+        self._user = user
         self._piece_size = piece_size
 
     @property
@@ -111,13 +121,21 @@ class Upload:
             log.warning("The name %r is not valid Unicode, and is sent as %r.", self._name, encoded)
         pairs = [f"filename {base64.b64encode(encoded).decode()}"] if encoded else []
         # A node refuses an empty ID. Leaving it out would make the attachment an ordinary image.
-        if self._room is not None:
-            pairs.append(f"parley-room {base64.b64encode(self._room.encode()).decode()}")
+        for key, value in [("parley-room", self._room), ("parley-user", self._user)]:
+            if value is not None:
+                pairs.append(f"{key} {base64.b64encode(value.encode()).decode()}")
         metadata = ",".join(pairs) or None
         request = build_request("image.begin", upload_length=self.total, upload_metadata=metadata)
         # After a lost response, start another upload. The cluster removes the empty one.
         request.is_mutation = False
-        return (await self._cluster.send(request)).header("location").rpartition("/")[2]
+        answer = await self._cluster.send(request)
+        image = answer.header("location").rpartition("/")[2]
+        # An older node makes the caller the owner, so erasing the user would miss the image.
+        if self._user is not None and "parley-owner" not in answer.headers:
+            with contextlib.suppress(ParleyError):
+                await delete(self._cluster, image)
+            raise outdated_error("uploads for a user", answer.node)
+        return image
 
     def _read(self) -> bytes:
         self._file.seek(self._start + self.done)
@@ -128,17 +146,27 @@ class Upload:
 
 @contextlib.contextmanager
 def open_upload(
-    cluster: Cluster, source: Source, name: str | None, room: str | None, piece_size: int
+    cluster: Cluster,
+    source: Source,
+    name: str | None,
+    room: str | None,
+    user: str | None,
+    piece_size: int,
 ) -> Iterator[Upload]:
     if piece_size < 1:
         raise ValueError(f"piece_size must be a number of bytes, not {piece_size}.")
     with _open(source) as file:
-        yield Upload(cluster, file, name or _name(source), room, piece_size)
+        yield Upload(cluster, file, name or _name(source), room, user, piece_size)
 
 
 @contextlib.asynccontextmanager
 async def open_async_upload(
-    cluster: Cluster, source: Any, name: str | None, room: str | None, piece_size: int
+    cluster: Cluster,
+    source: Any,
+    name: str | None,
+    room: str | None,
+    user: str | None,
+    piece_size: int,
 ) -> AsyncIterator[Upload]:
     """Also accepts async streams, and keeps blocking ones off the caller's loop."""
     name = name or _name(source)
@@ -149,7 +177,7 @@ async def open_async_upload(
                 copy.write(_as_bytes(chunk))
             copy.seek(0)
             source = copy
-        yield stack.enter_context(open_upload(cluster, source, name, room, piece_size))
+        yield stack.enter_context(open_upload(cluster, source, name, room, user, piece_size))
 
 
 @contextlib.contextmanager
@@ -251,7 +279,11 @@ async def page(
         raise ValueError("room is empty. A room has an ID only once it has been joined.")
     query: dict[str, Parameter] = {"owner": owner, "room": room, "after": after}
     answer = await call(cluster, "image.list", None, None, query)
-    return [record(ImageInfo, each) for each in answer["images"]], answer["next"]
+    images = [
+        record(ImageInfo, it, uploaded_at=parse_time(it.get("uploaded_at")))
+        for it in answer["images"]
+    ]
+    return images, answer["next"]
 
 
 async def delete(cluster: Cluster, image: str) -> None:

@@ -30,7 +30,7 @@ _Changes = dict[str, _Entry | None]
 
 
 class InboxCopy(Listening):
-    """The private rooms that list one user. Its properties are thread-safe."""
+    """The private and subscribed rooms of one user. Its properties are thread-safe."""
 
     def __init__(self, cluster: Cluster, user: str, prefix: str) -> None:
         if not isinstance(prefix, str):
@@ -57,6 +57,10 @@ class InboxCopy(Listening):
     @property
     def unread_count(self) -> int:
         return sum(entry.room.unread_count or 0 for entry in self._entries.values())
+
+    @property
+    def badge_count(self) -> int:
+        return sum(entry.room.badge_count or 0 for entry in self._entries.values())
 
     @property
     def is_current(self) -> bool:

@@ -9,6 +9,7 @@ from ._jobs import parse_time, record
 from ._requests import encode
 
 Role = Literal["reader", "poster", "editor"]
+Restriction = Literal["muted", "banned"]
 ChangeKind = Literal[
     "message",
     "edited",
@@ -130,6 +131,13 @@ class RoomInfo:
     last_message: Message | None = None
     #: The room's JSON value, if it has one.
     data: Any = field(default=None, hash=False)
+    #: The unread messages that can still be read. With older nodes, it equals `unread_count`.
+    badge_count: int | None = None
+    #: Only in an inbox: the newest message that is not deleted.
+    last_readable_message: Message | None = None
+    #: These two are about the user in a public room.
+    subscribed: bool = False
+    restriction: Restriction | None = None
 
 
 @dataclass(frozen=True)
@@ -171,6 +179,18 @@ class ReadPosition:
 
     sequence: int
     unread_count: int
+    #: The unread messages that can still be read. With older nodes, it equals `unread_count`.
+    badge_count: int = field(default=0, compare=False)
+
+
+@dataclass(frozen=True)
+class Subscriber:
+    """A subscriber of a public room, and how far they have read it."""
+
+    username: str
+    read_sequence: int
+    unread_count: int
+    badge_count: int
 
 
 def parse_message(data: dict[str, Any], gap: bool = False) -> Message:
@@ -205,7 +225,8 @@ def parse_users_change(data: dict[str, Any]) -> Event:
 
 
 def parse_position(data: dict[str, Any]) -> ReadPosition:
-    return ReadPosition(data["read_sequence_number"], data["unread_count"])
+    unread = data["unread_count"]
+    return ReadPosition(data["read_sequence_number"], unread, data.get("badge_count", unread))
 
 
 def parse_change(data: dict[str, Any], group: str | None) -> RoomChange | None:
@@ -222,6 +243,7 @@ def parse_change(data: dict[str, Any], group: str | None) -> RoomChange | None:
 
 def parse_room(data: dict[str, Any]) -> RoomInfo:
     last = data.get("last_message")
+    readable = data.get("last_readable_message", last)
     return RoomInfo(
         id=data["room_id"],
         name=data["room_name"],
@@ -237,6 +259,10 @@ def parse_room(data: dict[str, Any]) -> RoomInfo:
         closed=data.get("closed", False),
         role=data.get("role", "editor"),
         last_message=parse_message(last) if last else None,
+        last_readable_message=parse_message(readable) if readable else None,
+        badge_count=data.get("badge_count", data.get("unread_count")),
+        subscribed=data.get("subscribed", False),
+        restriction=data.get("restriction"),
         data=data.get("data"),
     )
 

@@ -132,6 +132,9 @@ def raise_if_retryable(answer: Answer, request: Request, has_waited: bool = Fals
         )
     if request.job and not request.job.is_released and answer.problem.get("limit") in ROOM_LIMITS:
         raise NoRoom(answer.error())
+    # One user's excess must not pile up in the backend that relays it.
+    if status == 429 and answer.problem.get("limit") == "user_rate":
+        return answer
     is_rate_limited = status == 429 and answer.problem.get("title") in ("RATE_LIMITED", None)
     if status not in (408, 500, 502, 503, 504) and not is_rate_limited:
         return answer

@@ -10,6 +10,7 @@ from ._cluster import Cluster
 from ._errors import AttemptError, ParleyError, outdated_error
 from ._messages import (
     Event,
+    Restriction,
     RoomInfo,
     check_data,
     parse_message,
@@ -44,10 +45,17 @@ async def _discover(chat: ChatConnection, retry: RetryState, **filters: object) 
         answer = await chat.request("discover_rooms", query, retry.remaining)
         if answer.get("outdated"):
             raise AttemptError("it has no leader", status=503)
+        if answer.get("cause"):
+            raise _removal(query["username"], query["name"], answer)
         rooms += map(parse_room, answer["rooms"])
         if answer.get("next") is None:
             return rooms
         query["after"] = answer["next"]
+
+
+def _removal(user: str, room: str, data: Data) -> ParleyError:
+    detail = f"{user!r} has been {data.get('cause', 'removed')} from the room {room!r}."
+    return ParleyError(detail, 403, answer=data)
 
 
 class Start(NamedTuple):
@@ -97,6 +105,7 @@ class Membership(Subscription):
         self.id = ""
         self.user = user
         self.members: list[str] = []
+        self.restriction: Restriction | None = None
         self._name = name
         self._is_watching = watch
         self._may_create = create and not watch
@@ -235,13 +244,14 @@ class Membership(Subscription):
                 self._buffer(parse_users_change(data))
             case "join_room_success" | "watch_room_success":
                 self._on_joined(data)
+            case "restriction_changed":
+                self.restriction = data.get("restriction")
             case "member_joined":
                 self._on_members({*self.members, data["username"]})
             case "member_left" if not is_ours:
                 self._on_members({*self.members} - {data["username"]})
             case "member_left" | "watch_ended" if data.get("reason") == "Removed":
-                detail = f"{self.user!r} has been removed from the room {self._name!r}."
-                self._failure = ParleyError(detail, 403)
+                self._failure = _removal(self.user, self._name, data)
                 self._notify()
             # After a deletion, the join fails, which reports it to the caller.
             case "member_left" | "watch_ended" | "room_deleted":
@@ -255,6 +265,7 @@ class Membership(Subscription):
         self._position = {"since": data["history_from"] - 1, "epoch": epoch, "revision": revision}
         self.position = self.position or self._format_position(self.id)
         self._is_current = "revision" in data
+        self.restriction = data.get("restriction")
         self._has_gap |= not data["history_complete"]
         self._is_dropping = self._must_join = False
         if self._has_room():

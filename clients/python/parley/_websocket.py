@@ -166,9 +166,13 @@ class ChatConnection:
         status = STATUSES.get(code or "", 400)
         if detail.startswith(_UNKNOWN_TYPE):
             raise outdated_error(kind, str(self.node))
+        if status == 401 and kind != "authenticate" and self._token:
+            # The next connection gets a new token, or reports why this one is refused.
+            self.close(detail)
+            raise AttemptError(detail, status=status)
         if code == "NOT_MEMBER":
             raise NotMember(detail, status=status)
-        if status in (503, 504) or code == "RATE_LIMITED":
+        if status in (503, 504) or (code == "RATE_LIMITED" and data.get("limit") != "user_rate"):
             pause = 1 if status == 429 else 0
             raise AttemptError(detail, in_doubt=status == 504, status=status, retry_after=pause)
         raise (Full if status in (429, 507) else ParleyError)(detail, status, str(self.node), data)

@@ -10,14 +10,17 @@ import { Parley, PermanentError } from "../../javascript/index.js";
 
 const KINDS = ["Unavailable", "OutcomeUnknown", "Conflict", "Locked", "LeaseLost", "Full"];
 
-const { timeout, tokens, addresses } = JSON.parse(process.argv[2]);
-const token = tokens && (() => (tokens.length > 1 ? tokens.shift() : tokens[0]));
+const { timeout, tokens, reuse, addresses } = JSON.parse(process.argv[2]);
+let fetches = 0;
+const token = tokens && (() => tokens[Math.min(fetches++, tokens.length - 1)]);
 /** @type {import("../../javascript/index.js").Room} */
 let room;
 /** @type {AsyncIterator<import("../../javascript/index.js").Message>} */
 let messages;
 /** @type {AsyncIterator<Json>} */
 let signals;
+/** @type {import("../../javascript/index.js").LiveInbox} */
+let inbox;
 
 /** @param {unknown} value */
 const print = (value) => console.log(JSON.stringify(value));
@@ -178,6 +181,20 @@ const commands = {
     const states = rooms.map((room) => [room.id, room.unreadCount, room.role, room.closed]);
     return { rooms: states, last: rooms.map(({ lastMessage }) => lastMessage?.content), next };
   },
+  change_user: ({ chat }, { method, room, user }) => Reflect.get(chat, method)(room, user),
+  subscribers: async ({ chat }, { room }) => (await all(chat.subscribers(room)))
+    .map((each) => [each.username, each.readSequence, each.unreadCount, each.badgeCount]),
+  restrictions: ({ chat }, { room }) => chat.restrictions(room).then(Object.fromEntries),
+  restriction: () => Promise.resolve(room.restriction),
+  follow: ({ chat }, { user }) => (inbox = chat.liveInbox(user)).ready(),
+  async badges() {
+    await inbox.ready();
+    const entries = inbox.rooms.map((it) =>
+      [it.unreadCount, it.lastReadableMessage?.content, !!it.subscribed, it.restriction]);
+    return [inbox.badgeCount, ...entries];
+  },
+  inbox_end: () => all(inbox),
+  fetches: () => Promise.resolve(fetches),
   listen(parley, { user }) {
     const stream = parley.chat.signals(user, { readPositions: true });
     signals = stream[Symbol.asyncIterator]();
@@ -187,8 +204,10 @@ const commands = {
     const { kind, name, roomId, readSequence, unreadCount } = (await signals.next()).value;
     return kind === "read" ? [roomId, readSequence, unreadCount] : name;
   },
-  upload: (parley, { text, name, room }) =>
-    parley.upload(new TextEncoder().encode(text), { name, room }),
+  upload: (parley, { text, name, room, user }) =>
+    parley.upload(new TextEncoder().encode(text), { name, room, user }),
+  upload_times: async (parley, { owner }) =>
+    (await all(parley.images({ owner }))).map(({ uploadedAt = null }) => seconds(uploadedAt)),
   async download_file(parley, { id }) {
     const { name, type, content } = await parley.downloadFile(id);
     return [name, type, new TextDecoder().decode(content)];
@@ -205,11 +224,11 @@ let client;
 for await (const line of createInterface({ input: process.stdin })) {
   const command = JSON.parse(line);
   try {
-    client ??= new Parley(addresses, { timeout, token });
+    client ??= new Parley(addresses, { timeout, token, reuseToken: reuse });
     print({ ok: await commands[command.do](client, command) ?? null });
   } catch (error) {
-    const { name, status = null, message } = /** @type {Json} */ (error);
-    print({ error: KINDS.includes(name) ? name : "other", status, detail: message });
+    const { name, status = null, reason = null, message } = /** @type {Json} */ (error);
+    print({ error: KINDS.includes(name) ? name : "other", status, reason, detail: message });
   }
 }
 await client?.close();

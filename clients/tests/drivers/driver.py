@@ -1,21 +1,23 @@
 """The Python library's driver for the shared tests. driving.py describes the protocol."""
 
 import functools
-import itertools
 import json
 import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import astuple
 from datetime import UTC, datetime
 from typing import Any
 
 from parley import (
     Job,
     JobInfo,
+    LiveInbox,
     Parley,
     ParleyError,
     PermanentError,
     Room,
+    RoomInfo,
     Schedule,
     Signals,
     Source,
@@ -24,14 +26,20 @@ from parley import (
 options = json.loads(sys.argv[1])
 rooms: list[Room] = []
 streams: list[Signals] = []
+inboxes: list[LiveInbox] = []
+fetched: list[str] = []
 
 
 @functools.cache
 def client() -> Parley:
     if not (tokens := options.get("tokens")):
         return Parley(options.get("addresses"), timeout=options["timeout"])
-    endless = itertools.chain(tokens, itertools.repeat(tokens[-1]))
-    return Parley(timeout=options["timeout"], token=lambda: next(endless))
+
+    def fetch() -> str:
+        fetched.append(tokens[min(len(fetched), len(tokens) - 1)])
+        return fetched[-1]
+
+    return Parley(timeout=options["timeout"], token=fetch)
 
 
 def emit(**fields: object) -> None:
@@ -90,6 +98,11 @@ def describe_schedule(schedule: Schedule) -> object:
 
 def describe_source(source: Source) -> object:
     return [source.rooms, source.events, source.time_limit, source.jobs, source.skipped]
+
+
+def describe_entry(room: RoomInfo) -> object:
+    last = room.last_readable_message
+    return [room.unread_count, last and last.content, room.subscribed, room.restriction]
 
 
 def run_on_queue(parley: Parley, queue: str, command: dict[str, Any]) -> object:
@@ -171,6 +184,21 @@ def run_in_chat(parley: Parley, command: dict[str, Any]) -> object:
             last = [each.last_message and each.last_message.content for each in page.rooms]
             states = [[each.id, each.unread_count, each.role, each.closed] for each in page.rooms]
             return {"rooms": states, "last": last, "next": page.next}
+        case {"do": "change_user", "method": method, "room": room, "user": user}:
+            getattr(chat, method)(room, user)
+        case {"do": "subscribers", "room": room}:
+            return [astuple(each) for each in chat.subscribers(room)]
+        case {"do": "restrictions", "room": room}:
+            return chat.restrictions(room)
+        case {"do": "restriction"}:
+            return rooms[-1].restriction
+        case {"do": "follow", "user": user}:
+            inboxes.append(chat.live_inbox(user))
+        case {"do": "badges"}:
+            inboxes[-1].ready()
+            return [inboxes[-1].badge_count, *map(describe_entry, inboxes[-1].rooms)]
+        case {"do": "inbox_end"}:
+            list(inboxes[-1])
         case {"do": "listen", "user": user}:
             streams.append(chat.signals(user, read_positions=True))
         case {"do": "heard"}:
@@ -204,6 +232,8 @@ def run(parley: Parley, command: dict[str, Any]) -> object:
         case {"do": "join", "room": name, "user": user}:
             options = {key: command[key] for key in command.keys() - {"do", "room", "user"}}
             rooms.append(parley.room(name, user, **options))
+        case {"do": "fetches"}:
+            return len(fetched)
         case {"do": "position"}:
             return rooms[-1].position
         case {"do": "event"}:
@@ -217,7 +247,10 @@ def run(parley: Parley, command: dict[str, Any]) -> object:
         case {"do": "rooms"}:
             return [room.name for room in parley.rooms()]
         case {"do": "upload", "text": text}:
-            return parley.upload(text.encode(), command.get("name"), room=command.get("room"))
+            name, room, user = map(command.get, ["name", "room", "user"])
+            return parley.upload(text.encode(), name, room=room, user=user)
+        case {"do": "upload_times", "owner": owner}:
+            return [i.uploaded_at and i.uploaded_at.timestamp() for i in parley.images(owner)]
         case {"do": "download", "id": image}:
             return parley.download(image).decode()
         case {"do": "download_file", "id": image}:
@@ -236,4 +269,5 @@ for line in sys.stdin:
     except Exception as error:
         is_specific = type(error) in ParleyError.__subclasses__()
         kind = type(error).__name__ if is_specific else "other"
-        emit(error=kind, status=getattr(error, "status", None), detail=str(error))
+        facts = {name: getattr(error, name, None) for name in ["status", "reason"]}
+        emit(error=kind, **facts, detail=str(error))

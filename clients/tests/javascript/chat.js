@@ -63,7 +63,8 @@ export async function aRoomShowsChangesSignalsAndMembers() {
     await Promise.all([ann.history({ limit: 1 }), ann.history({ before: 2 })]);
   assert.deepEqual([newest.messages[0].deleted, newest.hasMore, hasMore], [true, true, false]);
   assert.deepEqual([first.content, first.data, first.revision], ["uno", { tags: ["a"] }, 1]);
-  assert.deepEqual(await ann.markRead(1), { readSequence: 1, lastSequence: 2, unreadCount: 1 });
+  const position = { readSequence: 1, lastSequence: 2, unreadCount: 1, badgeCount: 0 };
+  assert.deepEqual(await ann.markRead(1), position);
   ann.close();
   assert.deepEqual(await events(watcher, 1), ["left ann"]);
 }

@@ -126,6 +126,30 @@ export async function tokensAreSentAndRenewed() {
   assert.deepEqual([ann.state, changes], ["joined", 1]);
 }
 
+export async function aFunctionIsToldOnlyIfItRepeatsARefusedToken() {
+  const valid = process.env.PARLEY_ACCESS;
+  /** @type {unknown} */
+  let cached = "a.b.c";
+  let fetches = 0;
+  const parley = connect(undefined, {
+    async token(wasRefused = false) {
+      if (wasRefused) cached = undefined;
+      if (!cached) fetches += 1;
+      return String(await (cached ??= control("token", "--user", "a", "--write", "*")));
+    },
+  });
+  const reads = Array.from({ length: 20 }, () => parley.cache.get(name));
+  await Promise.all([...reads, parley.room(name, { user: "a" }).joined()]);
+  assert.equal(fetches, 1);
+
+  // The parameters of these two mean something else.
+  const tokens = ["a.b.c", valid];
+  await connect(undefined, { token: (list = tokens) => list.shift() }).cache.get(name);
+  const token = (user = "ann") => user === "ann" ? "a.b.c" : valid;
+  const error = await fails(connect(undefined, { token }).cache.get(name), "ParleyError");
+  assert.equal(error.status, 401);
+}
+
 export async function httpsTrustsTheNamedAuthority() {
   const directory = await control("certificate");
   const [key, cert] = await Promise.all(["key", "cert"].map((f) => readFile(`${directory}/${f}`)));

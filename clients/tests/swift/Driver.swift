@@ -16,7 +16,7 @@ func drive(options text: String) async throws {
             let kind = failure.flatMap { $0.kind == .other ? nil : $0.kind.rawValue } ?? "other"
             emit([
                 "error": .string(kind), "status": failure?.status.map(JSON.int) ?? .null,
-                "detail": "\(error)",
+                "reason": json(failure?.reason), "detail": "\(error)",
             ])
         }
     }
@@ -25,25 +25,27 @@ func drive(options text: String) async throws {
 
 func emit(_ line: JSON) { FileHandle.standardOutput.write(Data("\(line)\n".utf8)) }
 
+private let tokenFetches = Mutex(0)
+
 private func makeClient(_ options: JSON) -> Parley {
     let timeout = options["timeout"].double ?? 30
     guard let tokens = options["tokens"].array else {
         return Parley(options["addresses"].string, timeout: timeout)
     }
-    let calls = Mutex(0)
     return Parley(
         token: {
-            calls.withLock { count in
+            tokenFetches.withLock { count in
                 count += 1
                 return tokens[min(count, tokens.count) - 1].string!
             }
-        }, timeout: timeout)
+        }, reuseToken: options["reuse"] == true, timeout: timeout)
 }
 
 private struct Driver {
     let parley: Parley
     var room: Parley.Room?
     var signals: Parley.Signals?
+    var inbox: Parley.LiveInbox?
 
     private func nextEvent() async throws -> JSON {
         func describe(_ kind: JSON, _ message: Parley.Message) -> JSON {
@@ -98,7 +100,12 @@ private struct Driver {
             return .string(
                 try await parley.upload(
                     Data(string("text").utf8), name: command["name"].string,
-                    room: command["room"].string))
+                    room: command["room"].string, user: command["user"].string))
+        case "upload_times":
+            return try await collect(parley.images(owner: string("owner"))) {
+                json($0.uploadedAt?.timeIntervalSince1970)
+            }
+        case "fetches": return .int(tokenFetches.withLock { $0 })
         case "download":
             return .string(String(decoding: try await parley.download(string("id")), as: UTF8.self))
         case "download_file":
@@ -154,6 +161,42 @@ private struct Driver {
             let signal = try await signals!.makeAsyncIterator().next()!
             guard let moved = signal.position else { return json(signal.name) }
             return [json(moved.roomID), json(moved.sequence), json(moved.unreadCount)]
+        default: return try await runInPublicRoom(command)
+        }
+        return .null
+    }
+
+    private mutating func runInPublicRoom(_ command: JSON) async throws -> JSON {
+        let (id, user) = (command["room"].string ?? "", command["user"].string ?? "")
+        let chat = parley.chat
+        switch command["method"].string ?? command["do"].string! {
+        case "subscribe": try await chat.subscribe(id, user)
+        case "unsubscribe": try await chat.unsubscribe(id, user)
+        case "mute": try await chat.mute(id, user)
+        case "ban": try await chat.ban(id, user)
+        case "unrestrict": try await chat.unrestrict(id, user)
+        case "subscribers":
+            return try await collect(chat.subscribers(id)) {
+                [
+                    json($0.username), json($0.readSequence), json($0.unreadCount),
+                    json($0.badgeCount),
+                ]
+            }
+        case "restrictions": return json(try await chat.restrictions(id).mapValues(\.rawValue))
+        case "restriction": return json(await room!.restriction?.rawValue)
+        case "follow":
+            inbox = chat.liveInbox(user: user)
+            try await inbox!.ready()
+        case "badges":
+            try await inbox!.ready()
+            let entries: [JSON] = await inbox!.rooms.map {
+                [
+                    json($0.unreadCount), json($0.lastReadableMessage?.content),
+                    json($0.subscribed), json($0.restriction?.rawValue),
+                ]
+            }
+            return .array([json(await inbox!.badgeCount)] + entries)
+        case "inbox_end": for try await _ in inbox! {}
         case let other: fatalError("unknown command \(other)")
         }
         return .null

@@ -43,7 +43,8 @@ extension Parley.Answer {
     var isTemporary: Bool {
         if isForeign { return true }
         guard status == 429 else { return [408, 500, 502, 503, 504].contains(status) }
-        return problem.title == "RATE_LIMITED"
+        // One user's excess must not pile up in the backend that relays it.
+        return problem.title == "RATE_LIMITED" && json["limit"] != "user_rate"
     }
 
     /// Only meaningful if `isTemporary`.
@@ -72,7 +73,8 @@ extension Parley.Answer {
             case 429, 507: .full
             default: .other
             }
-        return ParleyError(problem.detail, kind: kind, status: status, node: node)
+        return ParleyError(
+            problem.detail, kind: kind, status: status, node: node, reason: json["cause"].string)
     }
 
     /// `index` is the failed operation's index in the caller's array.
@@ -82,7 +84,7 @@ extension Parley.Answer {
         return ParleyError(
             "Operation \(index) failed, so none was applied: \(cause)",
             kind: [429, 507].contains(answer["status"].int) ? .full : .conflict, status: status,
-            node: node)
+            node: node, reason: answer["cause"].string)
     }
 
     /// Throws unless the response is a success or has one of these statuses.

@@ -11,12 +11,15 @@ extension Parley {
         /// The issuer and the user of the token that uploaded it, such as "web/ann".
         public let owner: String?
         public let roomID: String?
+        /// When the upload began. Nil if an older node has stored it.
+        public let uploadedAt: Date?
 
         fileprivate init?(_ json: JSON) {
             guard let id = json["id"].string else { return nil }
             (self.id, name, length) = (id, json["name"].string ?? "", json["length"].int ?? 0)
             complete = json["complete"] == true
             (owner, roomID) = (json["owner"].string, json["room_id"].string)
+            uploadedAt = Date(rfc3339: json["uploaded_at"].string)
         }
     }
 
@@ -44,18 +47,20 @@ extension Parley {
     /// - Parameters:
     ///   - name: its extension determines the image's `Content-Type`. Defaults to the file name.
     ///   - room: a room's ID. Its readers may download the image, which is deleted with it.
+    ///   - user: for a backend, the user who will own the image.
     ///   - pieceSize: how many bytes are read and sent at a time.
     ///   - progress: receives the number of durable bytes, and the total.
     @discardableResult
     public func upload(
-        _ path: String, name: String? = nil, room: String? = nil, pieceSize: Int = 4 << 20,
+        _ path: String, name: String? = nil, room: String? = nil, user: String? = nil,
+        pieceSize: Int = 4 << 20,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String {
         let url = URL(fileURLWithPath: path)
         let file = try FileHandle(forReadingFrom: url)
         defer { try? file.close() }
         return try await upload(
-            file, name: name ?? url.lastPathComponent, room: room, pieceSize: pieceSize,
+            file, name: name ?? url.lastPathComponent, room: room, user: user, pieceSize: pieceSize,
             progress: progress)
     }
 
@@ -64,7 +69,8 @@ extension Parley {
     /// A pipe or a socket is first copied to a temporary file. Reading it blocks the task's thread.
     @discardableResult
     public func upload(
-        _ file: FileHandle, name: String? = nil, room: String? = nil, pieceSize: Int = 4 << 20,
+        _ file: FileHandle, name: String? = nil, room: String? = nil, user: String? = nil,
+        pieceSize: Int = 4 << 20,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String {
         var source = file
@@ -78,7 +84,7 @@ extension Parley {
         }
         let start = try source.offset()
         let total = Int(max(start, try source.seekToEnd()) - start)
-        return try await upload(total, name, room, pieceSize, progress) { range in
+        return try await upload(total, name, room, user, pieceSize, progress) { range in
             try source.seek(toOffset: start + UInt64(range.lowerBound))
             guard let piece = try source.read(upToCount: range.count), piece.count == range.count
             else { throw ParleyError("\(name ?? "The file") was truncated during the upload.") }
@@ -94,6 +100,7 @@ extension Parley {
     @discardableResult
     public func upload<Chunks: AsyncSequence>(
         _ chunks: Chunks, length: Int? = nil, name: String? = nil, room: String? = nil,
+        user: String? = nil,
         pieceSize: Int = 4 << 20,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String where Chunks.Element == Data {
@@ -104,13 +111,13 @@ extension Parley {
             try Task.checkCancellation()
             try file.seek(toOffset: 0)
             return try await upload(
-                file, name: name, room: room, pieceSize: pieceSize, progress: progress)
+                file, name: name, room: room, user: user, pieceSize: pieceSize, progress: progress)
         }
         guard length >= 0 else { throw ParleyError("length must be at least 0.") }
         var pieces = StreamPieces(chunks.makeAsyncIterator(), length: length)
         // An empty upload is complete as soon as it is created, so check the stream first.
         if length == 0 { _ = try await pieces.read(0..<0) }
-        return try await upload(length, name, room, pieceSize, progress) {
+        return try await upload(length, name, room, user, pieceSize, progress) {
             try await pieces.read($0)
         }
     }
@@ -118,10 +125,11 @@ extension Parley {
     /// Uploads bytes from memory.
     @discardableResult
     public func upload(
-        _ bytes: Data, name: String? = nil, room: String? = nil, pieceSize: Int = 4 << 20,
+        _ bytes: Data, name: String? = nil, room: String? = nil, user: String? = nil,
+        pieceSize: Int = 4 << 20,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String {
-        try await upload(bytes.count, name, room, pieceSize, progress) {
+        try await upload(bytes.count, name, room, user, pieceSize, progress) {
             bytes.dropFirst($0.lowerBound).prefix($0.count)
         }
     }
@@ -170,12 +178,12 @@ extension Parley {
     }
 
     private func upload(
-        _ total: Int, _ name: String?, _ room: String?, _ pieceSize: Int,
+        _ total: Int, _ name: String?, _ room: String?, _ user: String?, _ pieceSize: Int,
         _ progress: (Int, Int) -> Void,
         read: (Range<Int>) async throws -> Data
     ) async throws -> String {
         guard pieceSize > 0 else { throw ParleyError("pieceSize must be greater than 0.") }
-        let id = try await begin(total, name, room)
+        let id = try await begin(total, name, room, user)
         progress(0, total)
         var (done, deadline, backoff) = (0, now() + cluster.timeout, Backoff())
         while done < total {
@@ -209,15 +217,24 @@ extension Parley {
     }
 
     /// Safe to retry: the cluster removes abandoned uploads.
-    private func begin(_ total: Int, _ name: String?, _ room: String?) async throws -> String {
-        let pairs = [("filename", name == "" ? nil : name), ("parley-room", room)].compactMap {
+    private func begin(_ total: Int, _ name: String?, _ room: String?, _ user: String?) async throws
+        -> String
+    {
+        let name = name == "" ? nil : name
+        let pairs = [("filename", name), ("parley-room", room), ("parley-user", user)].compactMap {
             key, value in value.map { "\(key) \(Data($0.utf8).base64EncodedString())" }
         }
         let metadata = pairs.isEmpty ? nil : pairs.joined(separator: ",")
         let request = try Request(
             "image.begin", nil, ["Upload-Length": total, "Upload-Metadata": metadata])
         let answer = try await cluster.perform(request).checked()
-        return String(try answer.required(answer.headers["location"]?.split(separator: "/").last))
+        let id = String(try answer.required(answer.headers["location"]?.split(separator: "/").last))
+        // An older node makes the caller the owner, so erasing the user would miss the image.
+        guard user != nil, answer.headers["parley-owner"] == nil else { return id }
+        try? await deleteImage(id)
+        throw ParleyError(
+            "This node is too old for uploads for a user: update the cluster.", status: 501,
+            node: answer.node)
     }
 
     /// Returns the new upload offset, and the error if the piece was not accepted.

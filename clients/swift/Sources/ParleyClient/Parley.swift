@@ -39,14 +39,16 @@ public struct Parley: Sendable {
         self.init(nodes, source, timeout, ca, batching, log)
     }
 
-    /// Takes a function for tokens that expire. It is called before every attempt, so it should
-    /// cache its token. After a 401 it is called once more.
+    /// Takes a function for tokens that expire. After a 401 it is called once more.
+    ///
+    /// - Parameter reuseToken: keeps the token until it is refused, or an open WebSocket must renew
+    ///   it. Otherwise the function is called before every attempt.
     public init(
         _ nodes: String? = nil, token: @escaping @Sendable () async throws -> String,
-        timeout: Double = 30, ca: String? = nil, batching: Bool = true,
+        reuseToken: Bool = false, timeout: Double = 30, ca: String? = nil, batching: Bool = true,
         log: (@Sendable (String) -> Void)? = nil
     ) {
-        self.init(nodes, .function(token), timeout, ca, batching, log)
+        self.init(nodes, .function(token, isReused: reuseToken), timeout, ca, batching, log)
     }
 
     public init(
@@ -59,10 +61,12 @@ public struct Parley: Sendable {
 
     public init(
         _ nodes: [String], token: @escaping @Sendable () async throws -> String,
-        timeout: Double = 30, ca: String? = nil, batching: Bool = true,
+        reuseToken: Bool = false, timeout: Double = 30, ca: String? = nil, batching: Bool = true,
         log: (@Sendable (String) -> Void)? = nil
     ) {
-        self.init(nodes.joined(separator: ","), .function(token), timeout, ca, batching, log)
+        self.init(
+            nodes.joined(separator: ","), .function(token, isReused: reuseToken), timeout, ca,
+            batching, log)
     }
 
     private init(

@@ -28,6 +28,8 @@ public struct ParleyError: Error, Sendable, CustomStringConvertible, LocalizedEr
     public let status: Int?
     /// The human-readable cause.
     public internal(set) var detail: String
+    /// "banned", "muted" or "revoked", if that is why the user was refused.
+    public let reason: String?
     /// The URL of the node that was tried last.
     public let node: String?
     /// After `sendMany`: the ID or the error of each item, or nil for one that was not sent.
@@ -35,7 +37,11 @@ public struct ParleyError: Error, Sendable, CustomStringConvertible, LocalizedEr
     /// The node can still serve the other rooms of its connection.
     var concernsOneRoom = false
 
-    init(_ detail: String, kind: Kind = .other, status: Int? = nil, node: String? = nil) {
+    init(
+        _ detail: String, kind: Kind = .other, status: Int? = nil, node: String? = nil,
+        reason: String? = nil
+    ) {
+        self.reason = reason
         (self.kind, self.status, self.detail, self.node) = (kind, status, detail, node)
     }
 

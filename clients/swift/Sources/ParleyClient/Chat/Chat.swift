@@ -51,7 +51,7 @@ extension Parley {
 
         /// A page of the user's rooms, each with its last message and unread count.
         ///
-        /// `listed` selects only the private rooms that list the user.
+        /// `listed` selects only the user's private and subscribed rooms.
         public func inbox(
             user: String, prefix: String? = nil, limit: Int? = nil, after: String? = nil,
             listed: Bool = false
@@ -203,6 +203,48 @@ extension Parley {
         /// Also ends the delivery of the room's messages to this user.
         public func removeUser(_ room: String, _ user: String) async throws {
             try await change("room.removeUser", room, ["user": user])
+        }
+
+        /// Adds a public room to the user's live inbox. A new subscriber's badge starts at zero.
+        public func subscribe(_ room: String, _ user: String) async throws {
+            try await change("room.subscribe", room, ["user": user])
+        }
+
+        public func unsubscribe(_ room: String, _ user: String) async throws {
+            try await change("room.unsubscribe", room, ["user": user])
+        }
+
+        /// For moderators.
+        public func subscribers(_ room: String) -> Listing<Subscriber> {
+            Listing {
+                try await read("room.subscribers", room, ["after": $0])
+                    .page("subscribers", Subscriber.init)
+            }
+        }
+
+        /// Lets a user only read a public room. It replaces a ban.
+        public func mute(_ room: String, _ user: String) async throws {
+            try await change("room.restrict", room, ["user": user, "restriction": "muted"])
+        }
+
+        /// Excludes a user from a public room at once, and ends their subscription.
+        public func ban(_ room: String, _ user: String) async throws {
+            try await change("room.restrict", room, ["user": user, "restriction": "banned"])
+        }
+
+        /// Lifts a mute or a ban.
+        public func unrestrict(_ room: String, _ user: String) async throws {
+            try await change("room.unrestrict", room, ["user": user])
+        }
+
+        /// The muted and banned users of a public room.
+        public func restrictions(_ room: String) async throws -> [String: Restriction] {
+            let entries = Listing<JSON> {
+                try await read("room.restrictions", room, ["after": $0]).page("restrictions") { $0 }
+            }
+            return try await entries.reduce(into: [:]) {
+                $0[$1["username"].string ?? ""] = $1["restriction"].string.flatMap(Restriction.init)
+            }
         }
 
         /// Sends a signal to everybody in a room, at most once.

@@ -160,6 +160,9 @@ extension ChatChannel {
                 "discover_rooms", fields, for: "global_rooms_list", until: deadline
             ).data
             guard page.outdated != true else { throw ConnectionError("the node has no leader") }
+            if let name, let user, page.cause != nil {
+                throw page.removal(of: user, from: name, at: node.address.url)
+            }
             rooms += page.rooms ?? []
             cursor = page.next ?? .null
         } while cursor != .null

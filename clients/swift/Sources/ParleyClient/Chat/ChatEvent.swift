@@ -34,11 +34,21 @@ struct ChatEvent: Decodable {
         var toUser: String?
         var readSequenceNumber: Int?
         var unreadCount: Int?
+        var badgeCount: Int?
+        var restriction: String?
         var reason: String?
+        var cause: String?
+        var limit: JSON?
         var expiresIn: Double?
         var errorCode: String?
         var error: String?
         var message: String?
+
+        /// The error for a message that tells of a removal or a ban.
+        func removal(of user: String, from room: String, at node: String) -> ParleyError {
+            let detail = "\(user) was \(cause ?? "removed") from the room \(room)."
+            return ParleyError(detail, status: 403, node: node, reason: cause)
+        }
     }
 
     /// `null` if `JSON` cannot represent it, such as 1e999. Otherwise one message would end the
@@ -69,7 +79,10 @@ struct ChatEvent: Decodable {
     var isRefusal: Bool { data.errorCode != nil || type == "error" }
 
     /// The node is healthy, but wants the client to slow down.
-    var isThrottled: Bool { data.errorCode == "RATE_LIMITED" || data.errorCode == "OVERLOADED" }
+    var isThrottled: Bool {
+        data.errorCode == "RATE_LIMITED" && data.limit != "user_rate"
+            || data.errorCode == "OVERLOADED"
+    }
 
     func error(from node: Node) -> ParleyError {
         let status = errorStatuses[data.errorCode ?? ""] ?? 400
@@ -82,7 +95,8 @@ struct ChatEvent: Decodable {
             default: .other
             }
         let detail = data.error ?? data.message ?? data.errorCode ?? type
-        var error = ParleyError(detail, kind: kind, status: status, node: node.address.url)
+        var error = ParleyError(
+            detail, kind: kind, status: status, node: node.address.url, reason: data.cause)
         error.concernsOneRoom = data.errorCode == "ADMIN_NODE_UNAVAILABLE"
         return error
     }

@@ -17,6 +17,8 @@ final class ChatLink {
     var channels: [ChatChannel] = []
     private let cluster: Cluster
     private let socket: WebSocket
+    /// The one that was sent last.
+    private var token: String
     private var authentication: Task<Void, any Error>?
     private var tasks: [Task<Void, any Error>] = []
     /// Responses do not identify their requests, so these are sent one at a time.
@@ -26,7 +28,7 @@ final class ChatLink {
     /// Connects and authenticates. The link closes when its last channel is removed.
     init(_ cluster: Cluster, _ node: Node, _ retry: RetryState) async throws {
         (self.cluster, self.node) = (cluster, node)
-        let token = try await cluster.token(until: retry.deadline)
+        token = try await cluster.token(until: retry.deadline)
         // A frozen node still accepts connections. If all nodes time out, assume a slow network.
         let deadline = min(retry.deadline, now() + (retry.hasTriedAll ? 5 : 3.5))
         let connection = try await node.connect(until: deadline)
@@ -139,6 +141,7 @@ final class ChatLink {
     }
 
     private func dispatch(_ event: ChatEvent) {
+        if event.data.errorCode == "UNAUTHENTICATED" { cluster.onRefused(token) }
         if event.type == "authenticated", let expiresIn = event.data.expiresIn {
             authenticate(before: now() + expiresIn)
         }
@@ -170,9 +173,11 @@ final class ChatLink {
         authentication = spawn { [self] in
             while true {
                 try await AsyncCondition().sleep(until: now() + max(1, (end - now()) / 2))
-                guard let token = try? await cluster.token(until: now() + cluster.timeout) else {
+                let deadline = now() + cluster.timeout
+                guard let fresh = try? await cluster.token(until: deadline, replacing: token) else {
                     continue
                 }
+                token = fresh
                 try post("authenticate", ["token": .string(token)])
             }
         }

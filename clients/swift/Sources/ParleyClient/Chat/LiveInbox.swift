@@ -1,5 +1,5 @@
 extension Parley {
-    /// The private rooms that list a user, kept current without watching each of them.
+    /// A user's private and subscribed rooms, kept current without watching each of them.
     ///
     /// It fails over as a `Room` does, and reloads after each reconnection. Iteration yields the
     /// newest state after each change, and skips those that you were too slow for. It ends after
@@ -14,6 +14,8 @@ extension Parley {
 
             /// The total of all rooms.
             public var unreadCount: Int { rooms.reduce(0) { $0 + ($1.unreadCount ?? 0) } }
+            /// The same without the messages that can no longer be read.
+            public var badgeCount: Int { rooms.reduce(0) { $0 + ($1.badgeCount ?? 0) } }
         }
 
         /// Starts with the present state, once there is one. Iterators are independent.
@@ -43,6 +45,7 @@ extension Parley {
 
         public var rooms: [RoomSummary] { get async { await replica.state.rooms } }
         public var unreadCount: Int { get async { await replica.state.unreadCount } }
+        public var badgeCount: Int { get async { await replica.state.badgeCount } }
         public var isCurrent: Bool { get async { await replica.isCurrent } }
 
         /// Returns once the inbox is current. Throws `unavailable` after the client's `timeout`.
@@ -57,7 +60,7 @@ extension Parley {
 }
 
 extension Parley.Chat {
-    /// Starts to follow the user's private rooms whose names begin with `prefix`.
+    /// Starts to follow the user's private and subscribed rooms whose names begin with `prefix`.
     public func liveInbox(user: String, prefix: String = "") -> Parley.LiveInbox {
         Parley.LiveInbox(InboxReplica(cluster, user: user, prefix: prefix))
     }

@@ -28,6 +28,7 @@ final class Membership {
     private var buffer: EventBuffer
     private var roomID: String?
     private var members: [String] = []
+    private(set) var restriction: String?
     let changed = AsyncCondition()
     private var task: Task<Void, any Error>?
     /// The channel that has joined the room.
@@ -290,6 +291,7 @@ final class Membership {
     private func onJoined(_ answer: ChatEvent) {
         (hasJoined, isRejoining, hasUpdates) = (true, false, answer.data.revision != nil)
         members = answer.data.members ?? []
+        restriction = answer.data.restriction
         buffer.onConnected()
         if role != .listener { buffer.onJoined(answer.data) }
         changed.notify()
@@ -314,6 +316,7 @@ final class Membership {
         case "inbox_changed": replica?.onNotice(event.data)
         case "room_changed": buffer.onRoomChanged(Parley.RoomUpdate(event.data))
         case "users_changed": buffer.offer(.usersChanged(Parley.UserUpdate(event.data)))
+        case "restriction_changed": restriction = event.data.restriction
         case "signal_error": cluster.log("A signal was not sent. \(event.error(from: link.node))")
         case "join_room_success", "watch_room_success": onJoined(event)
         case "join_room_error", "watch_room_error": throw event.error(from: link.node)
@@ -322,7 +325,7 @@ final class Membership {
             if !isOwn { buffer.offer(.joined(username: member)) }
         case "watch_ended",
             "member_left" where isOwn && event.data.reason == "Removed":
-            throw ParleyError("\(user) was removed from the room \(name).", status: 403, node: url)
+            throw event.data.removal(of: user, from: name, at: url)
         case "member_left" where isOwn:
             onInterrupted()
             try rejoin()

@@ -47,7 +47,8 @@ extension Parley {
         init(_ fields: ChatEvent.Fields) {
             position = fields.readSequenceNumber.map {
                 ReadPosition(
-                    roomID: fields.roomId ?? "", sequence: $0, unreadCount: fields.unreadCount ?? 0)
+                    roomID: fields.roomId ?? "", sequence: $0, unreadCount: fields.unreadCount ?? 0,
+                    badgeCount: fields.badgeCount ?? fields.unreadCount ?? 0)
             }
             (username, name, data) = (
                 fields.username ?? "", fields.name ?? "", fields.data?.json ?? .null
@@ -60,6 +61,28 @@ extension Parley {
         public let roomID: String
         public let sequence: Int
         public let unreadCount: Int
+        /// The unread messages that can still be read.
+        public let badgeCount: Int
+    }
+
+    /// A subscriber of a public room, and how far they have read it.
+    public struct Subscriber: Sendable, Equatable {
+        public let username: String
+        public let readSequence: Int
+        public let unreadCount: Int
+        public let badgeCount: Int
+
+        init?(_ json: JSON) {
+            guard let name = json["username"].string else { return nil }
+            (username, readSequence) = (name, json["read_sequence_number"].int ?? 0)
+            unreadCount = json["unread_count"].int ?? 0
+            badgeCount = json["badge_count"].int ?? 0
+        }
+    }
+
+    /// A muted user of a public room can only read, and a banned one cannot use it at all.
+    public enum Restriction: String, Sendable {
+        case muted, banned
     }
 
     /// What a user of a private room may do. A reader cannot send, and a poster cannot edit or delete.
@@ -90,15 +113,19 @@ extension Parley {
             case isClosed = "closed"
             case roleName = "role"
             case last = "lastMessage"
+            case lastReadable = "lastReadableMessage"
+            case badge = "badgeCount"
+            case isSubscribed = "subscribed"
+            case restrictionName = "restriction"
             case payload = "data"
             case description, memberCount, unreadCount, sortKey
         }
 
-        private struct LastMessage: Decodable, Equatable {
-            let message: Message
+        fileprivate struct LastMessage: Decodable, Equatable {
+            let message: Message?
 
             init(from decoder: any Decoder) throws {
-                message = Message(try ChatEvent.Fields(from: decoder))
+                message = try ChatEvent.Fields?(from: decoder).map { Message($0) }
             }
         }
 
@@ -116,6 +143,10 @@ extension Parley {
         private let isClosed: Bool?
         private let roleName: String?
         private let last: LastMessage?
+        private let lastReadable: LastMessage?
+        private let badge: Int?
+        private let isSubscribed: Bool?
+        private let restrictionName: String?
         private let payload: ChatEvent.Payload?
         /// An inbox is in descending order of it.
         let sortKey: String?
@@ -128,6 +159,14 @@ extension Parley {
         public var role: Role { roleName.flatMap(Role.init) ?? .editor }
         /// Only in an inbox.
         public var lastMessage: Message? { last?.message }
+        /// Only in an inbox: the newest message that is not deleted.
+        public var lastReadableMessage: Message? { (lastReadable ?? last)?.message }
+        /// The unread messages that can still be read. With older nodes, it equals `unreadCount`.
+        public var badgeCount: Int? { badge ?? unreadCount }
+        /// The acting user subscribes to this public room.
+        public var subscribed: Bool { isSubscribed == true }
+        /// That of the acting user.
+        public var restriction: Restriction? { restrictionName.flatMap(Restriction.init) }
     }
 
     /// A page of a user's rooms. The one with the newest message comes first.
@@ -151,5 +190,14 @@ extension Parley {
         public let revision: Int
         /// Other clusters may have a copy of the message, which has not changed.
         public let remoteCopies: Bool
+    }
+}
+
+extension KeyedDecodingContainer {
+    /// Keeps `null` (no message is readable) apart from a missing field (the last one is).
+    fileprivate func decodeIfPresent(_ type: Parley.RoomSummary.LastMessage.Type, forKey key: Key)
+        throws -> Parley.RoomSummary.LastMessage?
+    {
+        contains(key) ? try decode(type, forKey: key) : nil
     }
 }

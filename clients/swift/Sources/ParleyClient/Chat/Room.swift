@@ -83,6 +83,11 @@ extension Parley {
         /// Returns once the user has joined. With `history: 0`, only later messages are delivered.
         public func join() async throws { _ = try await members }
 
+        /// `muted` while the user is. A ban ends the room with an error instead.
+        public var restriction: Restriction? {
+            get async { await membership.restriction.flatMap(Restriction.init) }
+        }
+
         /// The names of the users who are in the room.
         public var members: [String] {
             get async throws {

@@ -13,6 +13,10 @@ final class Cluster {
     private let nodes: Result<NodeList, any Error>
     private let semaphore = AsyncSemaphore(permits: maxConcurrentRequests)
     private let tokenExecutor = TokenExecutor()
+    /// The function's last token, while it is reused.
+    private var keptToken = ""
+    /// The call of the function that requests share. It may hang, so later ones make a new call.
+    private var tokenFetch: (task: ExternalTask<String>, sharedUntil: Double)?
     /// Notified when the client is closed, and when a token arrives.
     private let changed = AsyncCondition()
     private(set) var isClosed = false
@@ -41,6 +45,7 @@ final class Cluster {
 
     func close() {
         isClosed = true
+        tokenFetch?.task.cancel()
         try? nodes.get().close()
         changed.notify()
     }
@@ -119,6 +124,7 @@ final class Cluster {
                     retry.resetBackoff()
                 }
                 mayBeDone = answer.mayBeDone || answer.isForeign && hasWaited
+                if answer.status == 401 { onRefused(token) }
                 if answer.status == 401, mayRenewToken, !(answer.isForeign && mayBeDone) {
                     mayRenewToken = false
                     continue
@@ -169,22 +175,33 @@ final class Cluster {
         }
     }
 
-    /// Returns an empty string if there is no token.
-    func token(until deadline: Double) async throws -> String {
+    /// Returns an empty string if there is no token. Other requests can go on using an `expiring`
+    /// token while it is replaced.
+    func token(until deadline: Double, replacing expiring: String = "") async throws -> String {
         switch token {
         case .text(let text, let origin): return try CredentialParser.token(text, origin: origin)
-        case .function(let function):
-            let task = ExternalTask(on: tokenExecutor, notifying: changed, function)
-            defer { task.cancel() }
+        case .function(let function, let isReused):
+            if !keptToken.isEmpty, keptToken != expiring { return keptToken }
+            if let fetch = tokenFetch, fetch.sharedUntil < now() { tokenFetch = nil }
+            let task =
+                tokenFetch?.task ?? ExternalTask(on: tokenExecutor, notifying: changed, function)
+            if isReused, tokenFetch == nil { tokenFetch = (task, now() + 5) }
+            defer { if !isReused { task.cancel() } }
             try await changed.wait(until: deadline) { task.result != nil || isClosed }
             guard !isClosed else { throw ParleyError.closed }
             guard let result = task.result else {
                 throw ParleyError("The token function did not return in time.", kind: .unavailable)
             }
-            return try CredentialParser.token(
+            if tokenFetch?.task === task { tokenFetch = nil }
+            let fetched = try CredentialParser.token(
                 result.get(), origin: "The result of the token function")
+            if isReused { keptToken = fetched }
+            return fetched
         }
     }
+
+    /// A late refusal must not discard the token's successor.
+    func onRefused(_ token: String) { if token == keptToken { keptToken = "" } }
 
     // MARK: - Nodes
 

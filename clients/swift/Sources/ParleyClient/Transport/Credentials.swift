@@ -5,7 +5,7 @@ import Synchronization
 enum TokenSource: Sendable {
     /// `origin` names the option or variable, for errors.
     case text(String, origin: String)
-    case function(@Sendable () async throws -> String)
+    case function(@Sendable () async throws -> String, isReused: Bool)
 
     /// The value of `PARLEY_ACCESS`: a token, or a file as `/PATH` or `@PATH`.
     init(variable value: String) {
@@ -14,7 +14,7 @@ enum TokenSource: Sendable {
             return
         }
         let file = TokenFile(path: value.hasPrefix("@") ? String(value.dropFirst()) : value)
-        self = .function { try file.read() }
+        self = .function({ try file.read() }, isReused: false)
     }
 
     var isEmpty: Bool { if case .text("", _) = self { true } else { false } }
