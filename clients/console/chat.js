@@ -7,9 +7,12 @@ import { element, h } from "./dom.js";
 import { number } from "./format.js";
 import { Attachments } from "./images.js";
 import { changedByBadge, inboxCard, inboxView, roomLink } from "./inbox.js";
-import { discountRequest, hasAttachmentLists, hasChatRoutes, hasRoles, parley } from "./nodes.js";
+import {
+  discountRequest, hasAttachmentLists, hasChatRoutes, hasRestrictions, hasRoles, parley,
+} from "./nodes.js";
 import { action, confirmed, link, errorMessage, formValue } from "./page.js";
 import { badge, card, empty, field, listCard, longText, nodeOption, table } from "./parts.js";
+import { loadRestrictions, restrictionCard } from "./restrictions.js";
 
 /**
  * @typedef {import("./page.js").Route} Route
@@ -129,6 +132,8 @@ function oneRoom(route) {
   let roles;
   /** @type {RoomInfo | undefined} Polled, because older nodes announce no changes. */
   let info;
+  /** @type {import("./restrictions.js").Page | undefined} */
+  let restrictions;
   return {
     title: route.name,
     async load(signal) {
@@ -144,10 +149,13 @@ function oneRoom(route) {
         discountRequest();
         info = await parley.chat.getRoom(id, { signal, timeout: 4 });
         if (hasAttachmentLists()) await attachments.load(id, signal);
+        // Both lists are for moderators only.
+        const canRestrict = !isPrivate && hasRestrictions() && attachments.isListed;
+        restrictions = canRestrict ? await loadRestrictions(id, signal) : undefined;
       }
       return conversation;
     },
-    draw: () => room(conversation, roles, info, attachments),
+    draw: () => room(conversation, roles, info, attachments, restrictions),
     close() {
       conversation.leave();
       attachments.close();
@@ -160,8 +168,9 @@ function oneRoom(route) {
  * @param {Map<string, Role> | undefined} roles
  * @param {RoomInfo | undefined} info
  * @param {Attachments} attachments
+ * @param {import("./restrictions.js").Page | undefined} restrictions
  */
-function room(conversation, roles, info, attachments) {
+function room(conversation, roles, info, attachments, restrictions) {
   if (!conversation.room) {
     return card("Join this room", "It cannot be watched without joining", nameForm("Join"));
   }
@@ -174,6 +183,7 @@ function room(conversation, roles, info, attachments) {
   const messages = card("Messages",
     h("div.buttons", {},
       conversation.room.private && badge("private"),
+      conversation.room.restriction && badge(conversation.room.restriction, "warn"),
       h("span", { role: "status" }, stateBadge),
       info && !hasEnded &&
         h("button.small", { onclick: action(() => setClosed(id, !info.closed)) },
@@ -192,6 +202,7 @@ function room(conversation, roles, info, attachments) {
     h("div.view", {},
       info && about(info),
       people("Online now", "Who has joined the room. Watchers do not appear.", members),
+      restrictions && !hasEnded && restrictionCard(id, restrictions),
       roles && people("Allowed users", "Who may use it, online or not.", [...roles.keys()], roles),
       roles && !hasEnded && hasRoles() && roleCard(id)));
 }

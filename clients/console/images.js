@@ -2,7 +2,7 @@
 
 import { access, checkUnauthorized, statusOf } from "./access.js";
 import { element, h } from "./dom.js";
-import { bytes, shellQuote } from "./format.js";
+import { bytes, localTime, shellQuote } from "./format.js";
 import { discountRequest, hasRoles, parley, read } from "./nodes.js";
 import { action, confirmed, link, errorMessage, formValue, redraw, refresh } from "./page.js";
 import { badge, card, empty, field, nodeOption, pager, readPage } from "./parts.js";
@@ -124,6 +124,10 @@ export class Attachments {
   /** @param {Route} route */
   constructor(route) {
     this.#route = route;
+  }
+
+  get isListed() {
+    return this.#page !== undefined;
   }
 
   /**
@@ -307,6 +311,7 @@ function oneImage(id, owner, room) {
           h("button.danger", { onclick: action(() => remove(picture, backToList)) },
             "Delete the image")),
         h("div.large", {}, previews.frame(picture, `Preview of ${picture.name || id}`)),
+        picture.uploaded_at && h("p", {}, "Upload time: ", localTime(picture.uploaded_at)),
         picture.owner && h("p", {}, "Uploaded by ",
           h("a", { href: link("images", "", { owner: picture.owner }) }, picture.owner)),
         picture.room_id && h("p", {}, "Attached to the room ", roomLink(picture.room_id)),

@@ -12,6 +12,8 @@ import { badge, card, empty, field, listCard, table } from "./parts.js";
 export const roomLink = (room) => [
   h("a", { href: link("chat", room.name) }, room.name),
   room.private && [" ", badge("private")],
+  room.subscribed && [" ", badge("subscribed")],
+  room.restriction && [" ", badge(room.restriction, "warn")],
   room.closed && [" ", badge("closed", "warn")],
 ];
 
@@ -58,7 +60,7 @@ export function inboxView(route, user) {
 
 /** @param {RoomInfo} room */
 function row(room) {
-  const last = room.lastMessage;
+  const last = room.lastReadableMessage;
   const text = last?.deleted ? h("i", {}, "deleted") : last?.content.slice(0, 200);
   return {
     key: room.id,
@@ -70,7 +72,7 @@ function row(room) {
           h("b", {}, h("bdi", {}, last.username)), " ", changedByBadge(last), h("bdi", {}, text))
         : "–",
       last ? localTime(last.timestamp) : "–",
-      room.unreadCount ? badge(number(room.unreadCount), "accent") : "0",
+      room.badgeCount ? badge(number(room.badgeCount), "accent") : "0",
     ],
   };
 }

@@ -123,6 +123,9 @@ export const hasRoles = () => lowestVersion >= 17;
 /** False until all members can list the attachments of a room. */
 export const hasAttachmentLists = () => lowestVersion >= 21;
 
+/** False until all members know mutes and bans. */
+export const hasRestrictions = () => lowestVersion >= 23;
+
 /** The lowest cluster version that the nodes reported when any of them last answered. */
 let lowestVersion = Infinity;
 

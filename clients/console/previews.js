@@ -8,7 +8,7 @@ import { redraw } from "./page.js";
 
 /**
  * @typedef {{id: string, name: string, length: number, complete?: boolean, owner?: string | null,
- *   room_id?: string | null}} Picture
+ *   room_id?: string | null, uploaded_at?: string | null}} Picture
  */
 
 const MAX_BYTES = 16 << 20;

@@ -453,6 +453,24 @@ def test_roles_closing_and_the_inbox(own_cluster: Cluster, new_console: Opener) 
     expect(page.locator(".message p")).to_have_text([MARKUP, "again"])
 
 
+def test_muting_and_banning(cluster: Cluster, new_console: Opener, name: str) -> None:
+    console = new_console(cluster)
+    create_room(cluster, name)
+    console.open(f"/chat/{name}")
+    listed = console.page.get_by_role("list", name="Muted and banned").get_by_role("listitem")
+    user = console.page.get_by_label("User", exact=True)
+    console.submit({"User": MARKUP})
+    expect(listed).to_have_text([f"{MARKUP}muted"])
+    expect(user).to_be_empty()
+    user.fill("ben")
+    console.press("Ban", confirm="Ban")
+    expect(listed).to_have_text([f"{MARKUP}muted", "benbanned"])
+    console.inspect("restrictions")
+    user.fill(MARKUP)
+    console.press("Lift")
+    expect(listed).to_have_text(["benbanned"])
+
+
 def test_attachments_and_owners(closed_cluster: Cluster, new_console: Opener) -> None:
     cluster, console = closed_cluster, new_console(closed_cluster)
     page, tiles = console.page, console.page.locator(".gallery li")

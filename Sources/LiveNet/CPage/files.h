@@ -71,6 +71,9 @@ END
 BEGIN("/clients/console/queues.js")
 #embed "../../../clients/console/queues.js"
 END
+BEGIN("/clients/console/restrictions.js")
+#embed "../../../clients/console/restrictions.js"
+END
 BEGIN("/clients/console/schedules.js")
 #embed "../../../clients/console/schedules.js"
 END

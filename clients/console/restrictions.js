@@ -1,0 +1,54 @@
+// The muted and banned users of a public room.
+
+import { h } from "./dom.js";
+import { number } from "./format.js";
+import { discountRequest, parley } from "./nodes.js";
+import { action, confirmed, formValue } from "./page.js";
+import { badge, card, field } from "./parts.js";
+
+/**
+ * @typedef {{restrictions: {username: string, restriction: string}[], next: string | null}} Page
+ */
+
+const USERS_SHOWN = 100;
+
+/**
+ * @param {string} room
+ * @param {AbortSignal} signal
+ * @returns {Promise<Page>}
+ */
+export function loadRestrictions(room, signal) {
+  discountRequest();
+  return parley.call("room.restrictions", room, { limit: USERS_SHOWN, signal, timeout: 4 });
+}
+
+/**
+ * @param {string} room
+ * @param {Page} page
+ */
+export function restrictionCard(room, { restrictions, next }) {
+  /**
+   * @param {HTMLFormElement} form
+   * @param {"mute" | "ban" | "unrestrict"} method
+   * @param {string} outcome
+   */
+  async function change(form, method, outcome) {
+    if (!form.reportValidity()) return;
+    const user = formValue(form, "user");
+    const effect = "They can no longer read the room, and their subscription ends.";
+    if (method === "ban" && !await confirmed(`Ban ${user}?`, effect, "Ban")) return;
+    await parley.chat[method](room, user);
+    form.reset();
+    return `${user} is ${outcome}.`;
+  }
+  const ban = action(({ form }) => change(form, "ban", "banned"));
+  const lift = action(({ form }) => change(form, "unrestrict", "no longer restricted"));
+  return card("Muted and banned", `${next ? "the first " : ""}${number(restrictions.length)}`,
+    h("ul.members", { "aria-label": "Muted and banned" }, restrictions.map((each) =>
+      h("li", { key: each.username }, h("bdi", {}, each.username), badge(each.restriction)))),
+    h("form.row", { onsubmit: action((form) => change(form, "mute", "muted")) },
+      field("User", { name: "user", required: true }),
+      h("button", {}, "Mute"),
+      h("button.danger", { type: "button", onclick: ban }, "Ban"),
+      h("button", { type: "button", onclick: lift }, "Lift")));
+}
