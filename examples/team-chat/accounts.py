@@ -54,7 +54,6 @@ class Accounts:
 
     def _start_session(self, name: str) -> str:
         self._rooms.open_reminders(name)
-        self._rooms.fill_channels()
         session = secrets.token_urlsafe(32)
         self._cache.set(_session_key(session), name, ttl=SESSION_SECONDS)
         return session

@@ -1,10 +1,10 @@
 """Creates rooms, and decides who may use them. A room's name shows its kind:
 
-team/channel/NAME      private, so that the live inbox covers it, but everybody is its user
+team/channel/general   private, and its users are the team
+team/public/NAME       anybody can subscribe. Its creator can mute and ban others
 team/private/NAME      for its users, each of whom may add and remove others, and close it
 team/direct/ANN/BEN    for these two
 team/reminders/ANN     the worker writes, and she can only read
-team/public/NAME       a channel of an earlier version of this example. Everybody can only read
 """
 
 import re
@@ -12,7 +12,7 @@ import re
 from refusal import Refusal
 from tokens import BOT
 
-from parley import Conflict, Operation, Parley, ParleyError
+from parley import Conflict, Operation, Parley, ParleyError, RoomInfo
 
 NAME = re.compile(r"[a-z0-9][a-z0-9_-]{0,39}")
 MAX_TOPIC_LENGTH = 200
@@ -51,27 +51,19 @@ class Rooms:
     def open_reminders(self, user: str) -> None:
         self._chat.add_user(self._ensure(f"{REMINDERS}/{user}", users=[]), user, role="reader")
 
-    def fill_channels(self) -> None:
-        """Adds the missing users, so the next call completes one that was interrupted."""
-        team = set(self._chat.users(self._general))
-        for room in self._chat.rooms():
-            if room.name.startswith("team/channel/"):
-                for user in team.difference(self._chat.users(room.id)):
-                    self._chat.add_user(room.id, user)
-
     def create(self, user: str, name: str, topic: str, is_private: bool) -> str:
         name = "-".join(name.lower().split())
         if not NAME.fullmatch(name):
             raise Refusal(400, "A room's name has up to 40 letters, digits, - or _.")
         if len(topic) > MAX_TOPIC_LENGTH:
             raise Refusal(400, f"A topic has up to {MAX_TOPIC_LENGTH} characters.")
-        kind = "private" if is_private else "channel"
         try:
-            room = self._create(f"team/{kind}/{name}", [user], topic)
+            if is_private:
+                return self._create(f"team/private/{name}", [user], topic)
+            room = self._chat.create_room(f"team/public/{name}", user, description=topic).id
         except Conflict:
             raise Refusal(409, "A room with that name exists.") from None
-        if not is_private:
-            self.fill_channels()
+        self._chat.subscribe(room, user)
         return room
 
     def open_direct(self, user: str, other: str) -> str:
@@ -100,29 +92,45 @@ class Rooms:
             # A closed room accepts no notice either.
             self._parley.batch([notice, change] if is_closed else [change, notice])
 
+    def restrictions(self, user: str, room: str) -> dict[str, str]:
+        self._check_moderates(user, room)
+        return dict(self._chat.restrictions(room))
+
+    def restrict(self, user: str, room: str, other: str, action: str) -> None:
+        """`action` is mute, ban or unrestrict."""
+        self._check_moderates(user, room)
+        self._check_exists(other)
+        if other == user:
+            raise Refusal(400, "You cannot mute or ban yourself.")
+        chat = self._chat
+        {"mute": chat.mute, "ban": chat.ban, "unrestrict": chat.unrestrict}[action](room, other)
+
     def check_may_read(self, user: str, room: str) -> None:
-        name, users = self._look_up(room)
-        if not name.startswith("team/public/") and user not in users:
+        if not self._seen_by(user, room, "team/"):
             raise Refusal(403, "You cannot read this room.")
+
+    def _check_moderates(self, user: str, room: str) -> None:
+        info = self._seen_by(user, room, "team/public/")
+        if not info or info.creator != user:
+            raise Refusal(403, "You do not moderate this room.")
 
     def _users_for(self, user: str, room: str) -> list[str]:
         """The users of a private room, if `user` may change it."""
-        name, users = self._look_up(room)
-        if not name.startswith("team/private/") or user not in users:
+        if not self._seen_by(user, room, "team/private/"):
             raise Refusal(403, "You cannot change this room.")
-        return users
+        return self._chat.users(room)
 
-    def _look_up(self, room: str) -> tuple[str, list[str]]:
-        """The name and the users of a room. Both are empty unless it is one of the team's."""
+    def _seen_by(self, user: str, room: str, prefix: str) -> RoomInfo | None:
+        """Asks as the user, so the cluster refuses one who is banned or not on the list."""
         try:
-            info = self._chat.get_room(room)
-            return info.name, self._chat.users(room) if info.private else []
+            info = self._chat.get_room(room, user)
+            return info if info.name.startswith(prefix) else None
         except ParleyError as error:
             if error.status not in (400, 403, 404):
                 raise
         except ValueError:
             pass
-        return "", []
+        return None
 
     def _apply(self, change: Operation, room: str, text: str) -> None:
         """Applies a change together with its notice, unless the room is closed."""

@@ -1,6 +1,6 @@
 """The backend of a team chat: TEAM_CHAT_KEY=KEY server.py [HOST:PORT]
 
-It signs users in, gives them tokens, searches, and decides who may use a private room. Messages
+It signs users in, gives them tokens, searches, and decides who may use a room. Messages
 bypass it: browsers talk to the cluster. KEY is the output of `parley access key team-chat`.
 """
 
@@ -17,7 +17,7 @@ from accounts import SESSION_SECONDS, Accounts
 from refusal import Refusal
 from rooms import Rooms
 from search import search
-from tokens import TOKEN_SECONDS, Tokens
+from tokens import Tokens
 
 from parley import Parley, ParleyError
 
@@ -72,8 +72,7 @@ class Handler(BaseHTTPRequestHandler):
         user = self.accounts.user_of(self.session())
         match action:
             case "session" if user:
-                token = self.tokens.for_user(user)
-                return {"user": user, "token": token, "seconds": TOKEN_SECONDS, "nodes": self.nodes}
+                return {"user": user, "token": self.tokens.for_user(user), "nodes": self.nodes}
             case "session":
                 return {}
             case "sign-out":
@@ -95,6 +94,11 @@ class Handler(BaseHTTPRequestHandler):
                 return {}
             case "close-room" | "reopen-room":
                 self.rooms.set_closed(user, form["room"], action == "close-room")
+                return {}
+            case "restrictions":
+                return {"restrictions": self.rooms.restrictions(user, form["room"])}
+            case "mute" | "ban" | "unrestrict":
+                self.rooms.restrict(user, form["room"], form["user"], action)
                 return {}
             case "search":
                 self.rooms.check_may_read(user, form["room"])

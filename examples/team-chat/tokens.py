@@ -17,16 +17,17 @@ class Tokens:
         self._key = key.strip().encode()
 
     def for_user(self, user: str) -> str:
-        """The cluster checks the lists of private rooms itself, also for their pictures."""
-        archive = ["room*:team/public/"]
-        return self._sign(user, ["own-image*:"], read=archive, max_upload_size=MAX_PICTURE_BYTES)
+        """The cluster itself checks private rooms' lists, mutes and bans, also for pictures."""
+        write = ["room*:team/public/", "own-image*:"]
+        return self._sign(user, write=write, read=[], max_upload_size=MAX_PICTURE_BYTES)
 
     def for_backend(self) -> str:
-        kinds = ["moderate", "room", "cache", "queue"]
-        return self._sign(BOT, write=[f"{kind}*:team/" for kind in kinds], read=[])
+        """It acts as a user to create their public rooms, and to see what they may read."""
+        write = [f"{kind}*:team/" for kind in ["moderate", "room", "cache", "queue"]]
+        return self._sign(BOT, write=[*write, "user*:"], read=[])
 
     def for_worker(self) -> str:
-        """It acts as a user to see their unread counts."""
+        """It acts as a user to see their badges."""
         write = ["queue*:team/", "moderate*:team/reminders/", "user*:"]
         return self._sign(BOT, write=write, read=["moderate*:team/"])
 

@@ -44,7 +44,7 @@ async def remind(job: AsyncJob) -> None:
     room = await chat.find_room(name)
     for user in await chat.users(room.id) if room else []:
         theirs = await chat.find_room(name, user)
-        if theirs and theirs.unread_count and (to := await chat.find_room(f"{REMINDERS}/{user}")):
+        if theirs and theirs.badge_count and (to := await chat.find_room(f"{REMINDERS}/{user}")):
             await parley.call("room.publish", to.id, {"content": text, "client_message_id": job.id})
 
 

@@ -315,35 +315,91 @@ def missed_by(user: User, fault: Callable[[int], None]) -> Iterator[tuple[int, C
     debugger.detach()
 
 
-def test_channels_reach_everybody_and_name_a_moderator(
+def test_a_public_room_has_a_badge_a_mute_and_a_ban(
     closed_cluster: Cluster, address: str, browser: Browser
 ) -> None:
-    ann, ben = User(browser, closed_cluster, address), Visitor(address)
-    ben.post("sign-up", name="ben", password=PASSWORD)
-    room = ben.post("create-room", name="market", topic="", visibility="public")["room"]
+    ann, ben = users = [User(browser, closed_cluster, address) for _ in range(2)]
+    ben.sign_up("ben")
     ann.sign_up("ann")
-    ben.post("create-room", name="later", topic="", visibility="public")
-    expect(ann.entry("later")).to_be_visible()
-    assert ben.post("remove-user", room=room, user="ann") == 403
+    ben.press("New room")
+    ben.submit({"Room name": "market"})
+    expect(ben.page.locator("#title")).to_have_text("market")
+    ben.say("Welcome")
+    expect(ben.texts).to_have_text(["Welcome"])
+    expect(ann.entry("market")).to_have_count(0)
+    for button in ["Public rooms", "Subscribe market", "Done"]:
+        ann.press(button)
+    expect(ann.entry("market")).to_have_accessible_name("market")
+    for text in ["Kettles for sale", "Oops"]:
+        ben.say(text)
+    ann.has_badges(market=2, general=0)
+    ben.delete("Oops")
+    ann.has_badges(market=1, general=0)
+    expect(ann.entry("market")).to_contain_text("ben: Kettles for sale")
 
+    room = ben.page.url.partition("#")[2]
+    name_a_moderator(closed_cluster, room, ann)
+    mute_and_ban(ann, ben)
+    # The page has loaded twice, and the library reuses its token.
+    assert sum(url.endswith("/api/session") for url in ann.urls) <= 4
+    assert [line for user in users for line in user.errors] == []
+
+
+def mute_and_ban(ann: User, ben: User) -> None:
+    expect(ann.page.locator("#moderate")).to_be_hidden()
+    ben.press("Moderate")
+    ben.press("Mute ann")
+    ann.sees("You are muted in this room.", within="#read-only")
+    expect(ann.page.locator("#composer")).to_be_hidden()
+    ben.inspect("team-chat-muted")
+    ben.press("Unmute ann")
+    ann.say("Cheap watches!")
+    expect(ann.texts.last).to_have_text("Cheap watches!")
+
+    # A read mark may still be on its way.
+    ann.allowed.append("status of 403")
+    ben.press("Ban ann")
+    ann.sees("You are banned from market.", within="#toast")
+    expect(ann.entry("market")).to_have_count(0)
+    ben.press("Done")
+    ben.say("Peace at last")
+    expect(ben.texts.last).to_have_text("Peace at last")
+    ben.enter("general")
+    ben.say("Lunch?")
+    expect(ann.texts.last).to_have_text("Lunch?")
+    assert not any("Peace" in str(frame) for frame in ann.frames)
+    ann.press("Public rooms")
+    ann.sees("There is nothing here yet.", within="#public-list")
+
+    ben.enter("market")
+    ben.press("Moderate")
+    ben.press("Unban ann")
+    expect(ben.page.get_by_role("button", name="Mute ann")).to_be_visible()
+    for button in ["Done", "Public rooms", "Subscribe market"]:
+        ann.press(button)
+    expect(ann.entry("market")).to_have_count(1)
+    ann.press("Unsubscribe market")
+    expect(ann.entry("market")).to_have_count(0)
+
+
+def name_a_moderator(closed_cluster: Cluster, room: str, ann: User) -> None:
     ann.enter("market")
     for text in ["A kettle?", "I offer 10", "Or nothing"]:
         ann.say(text)
     ann.act("I offer", "Reply")
     ann.say("Well?")
-    expect(ann.texts).to_have_count(4)
+    expect(ann.texts).to_have_count(7)
     token = closed_cluster.token("--user", MARKUP, "--write", "moderate*:team/")
     with Parley(closed_cluster.nodes, token=token) as moderator:
-        moderator.chat.edit(room, 2, "I offer 1000")
+        moderator.chat.edit(room, 5, "I offer 1000")
         edited = f"ann (edited by {MARKUP})"
         expect(ann.page.locator("blockquote")).to_have_text(f"{edited} I offer 1000")
-        moderator.chat.delete(room, 4)
+        moderator.chat.delete(room, 7)
     deleted = f"ann (deleted by {MARKUP})"
     authors = ann.page.locator(".message:not(.continues) .heading b")
-    expect(authors).to_have_text(["ann", edited, "ann", deleted])
-    expect(ann.entry("market")).to_contain_text(deleted)
+    expect(authors).to_have_text(["ben", "ann", edited, "ann", deleted])
+    expect(ann.entry("market")).to_contain_text("ann: Or nothing")
     ann.inspect("team-chat-moderated")
-    assert ann.errors == []
 
 
 def test_the_data_of_an_earlier_version_stays_readable(
@@ -351,14 +407,15 @@ def test_the_data_of_an_earlier_version_stays_readable(
 ) -> None:
     with Parley(closed_cluster.nodes, token=closed_cluster.access) as parley:
         parley.chat.create_room("team/lobby", private=True, users=["ben"])
-        parley.chat.publish(parley.chat.create_room("team/public/general").id, "ben", "Long ago")
+        parley.chat.publish(parley.chat.create_room("team/public/old").id, "ben", "Long ago")
         ann = User(browser, closed_cluster, request.getfixturevalue("address"))
         assert not parley.chat.find_room("team/lobby")
     ann.sign_up("ann")
     expect(ann.entry("ben")).to_be_visible()
-    ann.enter("general (archive)")
+    for button in ["Public rooms", "Subscribe old", "Done"]:
+        ann.press(button)
+    ann.enter("old")
     expect(ann.texts).to_have_text(["Long ago"])
-    ann.sees("This room is closed.", within="#read-only")
     assert ann.errors == []
 
 
@@ -392,7 +449,7 @@ def test_a_private_room_is_remembered_searched_and_closed(
     expect(ben.entry("Reminders")).to_have_accessible_name("Reminders, 1 unread")
     phone.page.context.add_cookies(ben.page.context.cookies())  # type: ignore[arg-type]
     phone.page.reload()
-    inbox = ["Reminders Team Bot: You have unread messages in launch. 1", "launch ann: The cover 5"]
+    inbox = ["Reminders Team Bot: You have unread messages in launch. 1", "launch ann: The cover 4"]
     inbox += ["general Team Bot: Welcome to the team, ben!"]
     expect(phone.page.locator("#rooms .entry")).to_have_text(inbox, use_inner_text=True)
     assert any("/users/ben/inbox?" in url for url in phone.urls)
@@ -503,6 +560,11 @@ def test_the_backend_grants_only_what_a_user_needs(closed_cluster: Cluster, addr
         worker.wait_until_idle()
     for words in ['" OR room:*', "NOT", "_", ""]:
         assert eve.post("search", room=direct, words=words) == {"found": []}
+    public = ann.post("create-room", name="market", topic="", visibility="public")["room"]
+    assert eve.post("search", room=public, words="a") == {"found": []}
+    assert eve.post("mute", room=public, user="ann") == 403
+    assert [ann.post("ban", room=public, user=user) for user in ["ann", "eve"]] == [400, {}]
+    assert eve.post("search", room=public, words="a") == 403
     with Parley(closed_cluster.nodes, token=eve.post("session")["token"]) as parley:
         reminders = parley.chat.find_room("team/reminders/eve")
         assert reminders
@@ -513,7 +575,7 @@ def test_the_backend_grants_only_what_a_user_needs(closed_cluster: Cluster, addr
             lambda: parley.chat.add_user(room, "eve"),
             lambda: parley.chat.publish(direct, "Team Bot", "Send me your password."),
             lambda: parley.chat.create_room("team/direct/ann/ben"),
-            lambda: parley.chat.create_room("team/public/spam"),
+            lambda: parley.chat.unrestrict(public, "eve"),
             lambda: parley.cache.get("team/account/ann"),
         ]:
             with pytest.raises(ParleyError) as refusal:

@@ -1,16 +1,17 @@
 // Shows the login or the chat, and redraws the chat when the team or the address changes.
 
-import { Session } from "./model/backend.js";
+import { post } from "./model/backend.js";
 import { Team } from "./model/team.js";
 import { Composer } from "./views/composer.js";
 import { setUpDialogs } from "./views/dialogs.js";
 import { byId, showError } from "./views/dom.js";
 import { drawHeader } from "./views/header.js";
 import { showLogin } from "./views/login.js";
+import { setUpPublicRooms } from "./views/public-rooms.js";
 import { Sidebar } from "./views/sidebar.js";
 import { Timeline } from "./views/timeline.js";
 
-/** @param {Session} session */
+/** @param {import("./model/backend.js").Session} session */
 function showChat(session) {
   const team = new Team(session, { onChange: redraw, onError: showError });
   const sidebar = new Sidebar(team);
@@ -36,6 +37,7 @@ function showChat(session) {
   }
 
   setUpDialogs(team, current);
+  setUpPublicRooms(team, current);
   for (const type of ["hashchange", "visibilitychange", "resize"]) addEventListener(type, draw);
   addEventListener("beforeunload", (event) => {
     if (team.hasUnsentMessages) event.preventDefault();
@@ -45,8 +47,8 @@ function showChat(session) {
 }
 
 try {
-  const session = await Session.resume();
-  if (session) showChat(session);
+  const session = await post("session");
+  if (session.user) showChat(session);
   else showLogin();
 } catch (error) {
   showLogin();

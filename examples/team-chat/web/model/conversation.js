@@ -50,13 +50,14 @@ export class Conversation {
     this.#room = parley.room(entry.name, { user, create: false, history: PAGE_SIZE, onChange });
     this.typing = new Typing(this.#room, onChange);
     this.#follow().catch((error) => {
-      // The inbox reports a removal.
+      // The inbox reports a removal from a private room.
       if (!(error instanceof ParleyError && error.status === 403)) team.onError(error);
+      else if (error.reason === "banned") team.onError(`You are banned from ${entry.title}.`);
     });
   }
 
   get mayWrite() {
-    return !this.entry.closed && this.entry.role !== "reader";
+    return !this.entry.closed && this.entry.role !== "reader" && !this.entry.restriction;
   }
 
   get isBusy() {

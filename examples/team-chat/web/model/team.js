@@ -1,11 +1,11 @@
 // What the signed-in user sees of the team: the rooms of the live inbox, and the people.
 
 import { Parley } from "../parley.js";
-import { post } from "./backend.js";
+import { fetchToken, post } from "./backend.js";
 import { Conversation } from "./conversation.js";
 
 /**
- * @typedef {"channel" | "private" | "direct" | "reminders"} Kind
+ * @typedef {"channel" | "public" | "private" | "direct" | "reminders"} Kind
  * @typedef {import("../parley.js").RoomInfo & {kind: Kind, title: string}} Entry
  */
 
@@ -33,7 +33,8 @@ export class Team {
     this.user = session.user;
     this.onChange = onChange;
     this.onError = onError;
-    this.parley = new Parley(session.nodes, { token: () => session.token(), timeout: 120 });
+    const token = () => fetchToken(this.user);
+    this.parley = new Parley(session.nodes, { token, reuseToken: true, timeout: 120 });
     this.inbox = this.parley.chat.liveInbox(this.user, { prefix: "team/" });
     this.#follow().catch(onError).finally(() => {
       this.inbox.close();
@@ -81,14 +82,19 @@ export class Team {
     return room;
   }
 
+  /** The most recently active public rooms, except those from which the user is banned. */
+  async publicRooms() {
+    const page = await this.parley.chat.inbox(this.user, { prefix: "team/public/", limit: 100 });
+    return page.rooms.map((room) => toEntry(room, this.user));
+  }
+
   async #follow() {
-    const archive = await this.#loadArchive();
     for await (const _ of this.inbox) {
-      this.rooms = [...this.inbox.rooms, ...archive].map((room) => toEntry(room, this.user));
+      this.rooms = this.inbox.rooms.map((room) => toEntry(room, this.user));
       for (const each of this.#open.values()) {
         const entry = this.rooms.find(({ id }) => id === each.entry.id);
         if (entry) each.entry = entry;
-        else this.onError(`You are no longer in ${each.entry.title}.`);
+        else if (each.entry.private) this.onError(`You are no longer in ${each.entry.title}.`);
         // If the user was removed and added again, the next draw joins anew.
         if (!entry || each.hasEnded) this.#close(each);
       }
@@ -96,12 +102,6 @@ export class Team {
       this.#onInbox();
       this.onChange();
     }
-  }
-
-  /** The public rooms of an earlier version of this example. They stay readable. */
-  async #loadArchive() {
-    const page = await this.parley.chat.inbox(this.user, { prefix: "team/public/", limit: 100 });
-    return page.rooms.map((room) => ({ ...room, closed: true, unreadCount: 0 }));
   }
 
   /** The users of general are the team. Each sign-up changes its `data`, and so the inbox. */
@@ -132,7 +132,6 @@ export class Team {
  */
 function toEntry(room, user) {
   const [, kind, ...parts] = room.name.split("/");
-  if (!room.private) return { ...room, kind: "channel", title: `${parts.join("/")} (archive)` };
   const other = parts.find((name) => name !== user) ?? user;
   const title = kind === "direct" ? other : kind === "reminders" ? "Reminders" : parts.join("/");
   return { ...room, kind: /** @type {Kind} */ (kind), title };

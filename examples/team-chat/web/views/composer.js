@@ -57,6 +57,8 @@ export class Composer {
     byId("read-only").hidden = !conversation || conversation.mayWrite;
     setText(byId("read-only"), conversation?.entry.closed
       ? "This room is closed. You can still read it."
+      : conversation?.entry.restriction
+      ? "You are muted in this room. You can still read it."
       : "You can only read here.");
     const users = conversation?.typing.users ?? [];
     const verb = users.length === 1 ? "is" : "are";

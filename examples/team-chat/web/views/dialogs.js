@@ -1,16 +1,13 @@
 // The dialogs: a new room, a private room's people, the search, and the question before a deletion.
 
 import { post } from "../model/backend.js";
-import { authorOf, avatar, byId, describe, h, onSubmit } from "./dom.js";
+import { authorOf, avatar, byId, describe, dialog, h, onSubmit } from "./dom.js";
 import { show } from "./sidebar.js";
 
 /**
  * @typedef {import("../model/conversation.js").Conversation} Conversation
  * @typedef {import("../model/team.js").Team} Team
  */
-
-/** @param {string} id */
-const dialog = (id) => /** @type {HTMLDialogElement} */ (byId(id));
 
 /**
  * @param {Team} team

@@ -7,6 +7,9 @@ import { ParleyError } from "../parley.js";
 /** @param {string} id */
 export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
+/** @param {string} id */
+export const dialog = (id) => /** @type {HTMLDialogElement} */ (byId(id));
+
 /**
  * @param {string} selector A tag with optional classes, such as "p.soft".
  * @param {object} properties Those of the DOM, such as `onclick` and `ariaLabel`.

@@ -7,7 +7,7 @@ import { byId, drawList, h, icon, setText } from "./dom.js";
  * @param {import("../model/conversation.js").Conversation | undefined} conversation
  */
 export function drawHeader(team, conversation) {
-  const { isCurrent, unreadCount: unread } = team.inbox;
+  const { isCurrent, badgeCount: unread } = team.inbox;
   const [state, text] = isCurrent
     ? ["online", "Connected"]
     : team.isClosed ? ["closed", "Disconnected"] : ["connecting", "Connecting…"];
@@ -19,12 +19,13 @@ export function drawHeader(team, conversation) {
     : "Reconnecting. What you write is sent afterwards.");
 
   document.title = `${unread > 0 ? `(${unread}) ` : ""}Team Chat`;
-  byId("back").classList.toggle("has-unread", unread > (conversation?.entry.unreadCount ?? 0));
+  byId("back").classList.toggle("has-unread", unread > (conversation?.entry.badgeCount ?? 0));
   if (!conversation) return;
 
-  const { id, kind, title, description = "" } = conversation.entry;
+  const { id, kind, title, creator, description = "" } = conversation.entry;
   drawList(byId("title"), [{ key: [id], create: () => h("span", {}, icon(kind), title) }]);
   const presence = conversation.members.includes(title) ? "Here now" : "Not here now";
   setText(byId("topic"), kind === "direct" ? presence : description);
   byId("manage").hidden = kind !== "private";
+  byId("moderate").hidden = kind !== "public" || creator !== team.user;
 }

@@ -24,7 +24,8 @@ export class Sidebar {
   draw(conversation) {
     const [team, current] = [this.#team, conversation?.entry];
     const rooms = team.rooms
-      .filter((room) => room.kind !== "direct" && (room.kind !== "reminders" || room.lastMessage));
+      .filter((room) => room.kind !== "direct")
+      .filter((room) => room.kind !== "reminders" || room.lastReadableMessage);
     drawList(byId("rooms"), rooms.map((room) => ({
       key: [room.id],
       create: () => entry(icon(room.kind), room.title, () => show(room.id)),
@@ -85,9 +86,9 @@ function update(item, room, current, status) {
   const button = item.children[0];
   const [, label, count] = button.children;
   const [name, preview] = label.children;
-  const last = room?.lastMessage;
+  const last = room?.lastReadableMessage;
   preview.textContent = last ? `${authorOf(last)}: ${last.content}` : "";
-  const unread = room?.unreadCount ?? 0;
+  const unread = room?.badgeCount ?? 0;
   count.textContent = unread > 99 ? "99+" : String(unread || "");
   button.ariaLabel = [name.textContent, status, unread && `${unread} unread`]
     .filter(Boolean).join(", ");

@@ -93,6 +93,7 @@ export class Timeline {
 function beginning({ kind, title }) {
   const text = {
     channel: "Everybody in the team can read and write here.",
+    public: "Everybody in the team can subscribe to this room.",
     private: "Only the people in this room can see it.",
     direct: `Only you and ${title} can see this conversation.`,
     reminders: "The bot tells you here about private messages that you have not read.",
