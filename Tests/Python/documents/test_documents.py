@@ -24,6 +24,7 @@ PYTHON_GUIDES = [
     "Clients",
     "Connections",
     "Locks",
+    "Moderation",
     "Queues",
     "Schedules",
     "WebSocket",

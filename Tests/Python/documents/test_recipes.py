@@ -1,4 +1,4 @@
-"""Runs the code of Recipes.md on closed nodes, with the permissions that the page names."""
+"""Runs the code of Recipes.md and Moderation.md on closed nodes, with the permissions they name."""
 
 import contextlib
 import functools
@@ -10,7 +10,6 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 from typing import Any
-from unittest.mock import Mock
 
 import pytest
 from browsers import launch
@@ -25,8 +24,11 @@ Load = Callable[..., Any]
 
 
 def code(language: str) -> str:
+    """The definitions. test_documents.py runs the other examples."""
+    found = [*blocks("docs/building/Recipes.md"), *blocks("docs/building/Moderation.md")]
+    starts = ("import ", "def ", "async function ")
     return "\n".join(
-        text for _, each, text in blocks("docs/building/Recipes.md") if each == language
+        text for _, each, text in found if each == language and text.startswith(starts)
     )
 
 
@@ -143,7 +145,7 @@ def test_no_message_gets_past_the_check(closed_cluster: Cluster, load: Load, adm
     page, bad = load("user*:"), "Write to ann@example.org"
     room = admin.chat.create_room("deal/7", private=True, users=["ann", "ben"]).id
     access = closed_cluster.token(
-        "--issuer", "web", "--user", "ann", "--read", "room:lobby", "--read-only"
+        "--issuer", "web", "--user", "ann", "--read", "room:lobby", "--no-send"
     )
     with Parley(closed_cluster.nodes, token=access) as ann, ann.room("deal/7", "ann") as joined:
         assert [page.post("ann", room, "I offer 10", "a") for _ in range(2)] == [1, 1]
@@ -153,12 +155,12 @@ def test_no_message_gets_past_the_check(closed_cluster: Cluster, load: Load, adm
             page.post("ann", room, bad, "b")
         with pytest.raises(ValueError, match="contact details"):
             page.amend("ann", room, 1, bad)
+        joined.mark_read(1)
+        ann.chat.signal(room, "ann", "typing")
         refused: list[Callable[[], object]] = [
             lambda: joined.send(bad),
             lambda: joined.edit(1, bad),
             lambda: ann.chat.publish(room, "ann", bad),
-            lambda: ann.chat.signal(room, "ann", bad),
-            lambda: ann.chat.signal_user("ben", "ann", bad),
             lambda: page.post("eve", room, "Hello", "c"),
             lambda: page.amend("ben", room, 1, "I offer 1000"),
         ]
@@ -195,43 +197,20 @@ def is_on_disk(cluster: Cluster, text: str) -> bool:
     return False
 
 
-def test_an_erased_user_leaves_no_message_and_no_image(
+def test_a_job_expires_only_old_attachments(
     closed_cluster: Cluster, load: Load, admin: Parley
 ) -> None:
-    page = load("node*:", "moderate*:", "image*:")
-    private = admin.chat.create_room("ticket/7", private=True, users=["ann", "ben"]).id
-    public = admin.chat.create_room("lobby").id
-    left = admin.chat.create_room("ticket/8", private=True, users=["ann"]).id
-    admin.chat.create_room("ticket/9", private=True, users=["ben"])
-    filler = admin.operation("room.publish", public, {"username": "ben", "content": "more"})
-    for _ in range(4):
-        admin.batch([filler] * 60)
-    admin.chat.publish(private, "ben", "Hello")
-    kept = admin.upload(b"GIF89a of somebody else", "other.gif")
-    access = token(closed_cluster, "ann", "room:lobby", "own-image*:")
-    with Parley(closed_cluster.nodes, token=access) as ann:
-        for room in [private, public, left]:
-            ann.chat.publish(room, "ann", "my address")
-        ann.upload(b"GIF89a of ann", "attached.gif", room=private)
-        ann.upload(b"GIF89a of ann", "avatar.gif")
-        ann.call("image.begin", upload_length=5)
-        admin.chat.close_room(private)
-        assert len(list(admin.images("web/ann"))) == 3
-        admin.chat.remove_user(left, "ann")
-        remove = page.parley.chat.remove_user = Mock(wraps=page.parley.chat.remove_user)
-        for _ in range(2):
-            page.erase("ann")
-        remove.assert_called_once_with(private, "ann")
-        with pytest.raises(ParleyError) as refusal:
-            ann.chat.publish(public, "ann", "I am back")
-        assert refusal.value.status == 401
-    assert texts(admin, private) == ["Hello", "[deleted]"]
-    assert texts(admin, public)[-2:] == ["more", "[deleted]"]
-    assert texts(admin, left) == ["[deleted]"]
-    assert admin.chat.users(private) == ["ben"]
-    assert list(admin.images("web/ann")) == []
-    assert admin.download(kept) == b"GIF89a of somebody else"
-    until(lambda: not is_on_disk(closed_cluster, "GIF89a of ann"), "the files to be removed")
+    page = load("queue:retention", "moderate*:market/")
+    room, other = [admin.chat.create_room(name).id for name in ["market/1", "lobby"]]
+    photo = admin.upload(b"GIF89a, expired", room=room)
+    kept = {admin.upload(b"GIF89a"), admin.upload(b"GIF89a", room=other)}
+    page.expire_attachments(SimpleNamespace(data={"days": 1}))
+    assert {image.id for image in admin.images("parley/test")} == kept | {photo}
+    admin.send("retention", {"days": 0})
+    with working(page, lambda: page.parley.work("retention", page.expire_attachments)):
+        until(lambda: admin.call("queue.stats", "retention")["completed_total"], "the job")
+    assert {image.id for image in admin.images("parley/test")} == kept
+    until(lambda: not is_on_disk(closed_cluster, "GIF89a, expired"), "the files to be removed")
 
 
 def test_a_purge_also_removes_the_deleted_data_of_other_services(
