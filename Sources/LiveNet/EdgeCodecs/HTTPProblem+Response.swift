@@ -11,6 +11,9 @@ extension HTTPProblem {
         $0.optional(
             "limit", "The name of the limit that refused the request, such as `caller_rate`."
         ) { $0.limit?.rawValue }
+        $0.optional("cause", "Why the user is refused: `banned`, `muted` or `revoked`.") {
+            $0.cause?.rawValue
+        }
     }
     static let existingRoom = Shape<UniqueID?> {
         $0.optional("room_id", "The room that already has the name, if you may see it.") { $0 }

@@ -461,7 +461,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
             }
             answer = ChatJSON.authenticated(access, at: server.loop.wallTime)
         } catch {
-            answer = ChatJSON.notAuthenticated(error.detail)
+            answer = ChatJSON.notAuthenticated(error)
         }
         send(local: answer)
     }

@@ -46,7 +46,7 @@ extension ClientLoop {
             throw HTTPProblem(.unavailable).explained(by: "\(error)")
         }
         guard !view.revocations.isRevoked(access) else {
-            throw .unauthenticated("The tokens of \(access.caller) were revoked.")
+            throw HTTPProblem(.unauthenticated).explained(by: FailureCause(revoked: access))
         }
         return access
     }

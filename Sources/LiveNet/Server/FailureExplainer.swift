@@ -22,8 +22,7 @@ struct FailureExplainer {
         case .chat: pending[connection] = request
         case .service(let message, _)
         where message.service == Chat.number || message.service == BatchEdge.service
-            || message.service == Bulk.service
-            || message.service == Images.number && !message.isQuery:
+            || message.service == Bulk.service || message.service == Images.number:
             pending[connection] = request
         case .images(.append): pending[connection] = request
         default: break
@@ -54,8 +53,7 @@ struct FailureExplainer {
             if let limit = reached?[position], limit.info.error == error {
                 return FailureCause(limit)
             }
-            return request.flatMap { node.cause(of: error, for: $0, from: connection) }.map(
-                FailureCause.init)
+            return node.cause(of: error, for: request, from: connection)
         }
         var causes: [Int: FailureCause] = [:]
         if case .answered(let answer) = reply {

@@ -23,8 +23,11 @@ extension LiveNode {
         let isRefused = settings.access == .closed
         logRefusal(by: access?.caller, from: address, needs: needs, isRefused: isRefused)
         guard isRefused else { return nil }
-        let cause = "This needs a token with `\(needs)`; nothing was done."
-        return HTTPProblem(error).explained(by: error == .forbidden ? cause : nil)
+        let cause: FailureCause? =
+            error == .forbidden
+            ? FailureCause("This needs a token with `\(needs)`; nothing was done.")
+            : withNode { $0.cause(ofEnded: access) }
+        return HTTPProblem(error).explained(by: cause)
     }
 
     /// Logs a request that its token does not allow. In `watch` mode this shows operators whom

@@ -77,7 +77,7 @@ private let httpCodecs = HTTPCodecs(
         guard (try? reader.parse(response.body)) != nil, let title = reader.string("title") else {
             return nil
         }
-        return RequestError.allCases.first { "\($0.code)" == title }
+        return RequestError.decoded(code: title, cause: reader.string("cause"))
     })
 
 /// A node whose clients use only its services.

@@ -165,13 +165,7 @@ public struct Conversation: Equatable, Sendable {
         guard transfer == nil, pendingAction == nil || isService else { return abort() }
         pendingAction = nil
         rpcRequest = nil
-        let text =
-            switch reason {
-            case .serviceRestart: "join again, here or at another node, with since"
-            case .tooSlow: "too slow: messages were not read in time"
-            case .noAccess: "authenticate with a valid token, and join again with since"
-            }
-        stepEdge(.close(WebSocketCloseCode(reason.code), reason: text), codec)
+        stepEdge(.close(WebSocketCloseCode(reason.code), reason: reason.text), codec)
         if isService { refuse(HTTPProblem(.outcomeUnknown), codec) }
     }
 
@@ -463,8 +457,9 @@ public struct Conversation: Equatable, Sendable {
     ) {
         let creation = transfer?.value.creation
         var response = HTTPResponse(HTTPStatus(creation == nil ? 204 : 201))
-        if let location = creation?.fields["location"] {
-            response.fields.append("Location", location)
+        if let path = creation?.fields["location"] { response.fields.append("Location", path) }
+        if let owner = creation?.fields["parley-owner"] {
+            response.fields.append("Parley-Owner", owner)
         }
         response.fields.append("Upload-Offset", "\(offset)")
         if !isComplete {

@@ -11,6 +11,7 @@ public struct HTTPProblem: Error, Equatable, Sendable {
     public var code: RequestError?
     /// The limit that the request has reached, if any.
     public var limit: Limit?
+    public var cause: RefusalCause?
 
     public init(_ status: HTTPStatus, _ title: String, _ detail: String) {
         self.status = status
@@ -32,7 +33,7 @@ public struct HTTPProblem: Error, Equatable, Sendable {
                 .sessionExpired, .majorityAtRisk:
                 .conflict
             case .unauthenticated: HTTPStatus(401)
-            case .unauthorized, .forbidden: HTTPStatus(403)
+            case .unauthorized, .forbidden, .banned, .muted, .userRevoked: HTTPStatus(403)
             case .unavailable, .overloaded: .serviceUnavailable
             case .outcomeUnknown: HTTPStatus(504)
             case .rateLimited, .roomLimit, .roomFull: HTTPStatus(429)
@@ -43,7 +44,7 @@ public struct HTTPProblem: Error, Equatable, Sendable {
             ? "The request may or may not have been done. Read before you repeat it."
             : error.explanation
         self.init(status, "\(error.code)", "\(detail)")
-        code = error
+        (code, cause) = (error, error.cause)
     }
 }
 
@@ -58,6 +59,7 @@ extension HTTPProblem {
     package func explained(by cause: FailureCause?) -> HTTPProblem {
         var problem = explained(by: cause?.text)
         problem.limit = cause?.limit ?? limit
+        problem.cause = cause?.name ?? self.cause
         // tus requires this status for an upload that is too large.
         if cause?.limit == .uploadSize { problem.status = HTTPStatus(413) }
         return problem

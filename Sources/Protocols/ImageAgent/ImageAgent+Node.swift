@@ -20,6 +20,29 @@ extension ImageAgent: ServiceAgent {
         if case .images = request { info.since = Images.since }
     }
 
+    /// Makes the user for whom a backend uploads the owner of the image.
+    public mutating func resolve(
+        _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
+        _ node: inout AgentContext
+    ) {
+        guard info.caller != nil else { return }
+        for index in info.messages.indices where info.messages[index].service == Images.number {
+            guard let command = info.messages[index].command(to: Images.self),
+                let new = command.newImage, let access = node.clients.access(of: connection),
+                let user = access.otherUser(new.user),
+                case .service(let message, let numbering) = request
+            else { continue }
+            let owner = access.callerKey(of: user).text
+            // A longer name could be neither revoked nor erased.
+            if !TextRules.hasValidNameLength(owner) { info.validationError = .invalidRequest }
+            info.since = max(info.since, ClusterFeature.actingUsers.version)
+            info.messages[index] = .image(
+                info.messages[index].key, .makeFor(new, quota: command.quota, owner: owner))
+            let batch = message.batch.map { ServiceMessage(Batch(info.messages, key: $0.key)) }
+            request = .service(batch ?? info.messages[0], request: numbering)
+        }
+    }
+
     public mutating func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
@@ -41,7 +64,8 @@ extension ImageAgent: ServiceAgent {
             }
         }
         guard let length, case let quota = node.imageQuota, quota > 0 else { return nil }
-        let owner = node.configuration.access == .closed ? info.caller?.text : nil
+        let user = info.messages[0].command(to: Images.self)?.owner
+        let owner = node.configuration.access == .closed ? user ?? info.caller?.text : nil
         return node.state.images.hasRoom(for: length, of: owner, within: quota)
             ? nil : .limit(.imageQuota)
     }

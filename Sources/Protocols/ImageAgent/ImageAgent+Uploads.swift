@@ -33,7 +33,7 @@ extension ImageAgent {
             advanceUpload(connection, &node)
         case .discard: uploads.removeValue(forKey: connection)
         case .read(let id, let offset, let count):
-            guard ImagePermissions(of: connection, node)?.roomAllows(.read, of: id) ?? true else {
+            guard ImagePermissions(of: connection, node)?.mayDownload(id) ?? true else {
                 return reply(.failed(.forbidden), to: connection, &node)
             }
             let reader = Reader(
@@ -72,12 +72,14 @@ extension ImageAgent {
     ) {
         guard let upload = uploads[connection] else { return }
         if let owner = upload.requiredOwner,
-            node.state.images[upload.id]?.isOwned(by: owner) == false
+            node.state.images[upload.id]?.isOwned(by: owner) == false,
+            ImagePermissions(of: connection, node)?.actingUser(for: upload.id) == nil
         {
             return end(connection, .failed(.forbidden), &node)
         }
-        guard ImagePermissions(of: connection, node)?.roomAllows(.write, of: upload.id) ?? true
-        else { return end(connection, .failed(.forbidden), &node) }
+        if let error = ImagePermissions(of: connection, node)?.refusal(ofUpload: upload.id) {
+            return end(connection, .failed(error), &node)
+        }
         switch answer {
         case .taken(let lease)?:
             guard lease.start == upload.offset else {
@@ -130,8 +132,9 @@ extension ImageAgent {
         }
         // No member stores a piece of an image that has been removed or has expired.
         guard node.state.images[upload.id] != nil else { return end(connection, .notFound, &node) }
-        guard ImagePermissions(of: connection, node)?.roomAllows(.write, of: upload.id) ?? true
-        else { return end(connection, .failed(.forbidden), &node) }
+        if let error = ImagePermissions(of: connection, node)?.refusal(ofUpload: upload.id) {
+            return end(connection, .failed(error), &node)
+        }
         uploads.update(connection) {
             // Time spent waiting for the client does not count as a stall.
             if $0.bufferedCount == 0 { $0.lastProgressAt = node.now }

@@ -15,7 +15,8 @@ public struct Image: ExpiringValue {
     package var holders = SortedMap<NodeID, UInt64>()
     /// When a stalled upload is removed; nil if the image is complete.
     package var expiresAt: ClusterTime?
-    /// The caller that began the upload, if it had a token. Snapshots store it as a separate part.
+    /// The caller that began the upload, if it had a token, or the user for whom it did. Snapshots
+    /// store it as a separate part.
     var owner: String?
     /// The room that the image is attached to. Snapshots store it as a separate part.
     package internal(set) var room: UniqueID?
@@ -44,6 +45,9 @@ public struct Image: ExpiringValue {
         for piece in new { pieces.append(piece) }
         if isComplete { tag = pieces.digest }
     }
+
+    /// The user that the metadata names. Older nodes have stored it unchecked.
+    package var namedUser: String? { NewImage.value(of: NewImage.userKey, in: metadata) }
 
     package func isOwned(by caller: TextKey) -> Bool { owner.map { TextKey($0) } == caller }
 

@@ -17,14 +17,24 @@ public enum ImageCommand: Wire {
     /// Begins an upload, unless it would exceed the quota or the caller's share of it (see
     /// `Reserve`).
     case makeWithin(NewImage, quota: UInt64)
+    /// Begins an upload that a backend makes for a user. Only a node may name the owner.
+    case makeFor(NewImage, quota: UInt64?, owner: String)
 
     /// The image that the command creates, if any.
     public var newImage: NewImage? {
         switch self {
-        case .make(let new), .makeWithin(let new, _): new
+        case .make(let new), .makeWithin(let new, _), .makeFor(let new, _, _): new
         case .take, .add, .hold, .lose, .remove, .appoint: nil
         }
     }
+
+    package var quota: UInt64? {
+        if case .makeFor(_, let quota, _) = self { return quota }
+        return if case .makeWithin(_, let quota) = self { quota } else { nil }
+    }
+
+    /// The owner of the new image, if that is not the caller.
+    package var owner: String? { if case .makeFor(_, _, let owner) = self { owner } else { nil } }
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -36,6 +46,7 @@ public enum ImageCommand: Wire {
         case .remove: writer.write(byte: 5)
         case .appoint(let node): writer.write(kind: 6, node)
         case .makeWithin(let new, let quota): writer.write(kind: 7, new, quota)
+        case .makeFor(let new, let quota, let owner): writer.write(kind: 8, new, quota, owner)
         }
     }
 
@@ -49,6 +60,7 @@ public enum ImageCommand: Wire {
         case 5: self = .remove
         case 6: self = .appoint(try reader.read())
         case 7: self = .makeWithin(try reader.read(), quota: try reader.read())
+        case 8: self = try reader.read(Self.makeFor)
         default: throw .malformed
         }
     }
@@ -74,6 +86,11 @@ public struct NewImage: Wire {
 
     /// The name in `Upload-Metadata` of the room that an image is attached to.
     public static let roomKey = "parley-room"
+    /// The name of the user for whom a backend uploads.
+    public static let userKey = "parley-user"
+
+    /// The user that the metadata names, if any.
+    public var user: String? { Self.value(of: Self.userKey, in: metadata) }
 
     /// The room that the metadata names, if any.
     public var room: UniqueID? { roomText.flatMap { UniqueID($0) } }
@@ -81,13 +98,15 @@ public struct NewImage: Wire {
     /// The metadata names a room by something that is not an ID.
     package var hasInvalidRoom: Bool { roomText.map { UniqueID($0) == nil } ?? false }
 
+    private var roomText: String? { Self.value(of: Self.roomKey, in: metadata) }
+
     /// Decodes only one pair, because every node does this and there may be 2,000 of them.
-    private var roomText: String? {
+    static func value(of key: String, in metadata: String) -> String? {
         let pair = metadata.utf8.split(separator: UInt8(ascii: ",")).last {
-            $0.drop { $0 == 0x20 }.prefix { $0 != 0x20 }.elementsEqual(Self.roomKey.utf8)
+            $0.drop { $0 == 0x20 }.prefix { $0 != 0x20 }.elementsEqual(key.utf8)
         }
         guard let pair else { return nil }
-        return Self.values(inMetadata: String(decoding: pair, as: UTF8.self))?[Self.roomKey]
+        return Self.values(inMetadata: String(decoding: pair, as: UTF8.self))?[key]
     }
 
     /// Parses an `Upload-Metadata` field (tus 1.0, Creation); nil if it is malformed.

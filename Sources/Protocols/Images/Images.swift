@@ -70,7 +70,7 @@ public struct Images: Service {
     /// Checks the id and the bounds of lengths and names.
     public static func validate(_ command: ImageCommand, for id: String) throws(FieldError) {
         switch command {
-        case .make(let new), .makeWithin(let new, _):
+        case .make(let new), .makeWithin(let new, _), .makeFor(let new, _, _):
             try ensure(isFileName(id), "id must have 1 to 64 letters, digits and hyphens")
             try ensure("Upload-Length", new.length, in: 0...maxLength)
             try ensure("filename", bytes: new.name.utf8.count, atMost: 1_024)
@@ -89,11 +89,12 @@ public struct Images: Service {
     /// must be well formed, because it is returned in a header.
     public static func checkAdmission(_ command: ImageCommand, for id: String) throws(FieldError) {
         guard command != .remove else { return }
-        guard let new = command.newImage else { throw .nodesOnly }
+        guard let new = command.newImage, command.owner == nil else { throw .nodesOnly }
         try ensure(
             NewImage.values(inMetadata: new.metadata) != nil,
             "Upload-Metadata must be a list of names with values in Base64")
         try ensure(!new.hasInvalidRoom, "parley-room must be the ID of a room")
+        try ensure(new.user.map(TextRules.isName) ?? true, "parley-user must be the name of a user")
     }
 
     /// The id becomes part of a file name, so it may contain only letters, digits and hyphens.
@@ -117,6 +118,7 @@ public struct Images: Service {
 
     /// Images can be finished and removed even when the state is full.
     public static func traits(of command: ImageCommand) -> CommandTraits {
+        if command.owner != nil { return CommandTraits(since: ClusterFeature.actingUsers.version) }
         if command.newImage?.room != nil { return CommandTraits(since: roomsSince) }
         if case .makeWithin = command { return CommandTraits(since: CommandLimits.callerSince) }
         return CommandTraits(growsState: command.newImage != nil)
@@ -130,6 +132,7 @@ public struct Images: Service {
         _ command: ImageCommand, to id: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ImageAnswer> {
         guard Images.isValid(command, for: id) else { throw .malformed }
+        guard command.owner == nil || entry.version.supports(.actingUsers) else { throw .malformed }
         if case .appoint(let node) = command {
             let new = Coordinator(node: node, epoch: entry.fence)
             coordinator = new
@@ -138,14 +141,13 @@ public struct Images: Service {
         let key = TextKey(id)
         if let new = command.newImage {
             guard table[key] == nil else { return .done(.exists) }
-            if case .makeWithin(_, let quota) = command,
-                !hasRoom(for: new.length, of: entry.caller, within: quota)
-            {
+            let owner = command.owner ?? entry.caller
+            if let quota = command.quota, !hasRoom(for: new.length, of: owner, within: quota) {
                 return .done(.overQuota)
             }
             var image = Image(
                 new, expiresAt: new.length == 0 ? nil : entry.stamp + entry.limits.uploadExpiry)
-            image.owner = entry.caller
+            image.owner = owner
             if entry.version.supports(.attachments) { image.room = new.room }
             set(key, image)
             return .done(.made)
@@ -208,7 +210,7 @@ public struct Images: Service {
         case .lose(let node, let from):
             if let held = image.holders[node] { image.holders[node] = min(held, from) }
             return .noted
-        case .make, .makeWithin, .remove, .appoint:
+        case .make, .makeWithin, .makeFor, .remove, .appoint:
             preconditionFailure("\(command) does not modify an existing image")
         }
     }

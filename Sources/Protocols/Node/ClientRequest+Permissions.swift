@@ -6,6 +6,8 @@ extension ClientRequest {
         /// The room or image is unknown here, possibly because the node is behind; or the decision
         /// depends on the current users of an image's room.
         var hasUnknownRoom = false
+        /// The error even for a caller that has all the permissions.
+        var refusal: RequestError?
     }
 
     /// The permissions that this caller needs, using a narrower image or room permission where
@@ -36,7 +38,11 @@ extension ClientRequest {
         for (index, message) in info.messages.enumerated() where message.service == Images.number {
             requirements.permissions[index] = permissions.permission(
                 for: message, general: requirements.permissions[index])
+            if let user = message.command(to: Images.self)?.newImage?.user {
+                requirements.permissions.append(Permission(Permission.user, user, isWrite: true))
+            }
         }
+        if permissions.isUserRefused { requirements.refusal = .forbidden }
         requirements.hasUnknownRoom = permissions.hasUnknownRoom
         return requirements
     }

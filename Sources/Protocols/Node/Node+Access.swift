@@ -31,7 +31,7 @@ extension Node {
             return core.tokens.setWaitDeadline(of: connection, at: end)
         }
         // The driver may have accepted the token just before it was revoked.
-        if let access, core.state.isRevoked(access) { return drop(connection, .noAccess) }
+        if let access, core.state.isRevoked(access) { return drop(connection, .revoked) }
         // The client may be in rooms that the new token does not allow, so it must reconnect and
         // rejoin. Earlier HTTP requests on the connection do not count: they may have come from
         // other callers.
@@ -53,9 +53,8 @@ extension Node {
         _ requirements: ClientRequest.Requirements, _ connection: ConnectionID
     ) -> Bool {
         guard requirements.hasUnknownRoom else { return false }
-        if let error = core.refusal(of: requirements.permissions, from: connection) {
-            return error == .forbidden
-        }
+        let tokenError = core.refusal(of: requirements.permissions, from: connection)
+        if let error = tokenError ?? requirements.refusal { return error == .forbidden }
         // A moderator counts as one only once the node has learned the cluster's version.
         return !core.state.effectiveVersion.supports(.roomCommands)
             && requirements.permissions.contains { $0.kind == ChatRequest.moderationScope }
@@ -65,9 +64,8 @@ extension Node {
     mutating func refusal(
         of requirements: ClientRequest.Requirements, from connection: ConnectionID
     ) -> RequestError? {
-        guard var error = core.refusal(of: requirements.permissions, from: connection) else {
-            return nil
-        }
+        let tokenError = core.refusal(of: requirements.permissions, from: connection)
+        guard var error = tokenError ?? requirements.refusal else { return nil }
         // Only a federated cluster could have the room. Without federation, report it as not found.
         if error == .forbidden, requirements.hasUnknownRoom,
             core.configuration.federation.peers.isEmpty
@@ -76,14 +74,14 @@ extension Node {
         }
         let isRefused = core.configuration.access == .closed
         if error != .roomNotFound {
+            var needs = requirements.permissions.map(\.description)
+            if tokenError == nil { needs = ["a token and a user that may post"] }
             core.mark(.accessRefused)
             core.emit(
                 .note(
                     .accessRefused(
                         connection, caller: core.clients.access(of: connection)?.caller,
-                        needs: requirements.permissions.isEmpty
-                            ? "a token"
-                            : requirements.permissions.map(\.description).joined(separator: ", "),
+                        needs: needs.isEmpty ? "a token" : needs.joined(separator: ", "),
                         isRefused: isRefused)))
         }
         return isRefused ? error : nil
@@ -98,6 +96,11 @@ extension Node {
         for (number, pending) in core.requests.commands where !pending.mayHaveHappened {
             guard let client = pending.client else { continue }
             if isNearlyFull || !core.clients.isOpen(client) || core.hasLostAccess(client) {
+                abandon(number)
+            } else if case .service(let message) = pending.operation,
+                let access = core.clients.access(of: client),
+                refusal(ofWrites: message.operations.flatMap(\.userWrites), by: access) != nil
+            {
                 abandon(number)
             }
         }
@@ -128,7 +131,7 @@ extension Node {
                 core.refusal(of: [], by: access) == nil
             else {
                 core.mark(.accessEnded)
-                drop(connection, .noAccess)
+                dropUnauthenticated(connection)
                 continue
             }
             let remaining = max(access.remainingLifetime(at: core.wallTime), .seconds(1))
@@ -149,11 +152,19 @@ extension Node {
         }
     }
 
+    /// Closes a connection that has no valid token.
+    mutating func dropUnauthenticated(_ connection: ConnectionID) {
+        guard let access = core.clients.access(of: connection) else {
+            return drop(connection, .noAccess)
+        }
+        drop(connection, core.state.isRevoked(access) ? .revoked : .expired)
+    }
+
     /// Ends the connections and the waiting requests whose token was revoked.
     mutating func endRevokedAccess() {
         for connection in core.tokens.longLived {
             if let access = core.clients.access(of: connection), core.state.isRevoked(access) {
-                drop(connection, .noAccess)
+                drop(connection, .revoked)
             }
         }
         for connection in core.tokens.shortLived where core.hasLostAccess(connection) {

@@ -8,6 +8,8 @@ extension Node {
         var requirements: ClientRequest.Requirements?
         /// Whether it is allowed depends on a room that this node may not know yet.
         var mustCatchUp = false
+        /// For each write in another user's name, that user; empty unless their rate is limited.
+        var users: [TextKey] = []
     }
 
     enum Verdict {
@@ -30,8 +32,11 @@ extension Node {
         let access = core.clients.access(of: connection)
         if let access { attribute(&candidate.info, to: access.callerKey, connection) }
         guard !candidate.request.isContinuation else { return }
-        let requirements = candidate.request.requirements(
+        var requirements = candidate.request.requirements(
             candidate.info, core.state, for: access, isCaughtUp: isCaughtUp)
+        if let access, let error = checkUserWrites(of: &candidate, by: access) {
+            requirements.refusal = error
+        }
         candidate.mustCatchUp = !isCaughtUp && mustCatchUp(requirements, connection)
         candidate.requirements = requirements
     }
@@ -54,6 +59,12 @@ extension Node {
             if let error = refusal(of: requirements, from: connection) {
                 return .refuse(.error(error))
             }
+            // First, so that one user's flood does not use up the rate of the backend.
+            if !candidate.users.isEmpty,
+                !core.admission.admitsWrites(for: candidate.users, core.now)
+            {
+                return .refuse(.limit(.userRate))
+            }
             let isLimited = core.configuration.limits.callerRate > 0
             let runs = isLimited ? core.state.services.hourlyRuns(of: candidate.info.caller) : 0
             if let limit = core.admission.checkCaller(
@@ -66,7 +77,11 @@ extension Node {
         core.withContext {
             agents.resolve(&candidate.request, &candidate.info, from: connection, &$0)
         }
-        return verdict(on: candidate.request, candidate.info, load, from: connection)
+        let result = verdict(on: candidate.request, candidate.info, load, from: connection)
+        if !candidate.users.isEmpty, case .admit = result {
+            core.admission.chargeWrites(to: candidate.users, core.now)
+        }
+        return result
     }
 
     @inline(never)  // Inlined, it would copy the request.

@@ -36,6 +36,10 @@ extension Node {
             guard item.error != .unauthenticated else {
                 return core.refuse(message, .unauthenticated, to: connection)
             }
+            // Refusals are logged, and older members cannot decode this one.
+            if item.error == .userRevoked, !core.state.effectiveVersion.supports(.actingUsers) {
+                item = .refused(.forbidden)
+            }
             admitted.items[index] = item
             next += 1
         }

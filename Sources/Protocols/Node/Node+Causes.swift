@@ -1,28 +1,36 @@
-/// What a client is told about an error, beyond its code.
-public struct FailureCause: Equatable, Sendable {
-    /// Replaces the error's general explanation.
-    public let text: String
-    public let limit: Limit?
-
-    package init(_ text: String) { (self.text, limit) = (text, nil) }
-    package init(_ limit: Limit) { (text, self.limit) = (limit.message, limit) }
-}
-
 /// Finds the cause of an error whose code has several.
 ///
 /// Outcomes are replicated and part of the digest, so they have only the code. A driver asks for the
 /// cause right after the step that has replied. A cause reveals nothing that the caller may not read.
 extension Node {
-    /// One sentence for the client; nil if the error's general explanation is all there is to say.
+    /// Nil if the error's general explanation is all there is to say.
     package func cause(
-        of error: RequestError, for request: ClientRequest, from connection: ConnectionID
-    ) -> String? {
+        of error: RequestError, for request: ClientRequest?, from connection: ConnectionID
+    ) -> FailureCause? {
         let access = core.clients.access(of: connection)
+        if error == .unauthenticated { return cause(ofEnded: access) }
+        guard let request else { return nil }
+        if error == .forbidden, let access,
+            let cause = ImagePermissions(access, core.state, isCaughtUp: true).obstacle(to: request)
+        {
+            return cause
+        }
+        return text(of: error, for: request, access).map { FailureCause($0) }
+    }
+
+    /// Why a token that the driver has accepted is no longer valid; nil if it still is.
+    package func cause(ofEnded access: Access?) -> FailureCause? {
+        guard let access else { return nil }
+        if core.state.isRevoked(access) { return FailureCause(revoked: access) }
+        return access.isExpired(at: core.wallTime)
+            ? FailureCause("The token has expired; get a new one.") : nil
+    }
+
+    private func text(of error: RequestError, for request: ClientRequest, _ access: Access?)
+        -> String?
+    {
         switch error {
-        case .forbidden:
-            guard let access else { return nil }
-            return ImagePermissions(access, core.state, isCaughtUp: true).obstacle(to: request)
-                ?? missingPermission(for: request, of: access)
+        case .forbidden: return access.flatMap { missingPermission(for: request, of: $0) }
         case .invalidRequest, .invalidContent:
             if case .service(let message, _) = request,
                 (message.batch?.commands.first ?? message).service == Members.number
@@ -39,6 +47,9 @@ extension Node {
     }
 
     private func missingPermission(for request: ClientRequest, of access: Access) -> String? {
+        if access.forbidsSending, request.userWrites.contains(where: \.isMessage) {
+            return "The token has `no_send`, so it cannot send or edit messages; nothing was done."
+        }
         let info =
             switch request {
             case .service(let message, _), .watch(let message, _, _): RequestInfo(message)
@@ -85,6 +96,9 @@ extension Node {
             (.invalidState, .deleteRoom?):
             return "The room is closed"
         case (.invalidState, _) where use.signal != nil: return "The room is closed"
+        case (.invalidState, .subscribe?), (.invalidState, .unsubscribe?),
+            (.invalidState, .restrict?):
+            return "The room is private; change its list of users or their roles instead"
         case (.invalidState, _) where !room.isPrivate:
             return "The room is public, so it has no list of users"
         case (.messageNotFound, .edit(let number, _)?),

@@ -23,7 +23,7 @@ extension Node {
             core.hasLostAccess(connection)
         {
             core.mark(.accessEnded)
-            return drop(connection, .noAccess)
+            return dropUnauthenticated(connection)
         }
         var candidate = Candidate(request: request)
         prepare(&candidate, from: connection, isCaughtUp: isCaughtUp)

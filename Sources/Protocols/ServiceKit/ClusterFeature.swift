@@ -121,8 +121,8 @@ public struct ClusterFeature: Sendable {
     public static let subscriptions = Self(version: 23)
     /// A history keeps the numbers of its deleted messages, so that badges do not count them.
     public static let badges = Self(version: 23)
-    /// An image has the time of its upload.
-    public static let uploadTimes = Self(version: 23)
+    /// A backend can upload for a user, and a bulk can report that a user is revoked.
+    public static let actingUsers = Self(version: 23)
 }
 
 extension UInt32 {

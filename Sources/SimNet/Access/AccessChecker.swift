@@ -109,8 +109,7 @@ package struct AccessChecker: Checker {
         let (before, count) = (view.revocations, applied - view.applied)
         if count != 0 {
             view.applied = applied
-            view.revocations =
-                node.pointee.state.services.state(of: Revocations.self) ?? Revocations()
+            view.revocations = node.pointee.state.revocations
         }
         return Step(
             id: id, node: node, now: now, wall: wall,
@@ -139,7 +138,7 @@ package struct AccessChecker: Checker {
             case .close(let connection, let reason):
                 guard let known = view.connections[connection] else { continue }
                 view.connections[connection] = nil
-                guard reason == .noAccess, connection != mayClose else { continue }
+                guard reason.code == 4401, connection != mayClose else { continue }
                 try checkClose(of: known, event, step)
             default: break
             }
@@ -160,6 +159,7 @@ package struct AccessChecker: Checker {
         view.connections[connection] = Connection(token: token, lastsSince: lasts ? step.now : nil)
         guard lasts, step.isClosed else { return false }
         var mustClose = token.map(step.wasRevokedThroughout) ?? false
+        let reason: CloseReason = mustClose ? .revoked : .noAccess
         var mayClose = false
         if let old = known.token, known.lastsSince != nil {
             func covers(_ scopes: [Scope], _ other: Scope) -> Bool {
@@ -173,6 +173,7 @@ package struct AccessChecker: Checker {
                 mustClose || token == nil || !PermissionModel.isSame(token?.user, old.user)
                 || !old.write.allSatisfy { covers(write, $0) }
                 || !old.read.allSatisfy { covers(read, $0) }
+                || token?.forbidsSending == true && !old.forbidsSending
             // A node need not recognize that a different entry is a wider one.
             func lacks(_ scopes: [Scope], _ other: Scope) -> Bool {
                 !scopes.contains { PermissionModel.isSame($0.description, other.description) }
@@ -182,7 +183,8 @@ package struct AccessChecker: Checker {
         }
         exercised += 1
         try Self.require(
-            !mustClose || effects.contains(.close(connection, .noAccess)),
+            !mustClose || effects.contains(.close(connection, reason))
+                || step.appliedCount != 0 && effects.contains(.close(connection, .revoked)),
             "\(step.id) keeps a connection that replaces \(known.token as Any) by \(token as Any)")
         return mustClose || mayClose
     }
@@ -254,9 +256,10 @@ package struct AccessChecker: Checker {
         guard step.appliedCount == 0, !isRequestDelayed else { return }
         let hasEnded = step.hasEnded(known.token)
         if case .images(let transfer) = request, !transfer.isAppend {
+            let isRevoked = known.token.map(step.wasRevokedThroughout) == true
             return try Self.require(
                 !hasEnded || !step.isClosed || known.token == nil
-                    || effects.contains(.close(connection, .noAccess)),
+                    || effects.contains(.close(connection, isRevoked ? .revoked : .expired)),
                 "\(step.id) continues a transfer after its token has ended: \(known)")
         }
         if case .service(let message, nil) = request, let bulk = message.bulk {
@@ -268,7 +271,7 @@ package struct AccessChecker: Checker {
             guard let needs = PermissionModel.needs(of: request, by: caller, step.node) else {
                 return
             }
-            expected = needs.areMet(by: token) ? nil : .forbidden
+            expected = needs.refusal(of: token, step.after)
             if expected != nil, needs.isUncertain { return }
         }
         var (refusal, note): (RequestError?, (caller: String?, isRefused: Bool)?) = (nil, nil)
@@ -317,12 +320,13 @@ package struct AccessChecker: Checker {
                         of: .service(operation, request: nil),
                         by: PermissionModel.caller(of: token), step.node)
                 else { continue }
-                expected = needs.areMet(by: token) ? nil : .forbidden
+                expected = needs.refusal(of: token, step.after)
+                let isOld = !step.node.pointee.state.clusterVersion.supports(.actingUsers)
+                if expected == .userRevoked, isOld { expected = .forbidden }
             }
             exercised += 1
             try Self.require(
-                error == expected
-                    || expected == nil && error != .forbidden && error != .unauthenticated,
+                error.flatMap { ServerMessage.failed($0).accessError } == expected,
                 "\(step.id) answers \(operation) in a bulk with \(error as Any), but the token "
                     + "calls for \(expected as Any) at \(step.wall): \(token as Any)")
         }
@@ -410,7 +414,9 @@ extension ImageRequest {
 
 extension ServerMessage {
     fileprivate var accessError: RequestError? {
-        reportedError.flatMap { $0 == .unauthenticated || $0 == .forbidden ? $0 : nil }
+        reportedError.flatMap {
+            [.unauthenticated, .forbidden, .userRevoked].contains($0) ? $0 : nil
+        }
     }
 
     package var listedRooms: [RoomSummary]? {

@@ -5,6 +5,8 @@ extension PermissionModel {
         case read, write
         /// Changes the list of a private room, or closes or reopens a room.
         case moderate
+        /// Reads the subscribers or the restrictions.
+        case inspect
     }
 
     static func needs(of request: ChatRequest, _ node: UnsafePointer<Node>) -> Needs? {
@@ -15,7 +17,7 @@ extension PermissionModel {
             return needs(
                 of: RoomCommand(.create(description: "", users: nil), by: user), name, node)
         case .joinRoom(let room, let user, _, _), .joinWithUpdates(let room, let user, _):
-            return needs(.read, room, as: user, mayBeForeign: true, node)
+            return needs(.read, room, as: user, mayBeForeign: true, node).writing(as: user)
         case .deleteRoom(let room, let user):
             return needs(.write, room, as: user, mayBeForeign: true, node)
         case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
@@ -26,7 +28,7 @@ extension PermissionModel {
             if let room = node.pointee.state.room(id), room.isPrivate, !room.lists(user) {
                 needs.writeIfReadable = Right("moderate", room.name, isWrite: false, subject: user)
             }
-            return needs
+            return needs.writing(as: user, isMessage: true)
         case .leaveRoom(_, let user), .listen(let user), .listenWithPositions(let user),
             .listenWithInbox(let user, _):
             return needs(toActAs: user)
@@ -47,6 +49,7 @@ extension PermissionModel {
         switch query.subject {
         case .rooms, .inbox: return needs(toActAs: query.requester.user)
         case .signal(let signal): return needs(of: signal, node)
+        case .roster: return needs(.inspect, UniqueID(message.key), as: query.requester.user, node)
         case .room, .history, .members, .users, .message, .changes:
             return needs(.read, UniqueID(message.key), as: query.requester.user, node)
         }
@@ -60,12 +63,13 @@ extension PermissionModel {
         return room.isPrivate
             ? room.lists(user ?? token.user)
             : grants(token, Right("room", room.name, isWrite: false))
+                && room.restriction(of: user ?? token.user) != .banned
     }
 
     private static func needs(
         of command: RoomCommand, _ key: String, _ node: UnsafePointer<Node>
     ) -> Needs {
-        let user = command.requester.user
+        let (user, id) = (command.requester.user, UniqueID(key))
         switch command.action {
         case .create(_, let users):
             var needs = needs(toActAs: user)
@@ -73,18 +77,30 @@ extension PermissionModel {
                 users == nil
                     ? [Right("room", key), Right("moderate", key, subject: user)]
                     : [Right("moderate", key)])
-            return needs
-        case .markRead: return needs(.read, UniqueID(key), as: user, node)
-        case .addUser, .removeUser, .setRole, .setClosed, .update:
-            return needs(.moderate, UniqueID(key), as: user, node)
-        case .deleteRoom, .publish, .edit, .deleteMessage:
-            return needs(.write, UniqueID(key), as: user, node)
+            return needs.writing(as: user)
+        case .markRead: return needs(.read, id, as: user, node).writing(as: user)
+        case .addUser, .setRole, .setClosed, .update, .restrict:
+            return needs(.moderate, id, as: user, node).writing(as: user)
+        case .removeUser: return needs(.moderate, id, as: user, node)
+        case .publish, .edit:
+            return needs(.write, id, as: user, node).writing(as: user, isMessage: true)
+        case .deleteRoom, .deleteMessage: return needs(.write, id, as: user, node)
+        case .subscribe(let name), .unsubscribe(let name):
+            let room = id.flatMap { node.pointee.state.room($0) }
+            var own = needs(.read, id, as: name, node).writing(as: name)
+            if case .unsubscribe = command.action { own = needs(toActAs: name) }
+            if room == nil { own.add(needs(.read, id, as: user, node)) }
+            let moderation = Right("moderate", room?.name, subject: user)
+            own.alternatives = own.alternatives.map { $0 + [moderation] }
+            return own
         }
     }
 
     private static func needs(of signal: Signal, _ node: UnsafePointer<Node>) -> Needs {
-        guard case .room(let room) = signal.target else { return needs(toActAs: signal.user) }
-        return needs(.write, room, as: signal.user, node)
+        guard case .room(let room) = signal.target else {
+            return needs(toActAs: signal.user).writing(as: signal.user)
+        }
+        return needs(.write, room, as: signal.user, node).writing(as: signal.user)
     }
 
     private static func needs(toActAs user: String?) -> Needs {
@@ -101,8 +117,8 @@ extension PermissionModel {
         let moderation = Right("moderate", room?.name, isWrite: use != .read, subject: user)
         needs.isUncertain = room == nil
         guard room != nil || mayBeForeign else { return needs }
-        if use == .moderate {
-            needs.alternatives.append([Right("moderate", room?.name)])
+        if use == .moderate || use == .inspect {
+            needs.alternatives.append([Right("moderate", room?.name, isWrite: use == .moderate)])
         } else if room?.isPrivate != true {
             needs.alternatives.append([
                 Right("room", room?.name, isWrite: use != .read), moderation,

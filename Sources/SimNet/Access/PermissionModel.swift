@@ -11,6 +11,10 @@ package enum PermissionModel {
         var subject: String?
         /// It covers all names that start with `name`.
         var isPrefix = false
+        /// If set, the token must also be able to act as this user.
+        var actingUser: String?
+        /// The right does not count in the tokens of these users.
+        var excluded: [String] = []
 
         /// Every token that has a user grants this, and no entry does.
         static let anyUser = Right("sub", nil)
@@ -37,12 +41,40 @@ package enum PermissionModel {
         package var isUncertain = false
         /// A token that has this right to read must also have it for writing.
         var writeIfReadable: Right?
+        /// The users in whose names it writes, and whether it sends or edits a message.
+        var writers: [String?] = []
+        var hasMessage = false
 
         package init(alternatives: [[Right]] = []) { self.alternatives = alternatives }
 
         package var hasAlternatives: Bool { alternatives.contains { $0.count > 1 } }
 
+        mutating func add(_ part: Needs) {
+            alternatives += part.alternatives
+            writers += part.writers
+            if part.isUncertain { isUncertain = true }
+            if part.hasMessage { hasMessage = true }
+        }
+
+        func writing(as user: String?, isMessage: Bool = false) -> Needs {
+            var needs = self
+            (needs.writers, needs.hasMessage) = ([user], isMessage)
+            return needs
+        }
+
+        /// The error for a valid token, if any.
+        package func refusal(of token: Access, _ revocations: Revocations) -> RequestError? {
+            guard areMet(by: token) else { return .forbidden }
+            let isRevoked = writers.contains { user in
+                let future = WallTime(milliseconds: .max)
+                let next = Access(issuer: token.issuer, user: user, issued: future, expires: future)
+                return revocation(of: next, in: revocations) != nil
+            }
+            return isRevoked ? .userRevoked : nil
+        }
+
         package func areMet(by token: Access) -> Bool {
+            if hasMessage, token.forbidsSending { return false }
             if var right = writeIfReadable, grants(token, right) {
                 right.isWrite = true
                 guard grants(token, right) else { return false }
@@ -58,6 +90,8 @@ package enum PermissionModel {
         if right == .anyModerator {
             return token.write.contains { ["moderate", "*"].contains($0.kind) }
         }
+        if let user = right.actingUser, !grants(token, Right("user", user)) { return false }
+        if right.excluded.contains(where: { isSame($0, token.user) }) { return false }
         if right.subject != nil, !isSame(right.subject, token.user) { return false }
         if right.kind == "user", let name = right.name, isSame(token.user, name) { return true }
         func covers(_ scope: Scope) -> Bool {
@@ -116,8 +150,7 @@ package enum PermissionModel {
                 guard operation.service != Bulk.service,
                     let part = self.needs(of: .service(operation, request: nil), by: caller, node)
                 else { return nil }
-                needs.alternatives += part.alternatives
-                if part.isUncertain { needs.isUncertain = true }
+                needs.add(part)
             }
         case .service(let message, _), .watch(let message, _, _):
             let batch = message.batch
@@ -125,8 +158,7 @@ package enum PermissionModel {
                 if case .service = request, batch == nil || !part.isQuery,
                     let room = self.needs(ofChat: part, node)
                 {
-                    needs.alternatives += room.alternatives
-                    if room.isUncertain { needs.isUncertain = true }
+                    needs.add(room)
                     continue
                 }
                 guard batch == nil || !part.isQuery, !part.isAnswer,
@@ -146,10 +178,8 @@ package enum PermissionModel {
             let kind = message.service == Registers.number ? "register" : "*"
             needs.alternatives.append([Right(kind, nil)])
         case .images(.append(let id, _, _)):
-            let isOthers = node.pointee.state.images[id]?.isOwned(by: TextKey(caller)) == false
-            needs.alternatives = [
-                [Right("image", id)] + (isOthers ? [] : [Right("own-image", nil)])
-            ]
+            let own = ownership(of: node.pointee.state.images[id], by: caller)
+            needs.alternatives = [[Right("image", id)] + (own.map { [$0] } ?? [])]
         case .images: break
         case .chat(let request): return self.needs(of: request, node)
         }

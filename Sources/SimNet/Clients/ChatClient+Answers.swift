@@ -251,7 +251,7 @@ extension ChatClient {
             if let index = self.position(of: room) { onMembershipLost(index) }
             scheduleRetry(position, until: now)
         case (_, .unavailable), (_, .overloaded), (_, .stateFull), (_, .outcomeUnknown),
-            (_, .rateLimited), (_, .unauthenticated):
+            (_, .rateLimited), (_, .unauthenticated), (_, .userRevoked):
             if expectation != .acknowledged {
                 outgoing.remove(at: position)
             } else if error == .outcomeUnknown, goal == .none,
@@ -268,7 +268,8 @@ extension ChatClient {
         case (_, .invalidRequest), (_, .invalidContent), (_, .notMember),
             (_, .nameTaken), (_, .sessionExpired), (_, .alreadyAcknowledged), (_, .roomLimit),
             (_, .roomFull), (_, .unauthorized), (_, .forbidden),
-            (_, .invalidState), (_, .deletionFailed), (_, .majorityAtRisk), (_, .messageNotFound):
+            (_, .invalidState), (_, .deletionFailed), (_, .majorityAtRisk), (_, .messageNotFound),
+            (_, .banned), (_, .muted):
             reportUnexpected("message \(name ?? "") failed with \(error)")
             outgoing.remove(at: position)
         }

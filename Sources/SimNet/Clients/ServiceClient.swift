@@ -373,7 +373,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             // If the token expired during the wait, the effect is the same as a disconnect.
             onFailure(.outcomeUnknown)
         case .forbidden where options.isIrregular: onFailure(.unavailable)
-        case .unavailable, .overloaded, .stateFull, .rateLimited, .unauthenticated:
+        case .unavailable, .overloaded, .stateFull, .rateLimited, .unauthenticated, .userRevoked:
             // This attempt had no effect. If the same holds for all attempts, the operation
             // definitely failed.
             let shouldAbandon = options.isScripted || prng.chance(1, in: 2)
@@ -399,7 +399,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             abandon()
         case .invalidRequest, .invalidContent, .roomNotFound, .nameTaken, .notMember,
             .sessionExpired, .alreadyAcknowledged, .roomLimit, .roomFull, .unauthorized, .forbidden,
-            .invalidState, .deletionFailed, .messageNotFound:
+            .invalidState, .deletionFailed, .messageNotFound, .banned, .muted:
             reportUnexpected("\(current.request) failed with \(error)")
             abandon()
         }

@@ -16,10 +16,17 @@ extension AccessFuzzer {
                 .publish(content: "hi", data: nil, clientMessageID: nil), .markRead(sequence: 1),
                 .deleteMessage(sequence: 1), .addUser("ann"), .removeUser("ann"),
                 .setRole("ann", .poster), .setClosed(true), .setClosed(false),
-                .update(RoomEdit(description: "d")),
+                .update(RoomEdit(description: "d")), .subscribe("ann"), .unsubscribe("ann"),
+                .restrict("ann", .banned), .restrict("ann", prng.pick([nil, .muted])),
+                .edit(sequence: 1, MessageEdit(content: "ho")),
             ])
-            let command = RoomCommand(action, by: prng.pick(Self.users))
-            return .room(drawRoom().description, command)
+            let room = drawRoom()
+            // For a missing room, a node may ask for the right to act as either user.
+            let isAmbiguous =
+                host.node.state.room(room) == nil
+                && (action == .subscribe("ann") || action == .unsubscribe("ann"))
+            let user: String? = isAmbiguous ? "ann" : prng.pick(Self.users)
+            return .room(room.description, RoomCommand(action, by: user))
         case 0: return .lock(name, .release(fence: nil))
         case 1: return .queue(name, .send(NewMessage(Array("{\"data\":1}".utf8))))
         case 2:
@@ -71,7 +78,7 @@ extension AccessFuzzer {
         }
         let subject: ChatQuery.Subject = prng.pick([
             .room, .history(HistoryRange()), .members(Paging()), .users(Paging()), .message(1),
-            .changes(after: 0, limit: 9),
+            .changes(after: 0, limit: 9), .roster(.subscribers, Paging()),
         ])
         return .room(drawRoom().description, query: ChatQuery(subject, by: acting))
     }
@@ -203,13 +210,14 @@ extension AccessFuzzer {
     private func check(
         _ answer: RoomAnswer?, to query: ServiceMessage, _ token: Access
     ) throws(Violation) {
+        if case .roster? = query.chatQuery?.subject, case .failed? = answer { return }
         let readable = readableRooms(as: query.chatQuery?.requester.user, token)
         let isCorrect =
             switch answer {
             case .rooms(let listed, _)?: listed.map(\.creation.id) == readable
             case .inbox(let entries, _)?:
                 entries.map(\.room.creation.id).sorted() == readable.sorted()
-            case .failed(.unauthorized)?, .failed(.roomNotFound)?:
+            case .failed(.unauthorized)?, .failed(.roomNotFound)?, .failed(.banned)?:
                 !readable.contains { $0.description == query.key }
             default: readable.contains { $0.description == query.key }
             }

@@ -106,7 +106,9 @@ package struct AccessFuzzer {
         }
         let issued = prng.chance(1, in: 3) ? nil : WallTime(milliseconds: Int64(prng.below(4)))
         return TokenScopes(for: needs ?? .init(), hasGap: prng.chance(1, in: 3), &prng)
-            .token(issuer: issuer, user: user, issued: issued, expires: drawExpiry())
+            .token(
+                issuer: issuer, user: user, issued: issued, expires: drawExpiry(),
+                forbidsSending: prng.chance(1, in: 5))
     }
 
     private mutating func present(_ token: Access?, _ index: Int) throws(Violation) {
@@ -132,7 +134,8 @@ package struct AccessFuzzer {
         try present(
             Access(
                 issuer: old.issuer, user: prng.chance(1, in: 5) ? other.user : old.user,
-                issued: other.issued, expires: other.expires, write: write, read: read), index)
+                issued: other.issued, expires: other.expires, write: write, read: read,
+                forbidsSending: other.forbidsSending), index)
     }
 
     private mutating func passTime() throws(Violation) {
@@ -187,7 +190,8 @@ package struct AccessFuzzer {
         if isRefused || isLimited {
             var errors: [RequestError?] =
                 isLimited
-                ? [.rateLimited] : isValid ? [.forbidden, .roomNotFound] : [.unauthenticated]
+                ? [.rateLimited]
+                : isValid ? [.forbidden, .roomNotFound, .userRevoked] : [.unauthenticated]
             // A batch that names an unknown image is validated before its permissions are known.
             if isValid, case .service(let message, _) = request, message.batch != nil {
                 errors.append(.invalidRequest)
@@ -197,7 +201,9 @@ package struct AccessFuzzer {
                 rival != nil || host.node.raft.log.lastIndex == last,
                 "\(subject), but is in the log")
         }
-        let refusals: [RequestError?] = [.forbidden, .unauthenticated, .rateLimited, .overloaded]
+        let refusals: [RequestError?] = [
+            .forbidden, .unauthenticated, .userRevoked, .rateLimited, .overloaded,
+        ]
         try require(
             rival != nil || !refusals.contains(error) && (answer != nil || request.maxWait > .zero),
             subject)
@@ -209,7 +215,7 @@ package struct AccessFuzzer {
         guard let token else { return false }
         return withUnsafePointer(to: host.node) {
             PermissionModel.needs(of: request, by: PermissionModel.caller(of: token), $0)
-        }?.areMet(by: token) ?? false
+        }.map { $0.refusal(of: token, host.node.state.revocations) == nil } ?? false
     }
 
     /// A request about an unknown room may be found invalid while the node defers it, before it counts

@@ -17,7 +17,7 @@ struct AttachmentFuzzer {
     private var requestCount = 1_000
 
     private static let users = ["ann", "ben"]
-    private static let scopes = ["image*:", "image-by-id*:", "room*:", "moderate*:"]
+    private static let scopes = ["image*:", "image-by-id*:", "room*:", "moderate*:", "user*:"]
 
     static func run(steps: Int, _ prng: Prng) throws(Violation) {
         var fuzzer = try AttachmentFuzzer(prng)
@@ -53,7 +53,7 @@ struct AttachmentFuzzer {
     }
 
     private mutating func createRoom() throws(Violation) {
-        let users = prng.chance(2, in: 3) ? Self.users : nil
+        let users = prng.chance(1, in: 2) ? Self.users : nil
         let command = RoomCommand(.create(description: "", users: users), by: "op")
         guard case .room(let room)? = try ask(.room("r", command)).roomAnswer else {
             throw Violation("images", "a moderator cannot create a room")
@@ -66,6 +66,7 @@ struct AttachmentFuzzer {
         let action: RoomCommand.Action = prng.pick([
             .addUser(user), .removeUser(user), .removeUser(user), .setClosed(false),
             .setRole(user, prng.pick(UserRole.allCases)), .setClosed(true), .deleteRoom,
+            .restrict(user, .banned), .restrict(user, prng.pick([nil, .muted])),
         ])
         earlier = host.node.state
         _ = try ask(.room(room.description, RoomCommand(action, by: nil)))
@@ -102,7 +103,8 @@ struct AttachmentFuzzer {
 
     private mutating func drawToken() -> Access {
         var (write, read) = (prng.chance(3, in: 4) ? ["own-image*:"] : [], [String]())
-        for scope in Self.scopes where prng.chance(scope == "room*:" ? 4 : 1, in: 6) {
+        for scope in Self.scopes
+        where prng.chance(["room*:", "user*:"].contains(scope) ? 4 : 1, in: 6) {
             if prng.chance(2, in: 3) { write.append(scope) } else { read.append(scope) }
         }
         return Access(
@@ -121,10 +123,12 @@ struct AttachmentFuzzer {
         case 4, 5: return .images(.append(id: id, at: 0, hasChecksum: false))
         default:
             let room = prng.chance(1, in: 5) ? prng.pick(rooms) : rooms[rooms.count - 1]
-            let metadata = NewImage.roomKey + " " + Base64.encode(Array(room.description.utf8))
+            var pairs = prng.chance(1, in: 6) ? [] : [(NewImage.roomKey, room.description)]
+            if prng.chance(1, in: 2) { pairs.append((NewImage.userKey, prng.pick(Self.users))) }
+            let metadata = pairs.map { $0.0 + " " + Base64.encode(Array($0.1.utf8)) }
             // An empty image is complete at once.
             let new = NewImage(
-                length: prng.below(2), name: "", metadata: prng.chance(1, in: 6) ? "" : metadata,
+                length: prng.below(2), name: "", metadata: metadata.joined(separator: ","),
                 at: WallTime(milliseconds: 0))
             return .service(.image("i\(requestCount)", .make(new)), request: nil)
         }
@@ -137,8 +141,11 @@ struct AttachmentFuzzer {
             if case .images(.append(let id, _, _)) = request,
                 let room = node.pointee.state.images[id]?.room
             {
+                let user = node.pointee.state.images[id]?.namedUser.flatMap {
+                    $0 != token.user && PermissionModel.grants(token, .init("user", $0)) ? $0 : nil
+                }
                 needs?.alternatives.append(
-                    PermissionModel.rights(in: room, roles: [.editor, .poster], node))
+                    PermissionModel.rights(in: room, roles: [.editor, .poster], as: user, node))
             }
             return needs?.areMet(by: token) ?? false
         }
@@ -184,9 +191,9 @@ struct AttachmentFuzzer {
         guard answer.answer(of: Images.self) == .made, case .service(let sent, _) = request else {
             return
         }
-        let room = sent.command(to: Images.self)?.newImage?.room
-        images.append((answer.key, room, token.caller))
-        guard let room, host.node.state.room(room)?.isClosed != false else { return }
+        let new = sent.command(to: Images.self)?.newImage
+        images.append((answer.key, new?.room, new?.user.map { "web/" + $0 } ?? token.caller))
+        guard let room = new?.room, host.node.state.room(room)?.isClosed != false else { return }
         throw Violation("images", "\(request) succeeds, but its room is closed or deleted")
     }
 

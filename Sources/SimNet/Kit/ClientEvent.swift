@@ -67,11 +67,11 @@ extension RequestError {
     package var isTransient: Bool {
         switch self {
         case .unavailable, .outcomeUnknown, .overloaded, .stateFull, .rateLimited, .roomLimit,
-            .roomFull, .majorityAtRisk, .unauthenticated:
+            .roomFull, .majorityAtRisk, .unauthenticated, .userRevoked:
             true
         case .invalidRequest, .invalidContent, .roomNotFound, .nameTaken, .notMember,
             .sessionExpired, .alreadyAcknowledged, .unauthorized, .forbidden, .invalidState,
-            .deletionFailed, .messageNotFound:
+            .deletionFailed, .messageNotFound, .banned, .muted:
             false
         }
     }

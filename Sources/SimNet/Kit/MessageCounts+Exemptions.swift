@@ -21,7 +21,7 @@ extension MessageCounts {
             "requests",
             [
                 "image.take", "image.add", "image.hold", "image.lose", "image.appoint",
-                "image.makeWithin", "member.announce",
+                "image.makeWithin", "image.makeFor", "member.announce",
             ], "only nodes submit it"
         ),
         (
@@ -43,6 +43,7 @@ extension MessageCounts {
         ("responses", ["queue.tooFrequent"], "needs several schedules of a caller with a low rate"),
         ("responses", ["batch.refused"], "nodes reject invalid batches before they are logged"),
         ("responses", ["member.refused"], "needs a full table or a member that replaces itself"),
+        ("errors", ["userRevoked"], "is rare outside the access fuzzer"),
         ("responses", ["revocation.full"], "needs 100,000 revocations"),
         (
             "errors", ["alreadyAcknowledged"],

@@ -90,7 +90,7 @@ package enum RequestRules {
 
     /// Clients may only create and remove images.
     private static func isValid(_ command: ImageCommand, _ id: String) -> Bool? {
-        guard let new = command.newImage else { return command == .remove }
+        guard let new = command.newImage, command.owner == nil else { return command == .remove }
         return id.utf8.count <= 64
             && id.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }
             && new.length <= 64 << 30 && new.name.utf8.count <= 1_024

@@ -246,7 +246,7 @@ final class LoadSender: LoadMember {
         case .invalidRequest, .invalidContent, .roomNotFound, .nameTaken, .stateFull,
             .sessionExpired, .alreadyAcknowledged, .roomLimit, .roomFull, .unauthorized,
             .invalidState, .deletionFailed, .majorityAtRisk, .unauthenticated, .forbidden,
-            .messageNotFound:
+            .messageNotFound, .banned, .muted, .userRevoked:
             load.report.rejected += 1
             finish(index)
         }

@@ -197,11 +197,11 @@ struct ClosedNodeTests {
             ServiceMessage(Revocations.self, "web/ann", command: RevocationCommand.revoke),
             request: nil)
         #expect(node.error(revoke, with: token(write: ["lock*:"])) == .forbidden)
-        #expect(node.send(revoke, with: operatorAccess).contains(.close(other, .noAccess)))
+        #expect(node.send(revoke, with: operatorAccess).contains(.close(other, .revoked)))
         // A driver may have accepted the token before it learned of the revocation.
         let late = ConnectionID(slot: 3, generation: 1)
         _ = node.step(.connected(late))
-        #expect(node.step(.access(late, ann, lasts: true)) == [.close(late, .noAccess)])
+        #expect(node.step(.access(late, ann, lasts: true)) == [.close(late, .revoked)])
         #expect(node.error(lock("a"), with: ann) == .unauthenticated)
         #expect(node.error(lock("a"), with: token("ben", write: ["*"])) == nil)
     }
@@ -211,7 +211,7 @@ struct ClosedNodeTests {
         var node = try ClosedNode()
         _ = node.step(.access(node.client, token("ann", life: 5_000), lasts: true))
         #expect(node.advance(.seconds(64)) == [])
-        #expect(node.advance(.seconds(2)) == [.close(node.client, .noAccess)])
+        #expect(node.advance(.seconds(2)) == [.close(node.client, .expired)])
         #expect(node.marks.contains(.accessEnded))
         _ = node.step(.connected(node.client))
         _ = node.step(.access(node.client, nil, lasts: true))

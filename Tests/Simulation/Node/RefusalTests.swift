@@ -183,6 +183,10 @@ struct RefusalTests {
         switch limit {
         case .connectionRate: Fixture { $0.rateLimit = 1 }.sendingJobs()
         case .callerRate: Fixture { $0.callerRate = 1 }.sendingJobs()
+        case .userRate:
+            Fixture { $0.userRate = 1 }.repeating { _, number in
+                .chat(.createRoom(name: "\(number)", creator: "ben", description: ""))
+            }
         case .callerConnections:
             Fixture { $0.callerConnections = 2 }.repeating { fixture, _ in
                 fixture.client = fixture.net.connectUser("ann", write: ["*"])

@@ -102,13 +102,14 @@ public final class AccessKeys {
     ) throws(TokenError) -> Access {
         try policy.checkDuplicates(in: claims)
         let user = policy.userClaim == nil ? try subject(claims) : try policy.user(in: claims)
-        var (write, read, isReadOnly): ([Scope], [Scope], Bool)
-        if let granted = try policy.permissions(for: claims) {
-            (write, read, isReadOnly) = granted
+        var granted: IssuerPolicy.Rule
+        if let rule = try policy.permissions(for: claims) {
+            granted = rule
         } else {
-            (write, read, isReadOnly) = (try scopes("write"), try scopes("read"), false)
+            granted = .init(when: [], write: try scopes("write"), read: try scopes("read"))
         }
-        if try Self.isReadOnly(claims) { isReadOnly = true }
+        if try Self.isSet("read_only", claims) { granted.isReadOnly = true }
+        if try Self.isSet("no_send", claims) { granted.forbidsSending = true }
         guard claims.has("exp"), let expires = try Self.times("exp", claims).min() else {
             throw .missing("exp")
         }
@@ -120,8 +121,9 @@ public final class AccessKeys {
         let times = claims.has("iat") ? (try? Self.times("iat", claims)) ?? [] : []
         let issued = times.allSatisfy { $0.milliseconds <= latest } ? times.min() : nil
         let access = Access(
-            issuer: issuer, user: user, issued: issued, expires: expires, write: write, read: read,
-            isReadOnly: isReadOnly, maxUploadSize: try Self.maxUploadSize(claims))
+            issuer: issuer, user: user, issued: issued, expires: expires, write: granted.write,
+            read: granted.read, isReadOnly: granted.isReadOnly,
+            forbidsSending: granted.forbidsSending, maxUploadSize: try Self.maxUploadSize(claims))
         // Callers are revoked by name, so the name must fit in a revocation's key.
         guard access.caller.utf8.count <= TextRules.maximumName else {
             throw .invalid(
@@ -140,22 +142,24 @@ public final class AccessKeys {
         return nil
     }
 
-    /// The claim `read_only`. Some providers can only add strings to a token.
-    private static func isReadOnly(_ claims: JSONObject) throws(TokenError) -> Bool {
-        var isReadOnly = false
-        for (name, claim) in claims.spellings(of: "read_only")
+    /// A Boolean claim that restricts. Some providers can only add strings to a token.
+    private static func isSet(_ restriction: String, _ claims: JSONObject) throws(TokenError)
+        -> Bool
+    {
+        var isSet = false
+        for (name, claim) in claims.spellings(of: restriction)
         where claim.compactJSON(name) != "null" {
             let value = claim.string(name) ?? claim.compactJSON(name) ?? ""
             // Another spelling may be meant for a service with other conventions.
             let word = value.lowercased()
             let converted =
                 ["": false, "0": false, "no": false, "1": true, "yes": true][word] ?? Bool(word)
-            guard let flag = name == "read_only" ? Bool(value) : converted else {
+            guard let flag = name == restriction ? Bool(value) : converted else {
                 throw .invalid(name, mustBe: "true or false")
             }
-            if flag { isReadOnly = true }
+            if flag { isSet = true }
         }
-        return isReadOnly
+        return isSet
     }
 
     /// The claim `max_upload_size`, as a number or a string of digits.
@@ -247,8 +251,8 @@ public final class AccessKeys {
     /// Creates a token signed with the issuer's derived key.
     public static func token(
         issuer: String, user: String? = nil, read: [Scope] = [], write: [Scope] = [],
-        isReadOnly: Bool = false, maxUploadSize: Int? = nil, issued: WallTime? = nil,
-        expires: WallTime, cluster: EncryptionKey
+        isReadOnly: Bool = false, forbidsSending: Bool = false, maxUploadSize: Int? = nil,
+        issued: WallTime? = nil, expires: WallTime, cluster: EncryptionKey
     ) -> String {
         var claims = JSONWriter()
         claims.beginObject()
@@ -259,6 +263,7 @@ public final class AccessKeys {
         if !read.isEmpty { claims.field("read", read.map(\.description)) }
         if !write.isEmpty { claims.field("write", write.map(\.description)) }
         if isReadOnly { claims.field("read_only", true) }
+        if forbidsSending { claims.field("no_send", true) }
         if let maxUploadSize { claims.field("max_upload_size", maxUploadSize) }
         claims.endObject()
         return token(claims: claims.bytes, key: key(of: issuer, cluster: cluster))

@@ -23,10 +23,11 @@ extension ChatJSON {
     }
 
     /// The reply to a rejected token.
-    public static func notAuthenticated(_ reason: String) -> [UInt8] {
+    public static func notAuthenticated(_ problem: HTTPProblem) -> [UInt8] {
         var text: [UInt8] = []
-        text.text(#"{"type":"authenticate_error","data":{"error":"#, reason)
+        text.text(#"{"type":"authenticate_error","data":{"error":"#, problem.detail)
         text.text(#","error_code":"#, RequestError.unauthenticated.code)
+        text.text(#","cause":"#, ifAny: problem.cause?.rawValue)
         text.text("}}")
         return text
     }

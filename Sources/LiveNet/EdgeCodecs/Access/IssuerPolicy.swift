@@ -21,16 +21,20 @@ public struct IssuerPolicy: Sendable {
         let write: [Scope]
         let read: [Scope]
         /// A token is read-only if all its matching rules are.
-        let isReadOnly: Bool
+        var isReadOnly: Bool
+        /// A token cannot send unless one of its matching rules lets it.
+        var forbidsSending: Bool
 
         /// A rule without conditions applies to every token.
         public init(
-            when conditions: [Condition], write: [Scope], read: [Scope], isReadOnly: Bool = false
+            when conditions: [Condition], write: [Scope], read: [Scope], isReadOnly: Bool = false,
+            forbidsSending: Bool = false
         ) {
             self.conditions = conditions
             self.write = write
             self.read = read
             self.isReadOnly = isReadOnly
+            self.forbidsSending = forbidsSending
         }
     }
 
@@ -105,10 +109,8 @@ public struct IssuerPolicy: Sendable {
         return user
     }
 
-    /// The permissions that the rules grant; nil if there are no rules. Throws if none matches.
-    func permissions(
-        for claims: JSONObject
-    ) throws(TokenError) -> (write: [Scope], read: [Scope], isReadOnly: Bool)? {
+    /// The union of the matching rules; nil if there are no rules. Throws if none matches.
+    func permissions(for claims: JSONObject) throws(TokenError) -> Rule? {
         guard let rules else { return nil }
         let isUnverified = Self.hasUnverifiedEmail(claims)
         let matching = rules.filter { rule in
@@ -122,9 +124,11 @@ public struct IssuerPolicy: Sendable {
                 lacksGroups: claims.has("hasgroups")
                     || claims.object("_claim_names")?.has("groups") == true)
         }
-        return (
-            matching.flatMap(\.write), matching.flatMap(\.read), matching.allSatisfy(\.isReadOnly)
-        )
+        let writing = matching.filter { !$0.isReadOnly }
+        return Rule(
+            when: [], write: matching.flatMap(\.write), read: matching.flatMap(\.read),
+            isReadOnly: writing.isEmpty,
+            forbidsSending: !writing.isEmpty && writing.allSatisfy(\.forbidsSending))
     }
 
     /// Some providers let anybody enter any email address (OpenID Connect Core, 5.1).

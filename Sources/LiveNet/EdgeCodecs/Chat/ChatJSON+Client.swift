@@ -62,6 +62,7 @@ extension ChatJSON {
     static func error(_ reader: JSONReader) -> RequestError {
         guard let code = reader.string("data", "error_code") else { return .invalidRequest }
         guard code != "ADMIN_NODE_UNAVAILABLE" else { return .unavailable }
-        return RequestError.allCases.first { "\($0.code)" == code } ?? .outcomeUnknown
+        return RequestError.decoded(code: code, cause: reader.string("data", "cause"))
+            ?? .outcomeUnknown
     }
 }

@@ -9,6 +9,7 @@ extension ChatJSON {
         cause: FailureCause? = nil,
         into out: inout [UInt8]
     ) {
+        let name = cause?.name ?? message.reportedError?.cause
         let (limit, cause) = (cause?.limit, cause?.text)
         switch message {
         case .chat(let reply): encode(reply, in: cluster, cause, &out)
@@ -22,6 +23,7 @@ extension ChatJSON {
         case .failed(let error): failed(error, cause ?? "\(error.explanation)", &out)
         }
         if let limit { out.text(#","limit":"#, limit.rawValue) }
+        if let name { out.text(#","cause":"#, name.rawValue) }
         out.append(literal: "}}")
     }
 

@@ -3,12 +3,16 @@ extension ImageEdge {
         HTTPRoute(
             "image.begin", .post, "/images",
             "Begin a tus 1.0 upload; the first bytes may come with it",
-            headers: [length, metadata, checksum, noKey, noRoom],
+            headers: [length, metadata, checksum, noKey, noRoom, noUser],
             body: .bytes(bytesType, isRequired: false),
             responses: [
                 HTTPResponseSpec(
                     201, "the upload is begun",
-                    headers: ["Location": .string("The path of the image.")] + progress),
+                    headers: [
+                        "Location": .string("The path of the image."),
+                        "Parley-Owner": .string(
+                            "`user`, with `parley-user`. Older nodes ignore that key."),
+                    ] + progress),
                 HTTPResponseSpec(404, "this cluster has no such room"),
                 HTTPResponseSpec(409, "the room is closed"), otherVersion,
                 HTTPResponseSpec(
@@ -132,7 +136,7 @@ extension ImageEdge {
         }, "The size of the image in bytes.")
     private static let metadata = Field(
         "Upload-Metadata", UploadMetadata.type,
-        "`filename` and `parley-room`, with values in Base64. `parley-room` is the ID of a room whose readers may download the image, and with which it is deleted."
+        "`filename`, `parley-room` and `parley-user`, with values in Base64. `parley-room` is the ID of a room whose readers may download the image, and with which it is deleted. `parley-user` is the user for whom a backend uploads, and who owns the image."
     ).list()
     private static let checksum = Field(
         Checksum.fieldName,
@@ -148,6 +152,7 @@ extension ImageEdge {
             "If the response was lost, start another upload: one that makes no progress expires after a day."
         ), "")
     private static let noRoom = Field("Parley-Room", .refused("It belongs in Upload-Metadata."), "")
+    private static let noUser = Field("Parley-User", .refused("It belongs in Upload-Metadata."), "")
     private static let offset = Field(
         required: "Upload-Offset", .unsigned,
         "The position of these bytes. `image.progress` returns the current one.")
@@ -186,20 +191,21 @@ extension ImageEdge {
         $0.member("name", "The name of the file.") { $0.name }
         $0.member("length", length.schema) { $0.length }
     }
-    private static let ownership = Shape<(owner: String?, room: UniqueID?)> {
-        $0.member("owner", "The caller who uploaded it.") { $0.owner }
+    private static let ownership = Shape<(owner: String?, room: UniqueID?, at: WallTime)> {
+        $0.member("owner", "The caller who uploaded it, or the user for whom it did.") { $0.owner }
         $0.member("room_id", "The room to which it is attached.") { $0.room }
+        $0.member("uploaded_at", "When the upload began.") { $0.at }
     }
     private static let image = Shape<NamedImage> {
         $0.include(identity) { ($0.id, $0.name, $0.length) }
         $0.member("complete", "All its bytes are stored.") { $0.isComplete }
-        $0.include(ownership) { ($0.owner, $0.room) }
+        $0.include(ownership) { ($0.owner, $0.room, $0.at) }
     }
     private static let upload = Shape<NamedUpload> {
         $0.include(identity) { ($0.id, $0.view.name, $0.view.length) }
         $0.member("offset", "The number of bytes that are stored.") { $0.view.offset }
         $0.member("nodes", "The nodes that have them.") { $0.holders }
-        $0.include(ownership) { ($0.owner, $0.room) }
+        $0.include(ownership) { ($0.owner, $0.room, $0.view.at) }
     }
     static let page = Shape<(images: [NamedImage]?, uploads: [NamedUpload]?, next: String?)> {
         $0.when({ $0.images != nil }) {

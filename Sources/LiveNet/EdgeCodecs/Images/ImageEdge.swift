@@ -53,12 +53,16 @@ public enum ImageEdge: ServiceEdge {
         let id = answer.key
         switch answer.answer(of: Images.self) {
         case .made?:
-            return HTTPResponse(
+            var response = HTTPResponse(
                 HTTPStatus(201),
                 fields: [
                     "Location": "/images/\(id)", "Upload-Offset": "0",
                     "Upload-Expires": date(in: Images.uploadExpiry),
                 ])
+            if context.request.command(to: Images.self)?.newImage?.user != nil {
+                response.fields.append("Parley-Owner", "user")
+            }
+            return response
         case .state(let view)?:
             // Only HEAD sends this query. For a complete image it gets the header fields of GET.
             var response =
@@ -116,7 +120,7 @@ public enum ImageEdge: ServiceEdge {
         "Access-Control-Expose-Headers": "Location, ETag, Upload-Offset, Upload-Length, "
             + "Upload-Metadata, Upload-Expires, Tus-Resumable, Tus-Version, Tus-Extension, "
             + "Tus-Max-Size, Tus-Checksum-Algorithm, Age, Retry-After, WWW-Authenticate, "
-            + "Content-Disposition, Content-Range, Accept-Ranges",
+            + "Content-Disposition, Content-Range, Accept-Ranges, Parley-Owner",
     ]
 
     /// The server's capabilities, for OPTIONS.

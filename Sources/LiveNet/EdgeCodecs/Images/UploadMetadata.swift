@@ -1,6 +1,6 @@
 /// The value of `Upload-Metadata` (tus 1.0, Creation).
 struct UploadMetadata: Equatable, Sendable {
-    /// The pairs as they were sent, except that the room's key has its documented spelling.
+    /// The pairs as they were sent, except that Parley's own keys have their documented spelling.
     let text: String
     let fileName: String
 
@@ -12,18 +12,17 @@ struct UploadMetadata: Equatable, Sendable {
         "pairs of a name, a space and a value in Base64, separated by commas, in at most \(maxBytes) bytes"
     ) { raw throws(HTTPProblem) in
         guard try raw.text().utf8.count <= maxBytes else { throw raw.invalid("is too long") }
-        var rooms: Set<UniqueID?> = []
+        var (rooms, users) = (Set<UniqueID?>(), Set<String>())
         let text = try raw.text().split(separator: ",", omittingEmptySubsequences: false).map {
             pair in
             let key = pair.drop { $0 == " " }.prefix { !" =:".contains($0) }
-            guard FieldNames.spelling(of: String(key), among: ["parley_room"]) != nil else {
-                return pair
-            }
-            let normalized = pair[..<key.startIndex] + NewImage.roomKey + pair[key.endIndex...]
-            rooms.insert(
-                NewImage.values(inMetadata: String(normalized))?[NewImage.roomKey].flatMap {
-                    UniqueID($0)
-                })
+            let known = FieldNames.spelling(of: String(key), among: ["parley_room", "parley_user"])
+            guard let known else { return pair }
+            let name = known == "parley_room" ? NewImage.roomKey : NewImage.userKey
+            let normalized = pair[..<key.startIndex] + name + pair[key.endIndex...]
+            let value = NewImage.values(inMetadata: String(normalized))?[name] ?? ""
+            if name == NewImage.roomKey { rooms.insert(UniqueID(value)) }
+            if name == NewImage.userKey { users.insert(value) }
             return normalized
         }.joined(separator: ",")
         guard text.utf8.count <= maxBytes else { throw raw.invalid("is too long") }
@@ -31,6 +30,9 @@ struct UploadMetadata: Equatable, Sendable {
             throw raw.invalid("has a \(NewImage.roomKey) that is not the ID of a room")
         }
         guard rooms.count <= 1 else { throw raw.invalid("names two rooms") }
+        guard users.count <= 1, users.allSatisfy(TextRules.isName) else {
+            throw raw.invalid("has a \(NewImage.userKey) that is not the name of one user")
+        }
         guard let values = NewImage.values(inMetadata: text) else {
             throw raw.invalid("is malformed")
         }

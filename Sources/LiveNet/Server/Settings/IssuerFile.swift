@@ -27,7 +27,7 @@ struct IssuerFile {
         guard case .object(let all) = try LenientJSON(text) else { return nil }
         // A JWK set that also has settings is rejected below, because they would be ignored.
         let hasKeys = all.contains { ["keys", "kty", "jwks_uri"].contains($0.key) }
-        let settings = Self.names + ["read_only"]
+        let settings = Self.names + ["read_only", "no_send"]
         let hasSettings = all.contains { FieldNames.spelling(of: $0.key, among: settings) != nil }
         if hasKeys, !hasSettings { return nil }
         let fields = try Self.fields(all, among: Self.names)
@@ -74,7 +74,7 @@ struct IssuerFile {
         guard case .object(let all) = json else {
             throw SettingError("expected {\"when\": {...}, \"write\": [...]}")
         }
-        let fields = try fields(all, among: ["when", "write", "read", "read_only"])
+        let fields = try fields(all, among: ["when", "write", "read", "read_only", "no_send"])
         func scopes(_ name: String) throws(SettingError) -> [Scope] {
             if case .list(let list)? = fields[name], list.isEmpty { return [] }
             return try (strings(fields, name) ?? []).map { entry throws(SettingError) in
@@ -87,20 +87,23 @@ struct IssuerFile {
         guard !write.isEmpty || !read.isEmpty else {
             throw SettingError("it allows nothing: add \"write\" or \"read\"")
         }
-        guard case .bool(let isReadOnly) = fields["read_only"] ?? .bool(false) else {
-            throw SettingError("\"read_only\" must be true or false")
+        func flag(_ name: String) throws(SettingError) -> Bool {
+            if case .bool(let isSet) = fields[name] ?? .bool(false) { return isSet }
+            throw SettingError("\"\(name)\" must be true or false")
         }
+        let (isReadOnly, forbidsSending) = (try flag("read_only"), try flag("no_send"))
         guard !isReadOnly || write.isEmpty else {
             throw SettingError("\"read_only\" contradicts \"write\"")
         }
-        guard let when = fields["when"] else {
-            return .init(when: [], write: write, read: read, isReadOnly: isReadOnly)
-        }
-        guard case .object(let claims) = when, !claims.isEmpty else {
+        var when: [IssuerPolicy.Condition] = []
+        if case .object(let claims)? = fields["when"], !claims.isEmpty {
+            when = try conditions(claims, in: [])
+        } else if fields["when"] != nil {
             throw SettingError("\"when\" must name claims and their values: {\"groups\": \"ops\"}")
         }
         return .init(
-            when: try conditions(claims, in: []), write: write, read: read, isReadOnly: isReadOnly)
+            when: when, write: write, read: read, isReadOnly: isReadOnly,
+            forbidsSending: forbidsSending)
     }
 
     private static func conditions(

@@ -31,6 +31,8 @@ extension NodeSettings {
             try source.number(
                 "CALLER_RATE_LIMIT", of: "requests a second", in: 0...10_000_000)
             ?? limits.callerRate
+        limits.userRate =
+            try source.number("USER_RATE_LIMIT", of: "requests a second", in: 0...1_000_000) ?? 0
         if let percent = try source.number("CALLER_WORK_LIMIT", of: "percent", in: 0...100) {
             (limits.callerWork, limits.lendsSpareWork) = (percent, false)
         }

@@ -124,6 +124,9 @@ extension Setting {
             "caller_rate_limit", "requests a second",
             "the rate limit per authenticated caller; 0: unlimited (ten times RATE_LIMIT)"),
         .init(
+            "user_rate_limit", "requests a second",
+            "the rate limit per user for whom a backend writes; 0: unlimited (0)"),
+        .init(
             "caller_work_limit", "percent",
             "one caller's share of the node's time for expensive requests; 0: unlimited (20, plus spare time)"
         ),

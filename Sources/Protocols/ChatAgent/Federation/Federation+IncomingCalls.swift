@@ -440,7 +440,8 @@ extension FederationRefusal {
                 .roomFull:
                 .unavailable
             case .nameTaken, .outcomeUnknown, .alreadyAcknowledged, .unauthorized, .invalidState,
-                .deletionFailed, .majorityAtRisk, .unauthenticated, .forbidden, .messageNotFound:
+                .deletionFailed, .majorityAtRisk, .unauthenticated, .forbidden, .messageNotFound,
+                .banned, .muted, .userRevoked:
                 .unknown
             }
     }

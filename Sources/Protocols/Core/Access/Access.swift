@@ -15,6 +15,8 @@ public struct Access: Equatable, Sendable {
         let write: [Scope]
         let read: [Scope]
         let isReadOnly: Bool
+        let forbidsSending: Bool
+        let mayActForOthers: Bool
         let maxUploadSize: UInt64?
     }
 
@@ -34,6 +36,10 @@ public struct Access: Equatable, Sendable {
     public var read: [Scope] { claims.value.read }
     /// The caller cannot write as its user either, for example in private rooms that list the user.
     public var isReadOnly: Bool { claims.value.isReadOnly }
+    /// The claim `no_send`: the caller cannot send or edit messages.
+    public var forbidsSending: Bool { claims.value.forbidsSending }
+    /// It may write with `user` or `moderate`, as a backend does.
+    public var mayActForOthers: Bool { claims.value.mayActForOthers }
     /// The length of the largest image that the caller may begin to upload.
     public var maxUploadSize: UInt64? { claims.value.maxUploadSize }
 
@@ -52,22 +58,31 @@ public struct Access: Equatable, Sendable {
     public init(
         issuer: String, user: String? = nil, issued: WallTime? = nil, expires: WallTime,
         write: [Scope] = [], read: [Scope] = [], isReadOnly: Bool = false,
-        maxUploadSize: UInt64? = nil
+        forbidsSending: Bool = false, maxUploadSize: UInt64? = nil
     ) {
         // A token may contain any number.
         let expires = min(max(expires, WallTime(milliseconds: 0)), Self.maxExpiry)
         let caller = user.map { "\(issuer)/\($0)" } ?? issuer
+        let kinds = ["*", Permission.user, ChatRequest.moderationScope]
         claims = Box(
             Claims(
                 caller: TextKey(caller), issuer: issuer, user: user, issued: issued,
                 expires: expires, write: isReadOnly ? [] : write,
                 read: isReadOnly ? read + write : read, isReadOnly: isReadOnly,
+                forbidsSending: forbidsSending,
+                mayActForOthers: write.contains { kinds.contains($0.kind) },
                 maxUploadSize: maxUploadSize))
     }
 
     /// The caller's name in logs and revocations: `web/ann`, or `web` if the token names no user.
     public var caller: String { claims.value.caller.text }
     package var callerKey: TextKey { claims.value.caller }
+
+    /// The caller's name that a user of the same issuer has.
+    package func callerKey(of user: String) -> TextKey { TextKey("\(issuer)/\(user)") }
+
+    /// The user whom a request names, unless that is the token's own.
+    package func otherUser(_ named: String?) -> String? { isUser(named) ? nil : named }
 
     /// Compares bytes, as rooms do: canonically equivalent names are different users.
     private func isUser(_ name: String?) -> Bool {
@@ -89,6 +104,7 @@ public struct Access: Equatable, Sendable {
     /// replace it.
     package func includes(_ other: Access) -> Bool {
         isUser(other.user) && (other.isReadOnly || !isReadOnly)
+            && (other.isReadOnly || other.forbidsSending || !forbidsSending)
             && other.write.allSatisfy(write.contains)
             && other.read.allSatisfy { read.contains($0) || write.contains($0) }
     }
@@ -166,11 +182,13 @@ extension Scope: CustomStringConvertible {
 
 extension Access: Wire {
     private static let readOnlyMarker = "read-only"
+    private static let noSendMarker = "no-send"
     private static let uploadSizeMarker = "max-upload-size"
 
     /// Older recordings start with the issuer, which is never empty in them. So a leading empty
     /// string signals that `issued` follows. Without `issued`, a marker may take the issuer's place.
     public func write(to writer: inout ByteWriter) {
+        if forbidsSending { writer.write(fields: "", WallTime?.none, Self.noSendMarker) }
         if let maxUploadSize {
             writer.write(fields: "", WallTime?.none, Self.uploadSizeMarker, maxUploadSize)
         }
@@ -181,11 +199,14 @@ extension Access: Wire {
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         var (issued, isReadOnly, maxUploadSize) = (WallTime?.none, false, UInt64?.none)
+        var forbidsSending = false
         var issuer: String = try reader.read()
         while issuer.isEmpty {
             (issued, issuer) = (try reader.read(), try reader.read())
             guard issued == nil, !issuer.isEmpty else { break }
             switch issuer {
+            case Self.noSendMarker where !forbidsSending && !isReadOnly && maxUploadSize == nil:
+                forbidsSending = true
             case Self.uploadSizeMarker where !isReadOnly && maxUploadSize == nil:
                 maxUploadSize = try reader.number()
             case Self.readOnlyMarker where !isReadOnly: isReadOnly = true
@@ -196,6 +217,6 @@ extension Access: Wire {
         self.init(
             issuer: issuer, user: try reader.read(), issued: issued, expires: try reader.read(),
             write: try reader.read(), read: try reader.read(), isReadOnly: isReadOnly,
-            maxUploadSize: maxUploadSize)
+            forbidsSending: forbidsSending, maxUploadSize: maxUploadSize)
     }
 }

@@ -35,6 +35,13 @@ public struct Revocations: TableService {
             || revokes(TextKey(access.issuer + (access.user ?? "")))
     }
 
+    /// True if even future tokens of this user are revoked.
+    package func isWhollyRevoked(_ user: String, of issuer: String) -> Bool {
+        let never = WallTime(milliseconds: .max)
+        return count > 0
+            && isRevoked(Access(issuer: issuer, user: user, issued: never, expires: never))
+    }
+
     /// Adds or removes a revocation. A second revocation of a caller never covers less than the
     /// first.
     public mutating func apply(
@@ -162,6 +169,8 @@ public enum RevocationAnswer: Wire {
 }
 
 extension ReplicatedState {
+    package var revocations: Revocations { services.state(of: Revocations.self) ?? Revocations() }
+
     package func isRevoked(_ access: Access) -> Bool {
         services.state(of: Revocations.self)?.isRevoked(access) ?? false
     }

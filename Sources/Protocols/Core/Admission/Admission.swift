@@ -52,6 +52,13 @@ package struct Admission: Equatable, Sendable {
         return rates.take(info.cost, from: caller, hourlyRuns: hourlyRuns, now)
     }
 
+    package mutating func admitsWrites(for users: [TextKey], _ now: Instant) -> Bool {
+        rates.admitsWrites(for: users, now)
+    }
+    package mutating func chargeWrites(to users: [TextKey], _ now: Instant) {
+        for user in users { rates.chargeWrite(to: user, now) }
+    }
+
     package mutating func checkConnection(_ connection: ConnectionID, cost: Int, _ now: Instant)
         -> Limit?
     {

@@ -5,6 +5,7 @@
 public enum Limit: String, CaseIterable, Sendable {
     case connectionRate = "connection_rate"
     case callerRate = "caller_rate"
+    case userRate = "user_rate"
     case callerConnections = "caller_connections"
     case callerWork = "caller_work"
     case pendingRequests = "pending_requests"
@@ -78,6 +79,10 @@ private let infos: [Limit: Limit.Info] = [
         error: .rateLimited, setting: "CALLER_RATE_LIMIT",
         cause: "The caller's request rate exceeds CALLER_RATE_LIMIT",
         remedy: "Raise CALLER_RATE_LIMIT. The caller's schedules use up to half of it."),
+    .userRate: .init(
+        error: .rateLimited, setting: "USER_RATE_LIMIT",
+        cause: "The rate of writes for this user exceeds USER_RATE_LIMIT",
+        remedy: "Let the backend pass the refusal on to its user, or raise USER_RATE_LIMIT."),
     .callerConnections: .init(
         error: .rateLimited, setting: "CALLER_CONNECTIONS",
         cause: "The caller has more connections than CALLER_CONNECTIONS allows",

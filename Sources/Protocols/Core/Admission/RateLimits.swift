@@ -1,4 +1,4 @@
-/// The request rates of connections and callers, and the number of each caller's connections.
+/// The request rates of connections, callers and users, and the number of each caller's connections.
 struct RateLimits: Equatable, Sendable {
     /// A token bucket, stored as the time at which it will be full again.
     private struct Bucket: Equatable, Sendable {
@@ -19,14 +19,19 @@ struct RateLimits: Equatable, Sendable {
         var bucket = Bucket()
     }
 
-    private let rate, burst, callerRate, maxConnections: Int
+    private let rate, burst, callerRate, userRate, maxConnections: Int
     private var connections = OrderedMap<ConnectionID, Bucket>()
     private var callers = OrderedMap<TextKey, Caller>()
     /// When callers without a connection can be forgotten.
     private var idleExpiries = TimerHeap<Instant, TextKey>()
+    /// The `Bucket.fullAt` of the users for whom backends have written. Full buckets are removed.
+    private var users = TimerHeap<Instant, TextKey>()
+
+    /// Beyond this many users, the one with the fullest bucket is forgotten.
+    private static let maxUsers = 100_000
 
     init(_ limits: NodeLimits) {
-        (rate, burst) = (limits.rateLimit, limits.rateBurst)
+        (rate, burst, userRate) = (limits.rateLimit, limits.rateBurst, limits.userRate)
         (callerRate, maxConnections) = (limits.callerRate, limits.callerConnections)
     }
 
@@ -47,6 +52,20 @@ struct RateLimits: Equatable, Sendable {
         } ?? nil
     }
 
+    /// True if each user has a token left, which admits a batch of any size.
+    func admitsWrites(for keys: [TextKey], _ now: Instant) -> Bool {
+        keys.allSatisfy { key in
+            var bucket = Bucket(fullAt: users.time(of: key) ?? now)
+            return bucket.take(1, rate: userRate, burst: 2 * userRate, now)
+        }
+    }
+
+    mutating func chargeWrite(to user: TextKey, _ now: Instant) {
+        let fullAt = max(users.time(of: user) ?? now, now)
+        users.schedule(user, at: fullAt + Interval.seconds(1) / Int64(userRate))
+        if users.count > Self.maxUsers { _ = users.popFirst(through: .distantFuture) }
+    }
+
     /// Moves a connection from one caller to another; nil stands for no caller.
     mutating func move(from old: TextKey?, to new: TextKey?) {
         guard old != new else { return }
@@ -63,8 +82,9 @@ struct RateLimits: Equatable, Sendable {
         move(from: caller, to: nil)
     }
 
-    /// Removes callers that have no connection and whose bucket is full again.
+    /// Removes the users, and the callers without a connection, whose bucket is full again.
     mutating func removeIdle(_ now: Instant) {
+        while users.popFirst(through: now) != nil {}
         while let (key, _) = idleExpiries.popFirst(through: now) {
             if callers[key]?.connections == 0 { callers.removeValue(forKey: key) }
         }

@@ -21,7 +21,7 @@ extension RequestError {
         case .deletionFailed: "DELETION_FAILED"
         case .majorityAtRisk: "MAJORITY_AT_RISK"
         case .unauthenticated: "UNAUTHENTICATED"
-        case .forbidden: "UNAUTHORIZED"
+        case .forbidden, .banned, .muted, .userRevoked: "UNAUTHORIZED"
         case .messageNotFound: "MESSAGE_NOT_FOUND"
         }
     }
@@ -74,6 +74,9 @@ extension RequestError {
             "Your token does not allow this; nothing was done"
         case .messageNotFound:
             "The room's history has no such message"
+        case .banned: "The user is banned from this room"
+        case .muted: "The user is muted in this room"
+        case .userRevoked: "The user was revoked, so nothing can be written in their name"
         }
     }
 
@@ -107,6 +110,8 @@ extension RequestError {
         case .addUser?, .removeUser?, .setRole?: "Only a moderator may change the users of a room"
         case .update?: "Only a moderator may change the description or the data of a room"
         case .setClosed?: "Only a moderator may close or reopen a room"
+        case .restrict?: "Only a moderator may mute or ban a user, or lift that"
+        case .subscribe?, .unsubscribe?: "Only the user or a moderator may change a subscription"
         case .publish?, .markRead?, nil: "\(roomExplanation)"
         }
     }
@@ -128,6 +133,8 @@ extension RequestError {
             case .messageNotFound: .messageNotFound
             case .nameTaken: .nameTaken
             case .unauthorized: .unauthorized
+            case .banned: .banned
+            case .muted: .muted
             case .invalidState: .invalidState
             case .messageIDReused: .alreadyAcknowledged
             }

@@ -15,17 +15,20 @@ package struct ImagePermissions {
     let access: Access
     let images: Images
     let rooms: Rooms
+    let revocations: Revocations
     /// The node has applied everything that was committed when the request arrived.
     let isCaughtUp: Bool
     /// A decision depends on something that this node may not know yet, or on a missing room.
     package private(set) var hasUnknownRoom = false
+    /// The room takes no attachment from the user for whom the caller acts, whatever its own rights.
+    package private(set) var isUserRefused = false
 
     static let ownImages = Permission(Images.ownScope, nil, isWrite: true)
     private static let byID = Permission(Images.byIDScope, nil, isWrite: false)
 
     package init(_ access: Access, _ state: ReplicatedState, isCaughtUp: Bool) {
         self.access = access
-        (images, rooms) = (state.images, state.rooms)
+        (images, rooms, revocations) = (state.images, state.rooms, state.revocations)
         self.isCaughtUp = isCaughtUp
     }
 
@@ -51,7 +54,12 @@ package struct ImagePermissions {
         if let new = message.command(to: Images.self)?.newImage {
             let upload = hasOwnImages && !access.allows(general) ? Self.ownImages : general
             guard let room = new.room, access.allows(upload) else { return upload }
-            return permission(toAttachTo: room)
+            guard let user = access.otherUser(new.user) else { return permission(toAttachTo: room) }
+            if !isCaughtUp || rooms.table.read(room, { $0.name }) == nil { hasUnknownRoom = true }
+            if !isCaughtUp || permission(to: .write, in: room, as: user) == nil {
+                isUserRefused = true
+            }
+            return upload
         }
         let mayModerate = access.write.contains { $0.kind == ChatRequest.moderationScope }
         guard !access.allows(general), message.isQuery || hasOwnImages || mayModerate else {
@@ -63,13 +71,13 @@ package struct ImagePermissions {
             return general
         }
         if let image, let room = image.room {
-            if message.isQuery { return permission(to: .read, in: room) ?? general }
+            if message.isQuery { return permission(toRead: id, in: room) ?? general }
             if case let moderation = moderation(of: room, isWrite: true), access.allows(moderation)
             {
                 return moderation
             }
-            let mayDelete = hasOwnImages && (!image.isComplete || mayDeleteOwn(in: room))
-            return image.isOwned(by: access.callerKey) && mayDelete ? Self.ownImages : general
+            let mayDelete = hasOwnImages && (!image.isComplete || mayDeleteOwn(id, in: room))
+            return isOwner(of: id) && mayDelete ? Self.ownImages : general
         }
         // A moderator who repeats a deletion may learn that the image is gone.
         if image == nil, !message.isQuery, !hasOwnImages,
@@ -78,9 +86,25 @@ package struct ImagePermissions {
             return Permission(scope.kind, scope.name, isWrite: true)
         }
         if message.isQuery, access.allows(Self.byID) { return Self.byID }
-        // The caller may learn that there is no such image.
-        let isOwner = image?.isOwned(by: access.callerKey) ?? true
-        return hasOwnImages && isOwner ? Self.ownImages : general
+        return hasOwnImages && isOwner(of: id) ? Self.ownImages : general
+    }
+
+    /// The user for whom an image was uploaded, if the caller is a backend that may act for them.
+    package func actingUser(for id: String) -> String? {
+        guard access.mayActForOthers, let image = images[id],
+            let user = access.otherUser(image.namedUser),
+            image.isOwned(by: access.callerKey(of: user))
+        else { return nil }
+        return access.allows(Permission(Permission.user, user, isWrite: true)) ? user : nil
+    }
+
+    /// Also true if there is no such image, which the caller may learn.
+    private func isOwner(of id: String) -> Bool {
+        images[id]?.isOwned(by: access.callerKey) != false || actingUser(for: id) != nil
+    }
+
+    private func permission(toRead id: String, in room: UniqueID) -> Permission? {
+        permission(to: .read, in: room) ?? permission(to: .read, in: room, as: actingUser(for: id))
     }
 
     private mutating func permission(toAttachTo room: UniqueID) -> Permission {
@@ -96,8 +120,10 @@ package struct ImagePermissions {
     }
 
     /// A permission of the caller with which it may read the room or post in it; nil if it may not.
-    private func permission(to use: RoomAuthorizer.Use, in room: UniqueID) -> Permission? {
-        let decision = decide(use, in: room)
+    private func permission(to use: RoomAuthorizer.Use, in room: UniqueID, as user: String? = nil)
+        -> Permission?
+    {
+        let decision = decide(use, in: room, as: user)
         let requester = decision.requester
         let isAllowed =
             use == .read ? rooms.mayRead(room, as: requester) : rooms.mayPost(room, as: requester)
@@ -109,14 +135,17 @@ package struct ImagePermissions {
     }
 
     /// The rule for a user's own messages.
-    private func mayDeleteOwn(in room: UniqueID) -> Bool {
-        permission(to: .write, in: room) != nil
-            && rooms.table.read(room) { $0.role(of: access.user) } == .editor
+    private func mayDeleteOwn(_ id: String, in room: UniqueID) -> Bool {
+        let user = actingUser(for: id)
+        return permission(to: .write, in: room, as: user) != nil
+            && rooms.table.read(room) { $0.role(of: user ?? access.user) } == .editor
     }
 
-    private func decide(_ use: RoomAuthorizer.Use, in room: UniqueID) -> RoomAuthorizer.Decision {
+    private func decide(_ use: RoomAuthorizer.Use, in room: UniqueID, as user: String?)
+        -> RoomAuthorizer.Decision
+    {
         RoomAuthorizer(access, mode: .closed, isCaughtUp: true)
-            .decide(use, of: room, as: nil, in: rooms)
+            .decide(use, of: room, as: user, in: rooms)
     }
 
     /// The permission to upload bytes. If the image is not known here yet, `ImageAgent` checks its
@@ -125,7 +154,7 @@ package struct ImagePermissions {
     package func permission(toAppendTo id: String) -> Permission {
         let general = Permission(Images.scope, id, isWrite: true)
         guard !access.allows(general), access.allows(Self.ownImages) else { return general }
-        return images[id]?.isOwned(by: access.callerKey) == false ? general : Self.ownImages
+        return isOwner(of: id) ? Self.ownImages : general
     }
 
     /// The caller, if it may change this image only as its owner.
@@ -133,30 +162,46 @@ package struct ImagePermissions {
         access.allows(Permission(Images.scope, id, isWrite: true)) ? nil : access.callerKey
     }
 
-    /// False if the image is attached to a room that does not let the caller transfer its bytes.
-    package func roomAllows(_ use: RoomAuthorizer.Use, of id: String) -> Bool {
+    /// False if the image is attached to a room that does not let the caller read it.
+    package func mayDownload(_ id: String) -> Bool {
         guard let room = images[id]?.room else { return true }
-        if use == .read, access.allows(Permission(Images.scope, id, isWrite: false)) { return true }
-        return permission(to: use, in: room) != nil
+        return access.allows(Permission(Images.scope, id, isWrite: false))
+            || permission(toRead: id, in: room) != nil
     }
 
-    /// Why a room that the caller may read refuses a change of an attachment; nil if the reason is
+    /// Why the caller may not send the next bytes of its upload, if at all.
+    package func refusal(ofUpload id: String) -> RequestError? {
+        let user = actingUser(for: id)
+        if let user, revocations.isWhollyRevoked(user, of: access.issuer) { return .userRevoked }
+        guard let room = images[id]?.room else { return nil }
+        return permission(to: .write, in: room, as: user) == nil ? .forbidden : nil
+    }
+
+    /// Why a room that the token covers refuses a request about an attachment; nil if the reason is
     /// the token.
-    package func obstacle(to request: ClientRequest) -> String? {
+    package func obstacle(to request: ClientRequest) -> FailureCause? {
         let (id, new): (String, NewImage?)
         switch request {
-        case .service(let message, _) where message.service == Images.number && !message.isQuery:
+        case .service(let message, _) where message.service == Images.number:
             (id, new) = (message.key, message.command(to: Images.self)?.newImage)
         case .images(.append(let image, _, _)): (id, new) = (image, nil)
         default: return nil
         }
-        guard let room = new?.room ?? images[id]?.room, access.allows(permission(toAppendTo: id)),
-            permission(to: .read, in: room) != nil,
-            let (isClosed, role) = rooms.table.read(
-                room, { ($0.isClosed, $0.role(of: access.user)) })
-        else { return nil }
-        if isClosed { return "The room is closed" }
-        return role == .reader ? "The user's role in this room is \(role)" : nil
+        guard let room = new?.room ?? images[id]?.room else { return nil }
+        let user = access.otherUser(new?.user) ?? actingUser(for: id)
+        let decision = decide(.read, in: room, as: user)
+        guard decision.permissions.allSatisfy(access.allows) else { return nil }
+        if let failure = rooms.failure(for: decision.requester, in: room) {
+            let isNamed = failure == .banned || failure == .unauthorized && user != nil
+            return isNamed ? FailureCause(like: RequestError(failure)) : nil
+        }
+        guard access.allows(permission(toAppendTo: id)) else { return nil }
+        switch rooms.failure(ofPostBy: decision.requester, in: room) {
+        case .invalidState?: return FailureCause("The room is closed")
+        case .unauthorized?: return FailureCause("The user's role in this room is reader")
+        case .muted?: return FailureCause(like: .muted)
+        default: return nil
+        }
     }
 }
 

@@ -164,6 +164,12 @@ public enum RequestError: UInt8, Error, CaseIterable, WireCase {
     case forbidden
     /// The history has no such message, or it was deleted and cannot be edited.
     case messageNotFound
+    /// A moderator has banned the acting user from the room.
+    case banned
+    /// A moderator has muted the acting user in the room.
+    case muted
+    /// The request writes for another user, all of whose tokens are revoked.
+    case userRevoked
 }
 
 extension RequestError {
@@ -179,6 +185,8 @@ extension RequestError {
             case .foreignIncarnation: .unavailable
             case .malformed: .invalidRequest
             case .unauthorized: .unauthorized
+            case .banned: .banned
+            case .muted: .muted
             case .invalidState: .invalidState
             case .hostUnavailable, .superseded: .unavailable
             }

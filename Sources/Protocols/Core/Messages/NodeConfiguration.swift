@@ -148,6 +148,8 @@ public struct NodeLimits: Equatable, Sendable {
     public var rateBurst = 1
     /// The maximum requests per second of one caller, across its connections; 0 means unlimited.
     public var callerRate = 0
+    /// The maximum writes per second that backends make for one user; 0 means unlimited.
+    public var userRate = 0
     /// The percentage of a node's time that the `Work` of one caller may take; 0 means unlimited.
     public var callerWork = 0
     /// A caller may exceed `callerWork` while nobody else needs that time.

@@ -91,7 +91,7 @@ extension NodeLimits: FieldGroup {
             \.imageStallTimeout, \.uploadsPerCaller, \.imageCopies, \.imageBatch,
             \.logTailBytes, \.restoreBytes, \.erasureDelay,
             \.commandsPerEntry, \.callerWork, \.blockCacheBytes, \.blockIdleTime, \.workUnit,
-            \.lendsSpareWork,
+            \.lendsSpareWork, \.userRate,
         ]
     }
 }

@@ -97,14 +97,27 @@ public enum CloseReason: Equatable, Sendable {
     case serviceRestart
     /// The client did not read its messages in time: 1013.
     case tooSlow
-    /// The client's token has expired or was revoked, or it presented none: 4401.
+    /// The client has presented no token, or a narrower one than before: 4401.
     case noAccess
+    /// The client's token has ended: 4401.
+    case expired, revoked
 
     public var code: UInt16 {
         switch self {
         case .serviceRestart: 1012
         case .tooSlow: 1013
-        case .noAccess: 4401
+        case .noAccess, .expired, .revoked: 4401
+        }
+    }
+
+    /// For the close frame. The libraries recognize the prefix `revoked:`.
+    package var text: String {
+        switch self {
+        case .serviceRestart: "join again, here or at another node, with since"
+        case .tooSlow: "too slow: messages were not read in time"
+        case .noAccess: "authenticate with a valid token, and join again with since"
+        case .expired: "expired: authenticate with a new token, and join again with since"
+        case .revoked: "revoked: the token is no longer accepted"
         }
     }
 }

@@ -35,12 +35,16 @@ struct ImageModel: Sendable {
             let appointed = Coordinator(node: node, epoch: entry.fence)
             coordinator = appointed
             return .done(.appointed(appointed))
-        case (.make, _?), (.makeWithin, _?): return .refused(.exists)
-        case (.makeWithin(let new, let quota), nil) where !fits(new.length, in: quota):
+        case (.make, _?), (.makeWithin, _?), (.makeFor, _?): return .refused(.exists)
+        case (.makeWithin(let new, let quota), nil) where !fits(new.length, in: quota, for: caller):
             return .refused(.overQuota)
-        case (.make(let new), nil), (.makeWithin(let new, _), nil):
+        case (.makeFor(let new, let quota?, let owner), nil)
+        where !fits(new.length, in: quota, for: owner):
+            return .refused(.overQuota)
+        case (.make(let new), nil), (.makeWithin(let new, _), nil), (.makeFor(let new, _, _), nil):
             images[id] = Image(
-                properties: new, owner: caller, room: new.room, progressAt: entry.stamp)
+                properties: new, owner: command.owner ?? caller, room: new.room,
+                progressAt: entry.stamp)
             return .done(.made)
         case (_, nil): return .refused(.absent)
         case (_, let image?) where image.hiddenAt != nil: return .refused(.absent)
@@ -90,7 +94,7 @@ struct ImageModel: Sendable {
 
     /// An upload counts with its declared length. The last tenth of the quota is for callers who
     /// hold at most an eighth of what is left.
-    private func fits(_ length: UInt64, in quota: UInt64) -> Bool {
+    private func fits(_ length: UInt64, in quota: UInt64, for caller: String?) -> Bool {
         let used = totalLength
         guard used + length <= quota else { return false }
         guard let caller, used + length > quota - quota / 10 else { return true }

@@ -79,11 +79,12 @@ extension ModelChecker {
         // A token may expire just before its connection closes. No client exceeds its token's
         // permissions.
         // `AccessChecker` judges these.
-        case (.unauthenticated, _), (.forbidden, _):
+        case (.unauthenticated, _), (.forbidden, _), (.userRevoked, _):
             return node.pointee.configuration.access == .closed
         case (.majorityAtRisk, .service(let message, _)): return message.service == Members.number
         case (.nameTaken, _), (.notMember, _), (.roomNotFound, _), (.unauthorized, _),
-            (.invalidState, _), (.deletionFailed, _), (.majorityAtRisk, _), (.messageNotFound, _):
+            (.invalidState, _), (.deletionFailed, _), (.majorityAtRisk, _), (.messageNotFound, _),
+            (.banned, _), (.muted, _):
             return false
         case (.sessionExpired, .service(_, let numbering?)):
             return numbering.session.rawValue <= model.index.rawValue

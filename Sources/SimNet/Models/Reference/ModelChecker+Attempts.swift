@@ -36,7 +36,8 @@ extension ModelChecker {
         let isCorrect: Bool
         switch message.failure {
         // Tokens and a caller's limits are checked before anything else.
-        case .unauthenticated?, .forbidden?, .rateLimited?, .overloaded?: isCorrect = true
+        case .unauthenticated?, .forbidden?, .userRevoked?, .rateLimited?, .overloaded?:
+            isCorrect = true
         case .invalidRequest?: isCorrect = isValid != true
         case .stateFull?: isCorrect = isValid != false && !pending.request.addsNothing
         case .outcomeUnknown?, .sessionExpired?: isCorrect = isValid != false && !sent.isQuery

@@ -40,7 +40,7 @@ package struct ImageChecker: ServiceChecker {
                 guard epochs.contains(new.epoch) else { continue }
                 let end = new.pieces.reduce(new.start) { $0 + $1.length }
                 added[message.key] = max(added[message.key] ?? 0, end)
-            case .make, .makeWithin, .take, .hold, .lose, .remove: break
+            case .make, .makeWithin, .makeFor, .take, .hold, .lose, .remove: break
             }
         }
         epochs.removeFirst(epochs.count - 1)

@@ -135,7 +135,8 @@ struct Operations: Sendable {
             .unavailable, .overloaded, .stateFull, .alreadyAcknowledged, .rateLimited, .roomLimit,
             .roomFull, .unauthorized,
             .invalidState, .deletionFailed,
-            .majorityAtRisk, .unauthenticated, .forbidden, .messageNotFound:
+            .majorityAtRisk, .unauthenticated, .forbidden, .messageNotFound, .banned, .muted,
+            .userRevoked:
             .refused
         }
     }

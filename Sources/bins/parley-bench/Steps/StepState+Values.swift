@@ -54,6 +54,8 @@ extension StepState {
                     .ask("remove") { .image("i\($0)", .remove) },
                     .ask("list") { _ in .images(.list, "") },
                     .ask("uploads") { _ in .images(.uploads, "") },
+                    .submit(
+                        "make for", .image("u", .makeFor(image(length: 1), quota: nil, owner: "u"))),
                     .submit("appoint", .image("i0", .appoint(NodeID(1)))),
                     .expiry,
                 ]

@@ -1,0 +1,39 @@
+/// The `cause` field of an error: a moderator's or an operator's decision about the user.
+public enum RefusalCause: String, Sendable {
+    case banned, muted, revoked
+}
+
+/// What a client is told about an error, beyond its code.
+public struct FailureCause: Equatable, Sendable {
+    /// Replaces the error's general explanation.
+    public let text: String
+    public let limit: Limit?
+    public let name: RefusalCause?
+
+    package init(_ text: String, name: RefusalCause? = nil) {
+        (self.text, limit, self.name) = (text, nil, name)
+    }
+    package init(_ limit: Limit) { (text, self.limit, name) = (limit.message, limit, nil) }
+    init(like error: RequestError) { self.init("\(error.roomExplanation)", name: error.cause) }
+    package init(revoked access: Access) {
+        self.init("The tokens of \(access.caller) were revoked.", name: .revoked)
+    }
+}
+
+extension RequestError {
+    /// Distinguishes errors that share their code.
+    public var cause: RefusalCause? {
+        switch self {
+        case .banned: .banned
+        case .muted: .muted
+        case .userRevoked: .revoked
+        default: nil
+        }
+    }
+
+    /// The error in a reply with these fields; nil for an unknown code.
+    package static func decoded(code: String, cause: String?) -> RequestError? {
+        let errors = allCases.filter { "\($0.code)" == code }
+        return errors.first { $0.cause?.rawValue == cause } ?? errors.first
+    }
+}
