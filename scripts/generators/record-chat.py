@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Records two people who chat while the leader is killed, as an animated picture: docs/pictures/chat.svg
+"""Records two people who chat while the leader is killed, as the animated docs/pictures/chat.svg
 
     make recording
 
-The nodes, the clients and the shell are real; each has a terminal of tmux. Each line that a terminal
-shows becomes a text element that is visible for the same time.
+The nodes, the clients and the shell are real; each has a terminal of tmux. Each line that a
+terminal shows becomes a text element that is visible for the same time.
 """
 
 import html
@@ -35,18 +35,21 @@ COLORS = ["#1b1f27", "#e06c75", "#98c379", "#e5c07b", "#61afef", "#c678dd", "#56
 class Film:
     """The lines that the terminals showed, and when."""
 
-    def __init__(self, socket):
+    def __init__(self, socket: str) -> None:
         self.socket = socket
         self.start = time.monotonic()
-        self.now = {}
-        self.runs = []
+        self.now: dict[tuple[str, int], tuple[str, float]] = {}
+        self.runs: list[tuple[str, int, str, float, float]] = []
 
-    def tmux(self, *words):
+    def tmux(self, *words: str) -> str:
         return subprocess.run(
             ["tmux", "-L", self.socket, "-f", "/dev/null", *words],
-            check=True, capture_output=True, text=True).stdout
+            check=True,
+            capture_output=True,
+            text=True,
+        ).stdout
 
-    def capture(self):
+    def capture(self) -> None:
         moment = time.monotonic() - self.start
         for name, _, _, lines, _ in TERMINALS:
             text = self.tmux("capture-pane", "-p", "-e", "-t", name).split("\n")
@@ -59,13 +62,13 @@ class Film:
                     self.runs.append((name, line, old[0], old[1], moment))
                 self.now[name, line] = (new, moment)
 
-    def wait(self, seconds):
+    def wait(self, seconds: float) -> None:
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             self.capture()
             time.sleep(0.05)
 
-    def type(self, name, text, pause=0.25):
+    def type(self, name: str, text: str, pause: float = 0.25) -> None:
         """Types word by word, roughly at human speed."""
         for word in re.findall(r"\S+\s*", text):
             self.tmux("send-keys", "-t", name, "-l", "--", word)
@@ -73,7 +76,7 @@ class Film:
         self.wait(pause)
         self.tmux("send-keys", "-t", name, "Enter")
 
-    def end(self):
+    def end(self) -> float:
         self.capture()
         moment = time.monotonic() - self.start
         for (name, line), (text, since) in self.now.items():
@@ -82,7 +85,7 @@ class Film:
         return moment
 
 
-def spans(line):
+def spans(line: str) -> tuple[str, bool]:
     """The parts of a line with their color, as tspan elements; escape sequences are removed."""
     result, column, color, bold, inverse = "", 0, None, False, False
     for part in re.split(r"(\x1b\[[0-9;]*m)", line):
@@ -112,13 +115,13 @@ def spans(line):
                 color = None
             elif code in (38, 48) and codes:
                 number = codes[1] if codes[0] == 5 else 7
-                del codes[:2 if codes[0] == 5 else 4]
+                del codes[: 2 if codes[0] == 5 else 4]
                 if code == 38:
                     color = COLORS[number % 8]
     return result, inverse
 
 
-def picture(film, length):
+def picture(film: Film, length: float) -> str:
     """The film as a looping SVG. Viewers without animation show the last frame."""
     rows = max(position[1] + lines for _, _, _, lines, position in TERMINALS) + 2
     columns = max(position[0] + width for _, _, width, _, position in TERMINALS)
@@ -132,9 +135,11 @@ def picture(film, length):
         x, y = left * WIDTH + 10, top * HEIGHT + 10
         out.append(
             f'<g transform="translate({x:.0f} {y:.0f})" xml:space="preserve">'
-            f'<rect width="{width * WIDTH:.0f}" height="{(lines + 1.3) * HEIGHT:.0f}" rx="6" fill="#1b1f27"/>'
+            f'<rect width="{width * WIDTH:.0f}" height="{(lines + 1.3) * HEIGHT:.0f}" '
+            'rx="6" fill="#1b1f27"/>'
             f'<text x="8" y="14" fill="#7f848e" font-size="11">{title}</text>'
-            f'<g transform="translate(4 {HEIGHT:.0f})">')
+            f'<g transform="translate(4 {HEIGHT:.0f})">'
+        )
         for owner, line, text, since, until in film.runs:
             if owner != name:
                 continue
@@ -150,33 +155,51 @@ def picture(film, length):
                 times.append(until / length)
                 values.append(0)
             bar = (
-                f'<rect y="{line * HEIGHT:.0f}" width="{(width - 1) * WIDTH:.0f}" height="{HEIGHT:.0f}" '
-                'fill="#abb2bf"/>' if inverse else "")
-            play = "" if len(times) == 1 else (
-                f'<animate attributeName="opacity" dur="{length:.1f}s" repeatCount="indefinite" '
-                f'calcMode="discrete" keyTimes="{";".join(f"{t:.4f}" for t in times)}" '
-                f'values="{";".join(map(str, values))}"/>')
+                f'<rect y="{line * HEIGHT:.0f}" width="{(width - 1) * WIDTH:.0f}" '
+                f'height="{HEIGHT:.0f}" fill="#abb2bf"/>'
+                if inverse
+                else ""
+            )
+            play = (
+                ""
+                if len(times) == 1
+                else (
+                    f'<animate attributeName="opacity" dur="{length:.1f}s" '
+                    'repeatCount="indefinite" calcMode="discrete" '
+                    f'keyTimes="{";".join(f"{t:.4f}" for t in times)}" '
+                    f'values="{";".join(map(str, values))}"/>'
+                )
+            )
             out.append(
                 f'<g opacity="{1 if last else 0}">{play}{bar}'
-                f'<text y="{(line + 0.75) * HEIGHT:.0f}">{body}</text></g>')
+                f'<text y="{(line + 0.75) * HEIGHT:.0f}">{body}</text></g>'
+            )
         out.append("</g></g>")
     out.append("</svg>")
     return "\n".join(out) + "\n"
 
 
-def start_nodes(work):
+def start_nodes(work: str) -> list[subprocess.Popen[bytes]]:
     """Starts three nodes with node 1 as leader; returns their processes."""
     members = ",".join(f"{n}=127.0.0.1:{BASE + 10 * n}" for n in (1, 2, 3))
     key, nodes = secrets.token_hex(32), []
     for n in (1, 2, 3):
         port = BASE + 10 * n
         settings = {
-            "PATH": os.environ["PATH"], "NODE_ID": str(n), "PEERS": members, "CLUSTER_KEY": key,
-            "DATA_DIR": f"{work}/node{n}", "BIND": f"127.0.0.1:{port}", "PORT": str(port + 2),
-            "WEBSOCKET_HOST": "127.0.0.1", "WEBSOCKET_PORT": str(port + 1),
+            "PATH": os.environ["PATH"],
+            "NODE_ID": str(n),
+            "PEERS": members,
+            "CLUSTER_KEY": key,
+            "DATA_DIR": f"{work}/node{n}",
+            "BIND": f"127.0.0.1:{port}",
+            "PORT": str(port + 2),
+            "WEBSOCKET_HOST": "127.0.0.1",
+            "WEBSOCKET_PORT": str(port + 1),
         }
-        log = open(f"{work}/node{n}.log", "w")
-        node = subprocess.Popen([f"{PROGRAMS}/parley-node"], env=settings, stdout=log, stderr=log)
+        with open(f"{work}/node{n}.log", "w") as log:
+            node = subprocess.Popen(
+                [f"{PROGRAMS}/parley-node"], env=settings, stdout=log, stderr=log
+            )
         pathlib.Path(f"{work}/node{n}.pid").write_text(str(node.pid))
         nodes.append(node)
     for n in (1, 2, 3):
@@ -184,25 +207,29 @@ def start_nodes(work):
     time.sleep(3)
     shown = {"PARLEY_HTTP_NODES": http()}
     subprocess.run(
-        [f"{PROGRAMS}/parley", "cluster", "transfer", "node1"], check=True, capture_output=True,
-        env=os.environ | shown)
+        [f"{PROGRAMS}/parley", "cluster", "transfer", "node1"],
+        check=True,
+        capture_output=True,
+        env=os.environ | shown,
+    )
     return nodes
 
 
-def http():
+def http() -> str:
     return ",".join(f"127.0.0.1:{BASE + 10 * n + 2}" for n in (1, 2, 3))
 
 
-def wait_for(url):
+def wait_for(url: str) -> None:
     for _ in range(200):
         try:
-            return urllib.request.urlopen(url, timeout=2).read()
+            urllib.request.urlopen(url, timeout=2).close()
+            return
         except OSError:
             time.sleep(0.1)
     sys.exit(f"record-chat: no response from {url}")
 
 
-def main():
+def main() -> None:
     work = tempfile.mkdtemp()
     film = Film(f"parley-{os.getpid()}")
     nodes = []
@@ -211,14 +238,15 @@ def main():
         urls = " ".join(f"--url ws://127.0.0.1:{BASE + 10 * n + 1}" for n in (1, 2, 3))
         for name, _, columns, lines, _ in TERMINALS:
             command = (
-                f"env PARLEY_HTTP_NODES={http()} PATH={PROGRAMS}:$PATH PS1='$ ' bash --norc --noprofile"
+                f"env PARLEY_HTTP_NODES={http()} PATH={PROGRAMS}:$PATH PS1='$ ' "
+                "bash --norc --noprofile"
                 if name == "shell"
-                else f"{PROGRAMS}/parley chat {urls} --user {name} --room tea")
-            film.tmux(
-                "new-session", "-d", "-s", name, "-x", str(columns), "-y", str(lines), "-c", work,
-                command)
+                else f"{PROGRAMS}/parley chat {urls} --user {name} --room tea"
+            )
+            size = ["-x", str(columns), "-y", str(lines)]
+            film.tmux("new-session", "-d", "-s", name, *size, "-c", work, command)
             film.tmux("set-option", "-t", name, "status", "off")
-            film.tmux("resize-window", "-t", name, "-x", str(columns), "-y", str(lines))
+            film.tmux("resize-window", "-t", name, *size)
             time.sleep(0.8)
         film.start = time.monotonic()
         film.wait(0.6)

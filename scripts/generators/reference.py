@@ -110,7 +110,8 @@ def limits(programs: Path) -> str:
         waiting = f"no: {info['advice']}" if "advice" in info else "yes"
         code = info.get("title", f"`{snake_case(error).upper()}`")
         rows.append([f"`{name[1]}`", code, info["cause"], waiting, setting, info["remedy"]])
-    guide = "[Isolation](../operating/Isolation.md#find-the-limit) explains where these names appear.\n\n"
+    guide = "[Isolation](../operating/Isolation.md#find-the-limit) "
+    guide += "explains where these names appear.\n\n"
     return guide + table(["Limit", "Error", "Cause", "Waiting helps", "Setting", "Remedy"], rows)
 
 

@@ -8,7 +8,7 @@
 import { readFileSync } from "node:fs";
 import process from "node:process";
 
-/** @typedef {import("../clients/javascript/index.js").Json} Syntax */
+/** @typedef {import("../../clients/javascript/index.js").Json} Syntax */
 
 const ts = (await import(process.argv[2])).default;
 /** @type {Syntax[][]} */

@@ -15,7 +15,7 @@ struct HTTPOptions: BenchOptions {
         Usage: parley-bench http --node HOST:PORT --work WORK [options]
 
         Sends requests over keep-alive connections, one at a time on each, and prints the
-        throughput and latency. scripts/benchmarks/bench-peers runs it against nodes of
+        throughput and latency. make bench-peers runs it against nodes of
         Parley, and against etcd and Redis if they are installed. The last line of the output is JSON.
 
           --node HOST:PORT   comma-separated servers; the connections are spread over them

@@ -63,7 +63,8 @@ def test_the_commands_of_a_page_succeed(page: str, checkout: Checkout) -> None:
 def test_the_python_examples_of_a_guide_print_what_it_shows(name: str, checkout: Checkout) -> None:
     """The examples form one program. Those that never end run beside it, and must not fail."""
     program, expected, endless = "", "", []
-    pairs = itertools.pairwise([*blocks(f"docs/building/{name}.md"), ("", "", "")])
+    [page] = [page for page in PAGES if page.endswith(f"/{name}.md")]
+    pairs = itertools.pairwise([*blocks(page), ("", "", "")])
     for (_, language, text), (_, next_language, next_text) in pairs:
         if language == "python" and "# until Ctrl-C" in text:
             endless.append(text)

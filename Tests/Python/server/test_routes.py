@@ -64,7 +64,7 @@ class Caller:
 
 
 def test_each_route_succeeds_with_the_documented_response(tmp_path: Path) -> None:
-    """conftest.py validates the responses. Only a route that needs some state has a line below."""
+    """shared_fixtures.py validates the responses. Only routes that need state have a line."""
     with Cluster(tmp_path / "cluster") as cluster:
         call = Caller(cluster)
         for use in [use_values, use_locks, use_jobs, use_schedules, use_rooms, use_images]:

@@ -61,17 +61,11 @@ def run(*command: str | Path, directory: Path = ROOT, **variables: str) -> str:
 def extract_release(directory: Path) -> None:
     """The libraries, the examples and their tests, as they were released."""
     archive = directory / "release.tar"
-    run(
-        "git",
-        "archive",
-        "--output",
-        archive,
-        RELEASE,
-        "VERSION",
-        "clients",
-        "examples",
-        "package.json",
-    )
+    paths = ["VERSION", "clients", "examples", "package.json", "pytest.ini", "Tests/Python"]
+    paths += ["scripts/release/signatures.py", "scripts/signatures.py"]
+    # Not every release has all of them.
+    present = run("git", "ls-tree", "--name-only", RELEASE, *paths).split()
+    run("git", "archive", "--output", archive, RELEASE, *present)
     run("tar", "-xf", archive, directory=directory)
 
 
@@ -103,7 +97,7 @@ class Installations:
         return Program([str(folder / "env/bin/python") if is_python else "node", file.name], folder)
 
     def swift_scenarios(self) -> Path:
-        """The program in swift/."""
+        """The program in clients/tests/swift."""
         return self._build_swift(self.install("swift", "archive"), _scenario_sources(ROOT))
 
     def released_swift_scenarios(self) -> Path:

@@ -1,6 +1,6 @@
 """The routes of clients/openapi.yaml, and a check of the nodes' responses against that file.
 
-`Cluster`, `Gateway` and the Python library (see conftest.py) pass what they receive to `record`.
+`Cluster`, `Gateway` and the Python library (see shared_fixtures.py) pass responses to `record`.
 It is checked after each test, so the check does not change the test's timing.
 """
 

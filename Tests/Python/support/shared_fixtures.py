@@ -133,7 +133,7 @@ def installations(tmp_path_factory: pytest.TempPathFactory) -> Installations:
 
 @pytest.fixture(scope="session")
 def swift_scenarios(installations: Installations) -> Path:
-    """The program in swift/. SWIFT_SCENARIOS names one that is already built."""
+    """The program in clients/tests/swift. SWIFT_SCENARIOS names one that is already built."""
     if built := os.environ.get("SWIFT_SCENARIOS"):
         return Path(built).resolve()
     return installations.swift_scenarios()

@@ -88,7 +88,7 @@ private func makeImage(_ id: String) -> ClientRequest {
 
 @Suite("Refusals name their limit")
 struct RefusalTests {
-    /// These need packs or the driver, so clients/tests reaches them on real nodes.
+    /// These need packs or the driver, so Tests/Python reaches them on real nodes.
     private static let live: [Limit] = [.bulkSize, .rewrites, .damagedData, .backups]
 
     /// The limits that a service reports in its answer, with their requests and statuses.
