@@ -1,5 +1,5 @@
 # The scripts in scripts/ do the work. `make help` lists the targets marked ##, and `make help-all`
-# also those marked ###, under the headings marked ##@.
+# also those marked ###, under the headings marked ##@. Each script begins with all its settings.
 
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
@@ -19,7 +19,7 @@ help:
 ##@ Local cluster
 
 up: ## build and start three local nodes; ACCESS=closed requires tokens
-	@scripts/up
+	@scripts/nodes up
 
 down: ## stop the local nodes and keep their data
 	@scripts/nodes down
@@ -35,19 +35,19 @@ logs: ## follow the nodes' logs; NODE=2 for one node, FOLLOW=0 for the last line
 build: ## build all programs with optimization
 	@scripts/build release
 
-build-node: ## build only parley-node and parley with optimization, which is quicker
+build-node: ### build only parley-node and parley with optimization, which is quicker
 	@scripts/build node
 
-test: ## run the tests; PARTS=simulation, integration or clients selects a part, PARTS=release tests the packages
+test: ## run the tests; PARTS=simulation, integration or clients selects a part
 	@scripts/test
 
-try: ## run some tests quickly after an edit: TESTS=LocksTests
+try: ### run some tests quickly after an edit: TESTS=LocksTests
 	@scripts/build try
 
 lint: ## check formatting, types, generated files and scripts
 	@scripts/lint check
 
-format: ### format the sources, and regenerate docs/reference and the route tables
+format: ## format the sources, and regenerate docs/reference and the route tables
 	@scripts/lint format
 
 clean: ### remove everything that was built, and keep the nodes' data
@@ -64,10 +64,10 @@ recording: ### record a chat during which the leader is killed: docs/pictures/ch
 sim: ## simulate many seeds: SEEDS=10000 or SEEDS='100..<200', FOR=60s, MIX=swarm, JOBS=2
 	@scripts/simulation/sim run
 
-replay: ## replay one seed: SEED=7, TRACE=- or TRACE=file, FROM=2s UNTIL=3s ONLY=client3 VERBOSE=1; OPTIMIZE=1 for a long run
+replay: ## replay one seed: SEED=7, TRACE=-, FROM=2s UNTIL=3s ONLY=client3
 	@scripts/simulation/sim replay
 
-demo-bug: ## plant a known bug, let the simulator find it, and draw the run; BUG=11 for another
+demo-bug: ### plant a known bug, let the simulator find it, and draw the run; BUG=11 for another
 	@scripts/simulation/demo-bug
 
 soak: ### run new seeds for MINUTES=60 or until one fails; every mark, fault and checker must be hit
@@ -87,7 +87,7 @@ test-examples: ### build the two-phase commit example as a package of its own, a
 
 ##@ Benchmarks
 
-bench: ## run microbenchmarks, then a chat load on the local nodes; MICRO=0 or CHAT=0 skips one
+bench: ### run microbenchmarks, then a chat load on the local nodes; MICRO=0 or CHAT=0 skips one
 	@scripts/benchmarks/bench run
 
 load-test: ### load every HTTP route of the local nodes with locust
@@ -96,14 +96,11 @@ load-test: ### load every HTTP route of the local nodes with locust
 bench-peers: ### compare Parley with NATS, Redis, RabbitMQ, etcd and others: ROUNDS=5, PART=servers,tmpfs,library,lean,celery,memory; OTHER_NODE=file adds another build
 	@scripts/benchmarks/bench-peers
 
-bench-node: ### measure the gain from THREADS and the cost of ten times the data: PART=threads or growth; PART=history for chat and jobs on disk, PART=storage for deleting, repair and backups, PART=packs for 100 GB of packs, PART=sources for what a source costs, PART=export for an export of 2 GB, PART=inbox for what live inboxes cost, PART=subscribers for what offline subscribers cost, PART=builds to compare with OTHER_NODE=file
+bench-node: ### measure Parley alone: PART=threads, growth, history, storage, packs, sources, export, inbox or builds
 	@scripts/benchmarks/bench-node
 
 bench-instructions: ### count instructions and allocations per request: LOADS=chat,queue, ACCESS=open, KEEP=dir, TABLE=check or write
 	@scripts/benchmarks/bench-instructions
-
-# Former targets that are now part of bench-peers.
-bench-services bench-images: bench-peers
 
 ##@ Faults on real nodes
 
@@ -119,14 +116,8 @@ rolling-update: ### update the previous release under load, roll back, and updat
 partition: ### partition nodes with iptables during image uploads; needs root
 	@scripts/faults/partition
 
-trial: ### kill and pause nodes and programs that use the client libraries: MINUTES=10, PART=libraries or index
-	@scripts/faults/trial faults
-
-celery-trial: ### run Celery tasks while leaders are killed, and compare faults with Redis: TASKS=10000, PART=failovers or redis
-	@scripts/faults/trial celery
-
-isolation-trial: ### let one caller exhaust a closed cluster, and print the effect on other callers
-	@scripts/faults/trial isolation
+trial: ### run programs while nodes are killed: MINUTES=10; KIND=celery runs Celery, KIND=isolation a caller who exhausts the cluster
+	@scripts/faults/trial $(or $(KIND),faults)
 
 ##@ Packages
 
@@ -167,3 +158,9 @@ release-check: ### run all long checks on the last commit, and print a table; re
 
 help-all: ## list all targets
 	@$(call list,/^##@/ { print "\n" substr($$0, 5) } /^[a-z-]+: ###? /)
+
+# Former targets.
+bench-services bench-images: bench-peers
+
+celery-trial isolation-trial:
+	@scripts/faults/trial $(@:-trial=)

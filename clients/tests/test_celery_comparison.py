@@ -1,6 +1,6 @@
 """One Celery application runs on Parley and on Redis. The table says what it observes on each.
 
-`make test` runs the quick rows. `make celery-trial` runs all, and prints how long failures took.
+`make test` runs the quick rows. `make trial KIND=celery` runs all, and times the failures.
 """
 
 import os

@@ -1,6 +1,6 @@
 """Each kind of backlog fills three closed nodes, and drains while its producer keeps sending.
 
-`make isolation-trial` runs this. Mounting the small disks needs root.
+`make trial KIND=isolation` runs this. Mounting the small disks needs root.
 """
 
 import contextlib

@@ -1,6 +1,6 @@
 """Loads whose cost is not in the request: large inboxes, many watchers, and sources.
 
-`make isolation-trial` runs this at full size, and also measures a backend that is alone.
+`make trial KIND=isolation` runs this at full size, and also measures a backend that is alone.
 """
 
 import contextlib
@@ -142,7 +142,7 @@ def read_rate(nodes: Cluster, path: str, count: int = 10_000) -> float:
     return count / (time.monotonic() - start)
 
 
-@pytest.mark.skipif(not FULL_SIZE, reason="a measurement for make isolation-trial")
+@pytest.mark.skipif(not FULL_SIZE, reason="a measurement for make trial KIND=isolation")
 def test_a_lone_backend_is_never_refused(nodes: Cluster, tmp_path: Path) -> None:
     def prepare(cluster: Cluster) -> dict[str, str]:
         room = create_rooms(cluster, ROOMS)[0]

@@ -1,6 +1,6 @@
 """Three closed nodes on small file systems of different sizes. Mounting them needs root.
 
-`make isolation-trial` uses larger ones, and also ext4 on loop devices.
+`make trial KIND=isolation` uses larger ones, and also ext4 on loop devices.
 """
 
 import contextlib

@@ -1,6 +1,6 @@
 """One caller does not harm the others, on three closed nodes.
 
-`make isolation-trial` runs these tests at full size, with the settings of deployment/.
+`make trial KIND=isolation` runs these tests at full size, with the settings of deployment/.
 """
 
 import contextlib

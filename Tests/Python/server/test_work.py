@@ -1,6 +1,6 @@
 """One caller repeats an expensive request as fast as it may, on three closed nodes.
 
-`make isolation-trial` runs this at full size, where it also demands that the leader stays.
+`make trial KIND=isolation` runs this at full size, where it also demands that the leader stays.
 """
 
 import contextlib
