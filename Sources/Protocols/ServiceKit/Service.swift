@@ -4,7 +4,7 @@
 /// node, once that node has applied everything that was committed when the query arrived. Both
 /// carry a key, such as the name of a lock, and both get an answer.
 ///
-/// `Services` lists all services. See "Add a service" in CONTRIBUTING.md for the other steps.
+/// `Services` lists all services. docs/internals/Extending.md has the other steps.
 public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     /// A request that changes the state.
     associatedtype Command: Wire

@@ -7,7 +7,7 @@ import Testing
 @testable import ParleyCore
 
 /// `Tests/Directories` has a data directory for every format so far, each written by the release
-/// that used it. `1.tgz` has those of all members of a version 1 cluster. CONTRIBUTING explains how
+/// that used it. `1.tgz` has those of all members of a version 1 cluster. Extending.md explains how
 /// to add one.
 private enum OldDirectories {
     static let path = package + "/Tests/Directories"
