@@ -77,7 +77,7 @@ extension ChatClient {
             case .listening, .stoppedListening, .requestFailed(.listen, _): answered(.listen)
             case .memberJoined, .memberLeft, .deletionBegun, .roomDeleted, .answer, .watchEnded,
                 .messageChanged, .signal, .requestFailed(.signal, _), .markedRead, .roomNotice,
-                .inboxChanged:
+                .inboxChanged, .watcherBanned, .restrictionChanged:
                 break
             }
         }

@@ -5,7 +5,7 @@
 extension ChatClient {
     struct FollowedRoom: Equatable, Sendable {
         let id: UniqueID
-        /// False while the user is not on the room's list, and after its deletion.
+        /// False while the user is unlisted or banned, and after the room's deletion.
         var isWanted = true
         var isSubscribed = false
         var isWatching = false
@@ -131,12 +131,12 @@ extension ChatClient {
             out.emit(.record(.followed(room: room, .changed(message))))
             update(room) { $0.revision = message.revision }
         case .memberLeft(let room, user, _, let reason, _):
-            guard reason == .inactive || reason == .removed else { return }
+            guard reason == .inactive || reason == .removed || reason == .banned else { return }
             update(room) { if !$0.isWatching { $0.isSubscribed = false } }
-        case .watchEnded(let room), .roomDeleted(let room, _):
+        case .watchEnded(let room), .watcherBanned(let room), .roomDeleted(let room, _):
             update(room) { $0.isSubscribed = false }
         case .memberJoined, .memberLeft, .deletionBegun, .signal, .requestFailed(.signal, _),
-            .markedRead, .roomNotice, .inboxChanged:
+            .markedRead, .roomNotice, .inboxChanged, .restrictionChanged:
             break
         default: onFollowerAnswer(message)
         }

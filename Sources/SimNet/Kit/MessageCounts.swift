@@ -123,9 +123,10 @@ private struct MessageKinds: Sendable {
         }
         add(BatchAnswer.self, "batch", .answer(0), isRequest: false)
         add(RoomCommand.Action.self, "room", .command(Chat.number), isRequest: true)
-        // Kind 6 stands for a signal, which is counted as a chat request.
+        // Kind 6 stands for a signal, which is counted as a chat request, and 10 for a listed inbox.
         let queries = [
             "rooms", "room", "history", "members", "users", nil, "message", "changes", "inbox",
+            nil, "roster",
         ]
         for case (let kind, let name?) in zip(UInt8(1)..., queries) {
             add("room.query.\(name)", .query(Chat.number), kind, isRequest: true)
@@ -191,6 +192,7 @@ private enum ChatReplyKind: UInt8, CaseIterable {
     case deletionBegun, deletionDone, deletionFailed, roomDeleted, answer
     case watching, unwatched, watchEnded, history, changeDone, messageChanged, readPosition, signal
     case listening, stoppedListening, requestFailed, markedRead, roomNotice, inboxChanged
+    case watcherBanned, restrictionChanged
 
     static func of(_ reply: ChatReply) -> (ChatReplyKind, RequestError?) {
         switch reply {
@@ -227,6 +229,8 @@ private enum ChatReplyKind: UInt8, CaseIterable {
         case .markedRead: (.markedRead, nil)
         case .roomNotice: (.roomNotice, nil)
         case .inboxChanged: (.inboxChanged, nil)
+        case .watcherBanned: (.watcherBanned, nil)
+        case .restrictionChanged: (.restrictionChanged, nil)
         }
     }
 }

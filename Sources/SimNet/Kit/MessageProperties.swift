@@ -10,7 +10,7 @@ extension ClientRequest {
             if let change = command.command(to: Queues.self) { return change.addsNothing }
             if command.command(to: Images.self) == .remove { return true }
             switch command.roomCommand?.action {
-            case .deleteRoom?, .deleteMessage?, .removeUser?: return true
+            case .deleteRoom?, .deleteMessage?, .removeUser?, .unsubscribe?, .restrict?: return true
             default: break
             }
             switch command.command(to: Locks.self) {

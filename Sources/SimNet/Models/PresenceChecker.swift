@@ -122,11 +122,13 @@ package struct PresenceChecker: Checker {
             update(id, connection, now) { if !$0.rooms.contains(room) { $0.rooms.append(room) } }
         case .chat(.left(let room, _)):
             update(id, connection, now) { $0.rooms.removeAll { $0 == room } }
-        case .chat(.memberLeft(let room, _, _, .removed, _)):
+        case .chat(.memberLeft(let room, _, _, .removed, _)),
+            .chat(.memberLeft(let room, _, _, .banned, _)):
             clients.update(id, connection) { $0.rooms.removeAll { $0 == room } }
         case .chat(.watching(let reply)):
             clients.update(id, connection) { $0.watched.append(reply.room.id) }
-        case .chat(.unwatched(let room)), .chat(.watchEnded(let room)):
+        case .chat(.unwatched(let room)), .chat(.watchEnded(let room)),
+            .chat(.watcherBanned(let room)):
             clients.update(id, connection) { $0.watched.removeAll { $0 == room } }
         case .chat(.messageSent): update(id, connection, now) { _ in }
         case .chat(.newMessage(let room, _)): try checkDelivery(id, connection, room)

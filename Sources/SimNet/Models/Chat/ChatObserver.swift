@@ -1,4 +1,5 @@
-/// What chat clients are told is true of the log, and a private room reaches only its users.
+/// What chat clients are told is true of the log. A private room reaches only its users, and a
+/// public one no user who is banned from it.
 ///
 /// It does not predict what a node sends or when.
 struct ChatObserver: Sendable {
@@ -51,7 +52,7 @@ struct ChatObserver: Sendable {
         var count = try positions.check(step, event, effects) { [clients] in
             clients[step.id, $0].token
         }
-        count += try inboxes.check(step, event, effects)
+        count += try inboxes.check(step, event, effects) { [clients] in clients[step.id, $0].token }
         try answers.check(step, event, effects)
         try replies.check(step, event, effects) { [clients] in clients[step.id, $0].token }
         for position in effects.indices {
@@ -118,7 +119,8 @@ struct ChatObserver: Sendable {
         guard step.snapshot == nil else { return }
         switch reply {
         case .memberJoined(let room, _, _, _), .memberLeft(let room, _, _, _, _),
-            .deletionBegun(let room, _, _), .roomDeleted(let room, _), .roomNotice(let room, _):
+            .deletionBegun(let room, _, _), .roomDeleted(let room, _), .roomNotice(let room, _),
+            .restrictionChanged(let room, _, _):
             let all = step.model.number(of: room).map {
                 step.model.records[$0].events(in: step.entries)
             }
@@ -151,15 +153,25 @@ struct ChatObserver: Sendable {
     private func checkPrivacy(
         of reply: ChatReply, to ids: [ConnectionID], _ step: ChatStep
     ) throws(Violation) {
-        guard let room = reply.disclosedRoom, let number = step.model.number(of: room),
-            step.model.records[number].states[0].isPrivate
-        else { return }
-        if case .signal(let signal) = reply, let sent = signals[signal.identity] {
+        guard let room = reply.disclosedRoom, let number = step.model.number(of: room) else {
+            return
+        }
+        let record = step.model.records[number]
+        let isPrivate = record.states[0].isPrivate
+        guard isPrivate || record.state(at: step.before)?.restrictions.isEmpty == false else {
+            return
+        }
+        if isPrivate, case .signal(let signal) = reply, let sent = signals[signal.identity] {
             try step.require(
                 step.after >= sent,
                 "delivers \(signal) without knowing who was removed up to entry \(sent.rawValue)")
         }
-        let indexes = step.model.records[number].changes(in: step.entries)
+        let indexes = record.changes(in: step.entries)
+        if case .signal(let signal) = reply {
+            try step.require(
+                indexes.contains { record.state(at: $0)?.restriction(of: signal.user) == nil },
+                "delivers \(signal) of a muted or banned user")
+        }
         for id in ids {
             let isAllowed = clients[step.id, id].subscriptions.contains { asked in
                 asked.room == room
@@ -167,8 +179,7 @@ struct ChatObserver: Sendable {
                         step.failure(in: room, as: asked.user?.text, asked.token, at: $0) == nil
                     }
             }
-            try step.require(
-                isAllowed, "\(id) is not a user of the private room, but gets \(reply)")
+            try step.require(isAllowed, "\(id) is unlisted or banned, but gets \(reply)")
         }
     }
 
@@ -193,12 +204,13 @@ struct ChatObserver: Sendable {
 }
 
 extension ChatReply {
-    /// The room whose content this notification carries.
+    /// The room whose content this reply carries.
     fileprivate var disclosedRoom: UniqueID? {
         switch self {
         case .newMessage(let room, _), .messageChanged(let room, _),
             .memberJoined(let room, _, _, _), .roomNotice(let room, _):
             room
+        case .joined(let reply), .watching(let reply): reply.room.id
         case .signal(let signal): if case .room(let room) = signal.target { room } else { nil }
         default: nil
         }

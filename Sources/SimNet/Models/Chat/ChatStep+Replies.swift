@@ -13,11 +13,14 @@ extension ChatStep {
     }
 
     /// The answer to a join or a watch, as in "Rejoin without gaps" of docs/reference/WebSocket.md.
-    func joinReply(to request: ChatRequest, at index: LogIndex) -> JoinReply? {
+    func joinReply(to request: ChatRequest, _ token: Access?, at index: LogIndex) -> JoinReply? {
         guard let room = request.room.flatMap({ model.room($0, at: index) }) else {
             return nil
         }
         var (start, revision) = (DeliveryStart(), UInt64?.none)
+        var user: String?
+        if case .joinWithUpdates(_, let name, _) = request { user = name }
+        if case .watchRoom(_, let name, _) = request { user = name ?? token?.user }
         switch request {
         case .joinRoom(_, _, let since, let limit):
             start = DeliveryStart(since: since, limit: limit)
@@ -36,6 +39,9 @@ extension ChatStep {
             room: summary(room, at: index), members: room.members.map(\.text),
             historyFrom: from, historyComplete: from == (since == nil ? firstWanted : firstMissed))
         reply.revision = revision
+        reply.room.details?.role = room.role(of: user)
+        reply.room.details?.isSubscribed = room.isSubscribed(user)
+        reply.room.details?.restriction = room.restriction(of: user)
         return reply
     }
 

@@ -27,8 +27,14 @@ extension ChatStep {
         let requester = requester(user, token, in: room)
         if requester.role == .moderator { return true }
         if room.isPrivate { return room.lists(requester.user) }
+        if room.bans(requester.user) { return false }
         return isOpen
             || token?.allows(Permission("room", room.creation.name, isWrite: false)) == true
+    }
+
+    /// True if the room is in the user's live inbox, as a caller with this token sees it.
+    func isInInbox(_ room: RoomRecord.State, of user: String?, _ token: Access?) -> Bool {
+        room.lists(user) || room.isSubscribed(user) && isListed(room, as: user, token)
     }
 
     /// A page of an existing room's history. No simulated page reaches 1 MB.
@@ -71,6 +77,11 @@ extension ChatStep {
                     return page
                 }
                 return .roles(names, names.map(room.role), next: next)
+            }
+        case .roster(let roster, let paging):
+            return read { room in
+                let isAllowed = requester(user, token, in: room).role == .moderator
+                return isAllowed ? Self.page(paging, of: roster, in: room) : .failed(.unauthorized)
             }
         case .message(let sequence):
             return read { room in
@@ -154,7 +165,7 @@ extension ChatStep {
         }
         let rooms = model.rooms(at: after).filter {
             $0.host == nil && $0.creation.name.utf8.starts(with: prefix.utf8)
-                && (isListedOnly ? $0.lists(user) : isListed($0, as: user, token))
+                && (isListedOnly ? isInInbox($0, of: user, token) : isListed($0, as: user, token))
         }
         return rooms.sorted { activity($0) > activity($1) }.map {
             inboxEntry($0, for: user ?? token?.user)
@@ -166,10 +177,14 @@ extension ChatStep {
     {
         let position = InboxPosition(
             room.creation.id, room.createdIndex, lastMessageAt: room.history.lastStamp)
-        return InboxEntry(
+        var entry = InboxEntry(
             room: info(room, for: user),
             lastMessage: message(room.history.last, in: room, at: index),
             sortKey: position.sortKey)
+        entry.lastReadableMessage = room.readable(after: 0).last.flatMap {
+            message($0, in: room, at: index)
+        }
+        return entry
     }
 
     private func info(_ room: RoomRecord.State, for user: String?) -> RoomInfo {
@@ -177,6 +192,22 @@ extension ChatStep {
         if case .node(let admin) = summary(room, at: after).admin { creation.admin = admin }
         return RoomInfo(
             creation: creation, memberCount: room.members.count, details: room.details(for: user))
+    }
+
+    private static func page(_ paging: Paging, of roster: Roster, in room: RoomRecord.State)
+        -> RoomAnswer?
+    {
+        let all: [TextKey] =
+            switch roster {
+            case .subscribers: room.users ?? room.subscribers
+            case .restricted: room.restrictions.keys
+            case .readers: room.readPositions.keys
+            }
+        guard case .names(let names, _, let next) = page(paging, of: all) else { return nil }
+        let entries = names.map {
+            RosterEntry(position: room.position(of: $0), restriction: room.restriction(of: $0))
+        }
+        return .roster(entries, total: all.count, next: next)
     }
 
     private static func page(_ paging: Paging, of names: [TextKey]) -> RoomAnswer {
@@ -221,7 +252,12 @@ struct RequestedCommands: Sendable {
             let room = UniqueID(key).flatMap { step.model.room($0, at: execution.index.previous) }
             let isWrite = if case .markRead = command.action { false } else { true }
             let isRequested = callers[key.encoded() + command.action.encoded()]?.contains {
-                let expected = step.requester($0.user, $0.token, in: room, isWrite: isWrite)
+                var expected = step.requester($0.user, $0.token, in: room, isWrite: isWrite)
+                switch (command.action, expected.role) {
+                case (.subscribe(let user), .user), (.unsubscribe(let user), .user):
+                    expected.user = user
+                default: break
+                }
                 return expected.user == command.requester.user
                     && (room == nil || expected.role == command.requester.role)
             }

@@ -44,6 +44,7 @@ struct FederationModel: Sendable {
         /// To the clusters that then have users in the room at this position of `records`.
         case toGuests(Int, OutboxItem)
         case toHost(ClusterName, OutboxItem)
+        case toFormerGuest(ClusterName, Int, MemberEvent)
     }
 
     /// Ascending by name.

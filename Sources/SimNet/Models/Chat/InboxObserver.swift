@@ -1,14 +1,24 @@
 /// Keeps each listener's inbox as a client would, from the notices alone. It must equal a fresh query
-/// once the node has no notice left to send, and may never learn of a room that does not list its user.
+/// once the node has no notice left to send, and may never learn of a room that such a query omits.
 struct InboxObserver: Sendable {
     private struct Listener: Sendable {
         let connection: ConnectionID
         let user: TextKey
+        var token: Access?
         /// False until its first notice, and after a request that may end the notices.
         var isCurrent = false
         var rooms = SortedMap<UniqueID, InboxEntry>()
         /// The rooms whose entries are out of date.
         var stale: [UniqueID] = []
+
+        /// What a query would show of a room; nil unless it is in the inbox.
+        func freshEntry(_ id: UniqueID, _ step: ChatStep, at index: LogIndex? = nil) -> InboxEntry?
+        {
+            guard let room = step.model.room(id, at: index ?? step.after),
+                step.isInInbox(room, of: user.text, token)
+            else { return nil }
+            return step.inboxEntry(room, for: user.text, at: index).withoutPresence
+        }
     }
 
     private var nodes = PerNode([Listener]())
@@ -20,7 +30,8 @@ struct InboxObserver: Sendable {
 
     /// Returns the number of comparisons.
     mutating func check(
-        _ step: ChatStep, _ event: NodeEvent, _ effects: [NodeEffect]
+        _ step: ChatStep, _ event: NodeEvent, _ effects: [NodeEffect],
+        token: (ConnectionID) -> Access?
     ) throws(Violation) -> Int {
         var (listeners, count, hasLoadedBlock) = (nodes[step.id], 0, false)
         defer { nodes[step.id] = listeners }
@@ -48,6 +59,7 @@ struct InboxObserver: Sendable {
                     guard let known = position(id, notice.user),
                         listeners[known].isCurrent || notice.needsReload
                     else { throw step.violation("tells \(id), which does not listen, \(notice)") }
+                    listeners[known].token = token(id)
                     try apply(notice, to: &listeners[known], step, hasLoadedBlock: hasLoadedBlock)
                     count += 1
                 }
@@ -64,10 +76,9 @@ struct InboxObserver: Sendable {
         _ notice: InboxNotice, to listener: inout Listener, _ step: ChatStep, hasLoadedBlock: Bool
     ) throws(Violation) {
         if notice.needsReload {
-            listener = Listener(
-                connection: listener.connection, user: listener.user, isCurrent: true)
+            (listener.isCurrent, listener.stale) = (true, [])
             for record in step.model.records {
-                listener.rooms[record.id] = step.listedEntry(record.id, of: notice.user)
+                listener.rooms[record.id] = listener.freshEntry(record.id, step)
             }
         }
         let changes =
@@ -75,13 +86,13 @@ struct InboxObserver: Sendable {
             + notice.removed.map { ($0, InboxEntry?.none) }
         for (id, entry) in changes {
             let told = entry?.withoutPresence
-            let fresh = step.listedEntry(id, of: notice.user)
+            let fresh = listener.freshEntry(id, step)
             // A step that has loaded a block sends its notice first, and then applies further entries.
             let record = hasLoadedBlock ? step.model.number(of: id) : nil
             let earlier = record.map { step.model.records[$0].changes(in: step.entries) } ?? []
             try step.require(
                 told == fresh
-                    || earlier.contains { told == step.listedEntry(id, of: notice.user, at: $0) },
+                    || earlier.contains { told == listener.freshEntry(id, step, at: $0) },
                 "tells \(listener.connection) \(entry as Any) of room \(id), but the reference model "
                     + "has \(fresh as Any)"
             )
@@ -91,12 +102,13 @@ struct InboxObserver: Sendable {
     }
 
     private func findStaleRooms(of listener: inout Listener, _ step: ChatStep) {
-        for record in step.model.records
-        where record.states[0].isPrivate && record.changes(in: step.entries).count > 1 {
-            let isStale =
-                listener.rooms[record.id] != step.listedEntry(record.id, of: listener.user.text)
+        for record in step.model.records where record.changes(in: step.entries).count > 1 {
+            var fresh = listener.freshEntry(record.id, step)
+            if record.mayHaveStaleBadges, let known = listener.rooms[record.id] {
+                fresh?.room.details.unreadableCount = known.room.details.unreadableCount
+            }
             listener.stale.removeAll { $0 == record.id }
-            if isStale { listener.stale.append(record.id) }
+            if listener.rooms[record.id] != fresh { listener.stale.append(record.id) }
         }
     }
 
@@ -106,18 +118,7 @@ struct InboxObserver: Sendable {
                 step.node.withNode { $0.mayNotifyInbox(of: listener.user, about: id) },
                 "leaves \(listener.connection) with \(listener.rooms[id] as Any) of room \(id) in "
                     + "its inbox, but the reference model has "
-                    + "\(step.listedEntry(id, of: listener.user.text) as Any)")
-        }
-    }
-}
-
-extension ChatStep {
-    /// Nil unless the room lists the user.
-    fileprivate func listedEntry(_ id: UniqueID, of user: String, at index: LogIndex? = nil)
-        -> InboxEntry?
-    {
-        model.room(id, at: index ?? after).flatMap {
-            $0.lists(user) ? inboxEntry($0, for: user, at: index).withoutPresence : nil
+                    + "\(listener.freshEntry(id, step) as Any)")
         }
     }
 }

@@ -81,7 +81,8 @@ struct ReplyObserver: Sendable {
         case .history, .joined, .watching, .roomsList, .roomsPage, .globalRoomsList:
             for id in ids { try checkAnswer(reply, to: id, token(id), step) }
         case .memberLeft(let room, let user, _, .inactive, _),
-            .memberLeft(let room, let user, _, .removed, _):
+            .memberLeft(let room, let user, _, .removed, _),
+            .memberLeft(let room, let user, _, .banned, _):
             // A join with an unknown outcome may give the client a seat again, but only a confirmed
             // one starts the delivery.
             for id in ids where clients[step.id, id].users.contains(user) {
@@ -125,7 +126,7 @@ struct ReplyObserver: Sendable {
                 + (failure.map { "\($0)" } ?? "\(step.page(range, of: room) as Any)")
         }
         guard let query = request.roomQuery else {
-            return " should be \(step.joinReply(to: request, at: step.after) as Any)"
+            return " should be \(step.joinReply(to: request, token, at: step.after) as Any)"
         }
         let start = query.after.flatMap { cursors[$0] } ?? .init()
         return " should be \(step.list(query, after: start, token, at: step.after).rooms)"
@@ -140,7 +141,7 @@ struct ReplyObserver: Sendable {
                 && page == step.page(range, of: room)
         case (.joined(let join), _), (.watching(let join), _):
             (step.before.rawValue...step.after.rawValue).reversed().contains {
-                join == step.joinReply(to: request, at: LogIndex($0))
+                join == step.joinReply(to: request, token, at: LogIndex($0))
             }
         case (.roomsList(let rooms), _): isList(rooms, next: nil, request, token, step)
         case (.roomsPage(let rooms, let next), _): isList(rooms, next: next, request, token, step)
@@ -177,7 +178,7 @@ struct ReplyObserver: Sendable {
         for number in step.model.records.indices
         where step.model.records[number].events.last?.index ?? .zero > step.before {
             let record = step.model.records[number]
-            for event in record.events(in: step.entries) where event.removal == nil {
+            for event in record.events(in: step.entries) {
                 var (user, entries) = (String?.none, step.entries)
                 switch event.notification {
                 case .memberJoined(_, let name, _, _), .memberLeft(_, let name, _, _, _):

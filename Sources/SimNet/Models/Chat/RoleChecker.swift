@@ -1,4 +1,5 @@
-/// Nothing is posted or changed in a room that is closed, or by a user whose role forbids it.
+/// Nothing is posted or changed in a room that is closed, or by a user whose role, mute or ban
+/// forbids it.
 ///
 /// It knows only what clients observe. A restriction certainly applied to a request if it was
 /// confirmed before that request was first sent, and every request that could lift it had ended
@@ -62,6 +63,9 @@ struct RoleChecker: Sendable {
         // The role is forgotten.
         case .removeUser(let user)?:
             change = Change(user: TextKey(user), role: .editor, sentAt: now)
+        case .restrict(let user, let restriction)?:
+            let role: UserRole = restriction == nil ? .editor : .reader
+            change = Change(user: TextKey(user), role: role, sentAt: now)
         case .setClosed(let isClosed)?:
             change = Change(user: nil, role: isClosed ? .reader : .editor, sentAt: now)
         case .publish(let draft)?:

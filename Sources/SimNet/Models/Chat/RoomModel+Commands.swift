@@ -1,5 +1,5 @@
 // The commands that need no membership, as in docs/building/Chat.md: publications, edits, deletions, read
-// positions and the lists of private rooms.
+// positions, the lists of private rooms, and the subscriptions and restrictions of public ones.
 extension RoomModel {
     /// `key` is the room's ID, or the name of a new room.
     mutating func execute(
@@ -25,7 +25,14 @@ extension RoomModel {
         let initiator = command.requester.user ?? caller ?? "[moderator]"
         func room() throws(RoomFailure) -> Int {
             guard let number = UniqueID(key).flatMap(find) else { throw .roomNotFound }
-            if let failure = self[number].failure(for: command.requester) { throw failure }
+            guard let failure = self[number].failure(for: command.requester) else { return number }
+            guard failure == .banned, case .unsubscribe = command.action else { throw failure }
+            return number
+        }
+        func publicRoom(isAllowed: Bool) throws(RoomFailure) -> Int {
+            let number = try room()
+            guard isAllowed else { throw .unauthorized }
+            guard !self[number].isPrivate else { throw .invalidState }
             return number
         }
         switch command.action {
@@ -53,6 +60,13 @@ extension RoomModel {
         case .removeUser(let name): try setRole(nil, of: name, in: room(), command, initiator)
         case .setRole(let name, let role):
             try setRole(role, of: name, in: room(), command, initiator)
+        case .subscribe(let name):
+            try subscribe(name, to: publicRoom(isAllowed: command.requester.mayAct(for: name)))
+        case .unsubscribe(let name):
+            try forget(name, in: publicRoom(isAllowed: command.requester.mayAct(for: name)))
+        case .restrict(let name, let restriction):
+            let number = try publicRoom(isAllowed: command.requester.role == .moderator)
+            restrict(name, to: restriction, in: number, origin.at)
         case .setClosed(let isClosed):
             try update(room(), as: isClosed ? .roomClosed : .roomReopened, command, initiator) {
                 $0.isClosed = isClosed
@@ -158,6 +172,7 @@ extension RoomModel {
             self[number].history.replace(with: new, version: version, limits)
             records[number].revisions.append(new)
             replaced.append(old)
+            if edit == nil { markUnreadable(old.sequence..<old.sequence + 1, in: number) }
             report(
                 edit == nil ? .deleted : .edited, in: number, user: old.user,
                 sequence: old.sequence, by: other
@@ -170,6 +185,11 @@ extension RoomModel {
                 hasRemoteCopies: !federation.peers.isEmpty && !self[number].isPrivate))
     }
 
+    mutating func markUnreadable(_ sequences: Range<UInt64>, in number: Int) {
+        guard version.supports(.badges) else { return }
+        for sequence in sequences { self[number].unreadable.insertSorted(sequence) }
+    }
+
     /// A read position never moves back, and never past the last message.
     private mutating func markRead(
         _ sequence: UInt64, in number: Int, by user: String
@@ -179,7 +199,9 @@ extension RoomModel {
         let known = self[number].readPositions[TextKey(user)] ?? 0
         let read = max(known, min(sequence.inFirstEpoch, last))
         if read > 0 { self[number].readPositions[TextKey(user)] = read }
-        return .readPosition(ReadPosition(user: user, readSequence: read, lastSequence: last))
+        var position = self[number].position(of: user)
+        if !version.supports(.badges) { position.unreadableCount = 0 }
+        return .readPosition(position)
     }
 
     // MARK: Users
@@ -211,21 +233,39 @@ extension RoomModel {
         }
         self[number].roles[user] = role == .editor ? nil : role
         if role != nil { return self[number].list(user) }
+        forget(name, in: number)
+        expel(name, from: number, command.origin.at)
+    }
+
+    private mutating func subscribe(_ name: String, to number: Int) throws(RoomFailure) {
+        guard !self[number].bans(name) else { throw .banned }
+        guard !self[number].isSubscribed(name) else { return }
+        self[number].subscribers.insertSorted(TextKey(name))
+        _ = try markRead(self[number].history.last, in: number, by: name)
+    }
+
+    private mutating func restrict(
+        _ name: String, to restriction: Restriction?, in number: Int, _ at: WallTime
+    ) {
+        guard restriction != self[number].restriction(of: name) else { return }
+        self[number].restrictions[TextKey(name)] = restriction
+        notify(number, .restrictionChanged(room: records[number].id, user: name, restriction))
+        guard restriction == .banned else { return }
+        forget(name, in: number)
+        announceBan(of: name, in: number, at)
+        expel(name, from: number, at)
+    }
+
+    private mutating func forget(_ name: String, in number: Int) {
+        let user = TextKey(name)
         self[number].users?.removeAll { $0 == user }
+        self[number].subscribers.removeAll { $0 == user }
         self[number].readPositions[user] = nil
-        let (id, at) = (records[number].id, command.origin.at)
-        let removal = RoomRecord.Removal(
-            user: user, clients: self[number].seats.filter { $0.user == user }.map(\.client))
-        let count = self[number].members.count { $0 != user }
-        let notifications: [ChatReply] = [
-            .watchEnded(room: id),
-            .memberLeft(room: id, user: user.text, memberCount: count, reason: .removed, at: at),
-        ]
-        for notification in notifications {
-            records[number].events.append(
-                .init(index: index, notification: notification, removal: removal))
-        }
-        removeSeats(.removed, at) { $0 == id && $1.user == user }
+    }
+
+    mutating func expel(_ name: String, from number: Int, _ at: WallTime) {
+        let id = records[number].id
+        removeSeats(.removed, at) { $0 == id && $1.user == TextKey(name) }
     }
 }
 

@@ -9,6 +9,7 @@ extension RoomModel {
             if !guestClusters(of: number).contains(call.caller) {
                 replaceEvents(of: number, for: call.caller)
             }
+            guard !self[number].bans(user) else { throw .banned }
             return join(number, TextKey(user), guest, at)
         case .leave(let call, let room, let user, let reason, let at):
             return try leave(room, TextKey(user), admit(call, to: room, at).guest, reason, at)
@@ -94,6 +95,8 @@ extension RoomModel {
             users.append(TextKey(event.user))
             event.kind = kind
             event.memberCount = members.count
+            if event.reason == .removed { event.reason = .disconnected }
+            if self[number].bans(event.user) { event.reason = .removed }
             federation[name].push(.memberEvent(room: id, event))
         }
     }
@@ -132,6 +135,17 @@ extension RoomModel {
         federation.announcements.append(.toGuests(number, item))
     }
 
+    /// A cluster learns of the ban of its user even if it has no other user in the room.
+    mutating func announceBan(of user: String, in number: Int, _ at: WallTime) {
+        let room = self[number]
+        let visits = room.seats.filter { $0.user == TextKey(user) }.map(\.connection.session)
+        let event = MemberEvent(
+            kind: .left, user: user, memberCount: room.members.count - 1, reason: .removed, at: at)
+        for peer in federation.peers where visits.contains(peer.visit) {
+            federation.announcements.append(.toFormerGuest(peer.name, number, event))
+        }
+    }
+
     /// Queues the calls that the entry has caused. A cluster with too many counts as unreachable.
     mutating func queueCalls() {
         guard !federation.peers.isEmpty else { return }
@@ -139,6 +153,9 @@ extension RoomModel {
             for announcement in exchange(&federation.announcements, with: []) {
                 switch announcement {
                 case .toHost(let name, let item): federation[name].push(item)
+                case .toFormerGuest(let name, let number, let event):
+                    if self[number].exists, guestClusters(of: number).contains(name) { continue }
+                    federation[name].push(.memberEvent(room: records[number].id, event))
                 case .toGuests(let number, let item):
                     guard self[number].exists else { continue }
                     for name in guestClusters(of: number) { federation[name].push(item) }

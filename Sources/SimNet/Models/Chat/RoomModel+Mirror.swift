@@ -9,6 +9,7 @@ extension RoomModel {
     ) throws(Refusal) -> ChatAnswer {
         let number = find(room)
         if let number, self[number].host == nil || self[number].hasSeat(user) {
+            guard !self[number].bans(user.text) else { throw .banned }
             return join(number, user, connection, at)
         }
         guard let host = number.flatMap({ self[$0].host }) ?? presumedHost else {
@@ -92,6 +93,8 @@ extension RoomModel {
         let refusal: Refusal =
             switch answer {
             case .refused(.roomNotFound, _): .roomNotFound
+            case .refused(.invalidRequest, FederationRefusal.bannedText)
+            where version.supports(.subscriptions): .banned
             case .refused(.invalidRequest, _): .malformed
             default: .hostUnavailable
             }
@@ -248,9 +251,12 @@ extension RoomModel {
     ) throws(Refusal) {
         guard !isJoinInFlight(records[number].id) else { throw .hostUnavailable }
         let user = TextKey(event.user)
+        if event.kind == .left, event.reason == .removed, version.supports(.subscriptions) {
+            expel(event.user, from: number, event.at)
+        }
         if event.kind == .joined {
             addMember(user, to: number, event.at)
-        } else if !self[number].hasSeat(user) {
+        } else if self[number].exists, !self[number].hasSeat(user) {
             removeMember(user, from: number, event.reason, event.at)
         }
         markDone(call)

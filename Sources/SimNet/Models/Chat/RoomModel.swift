@@ -74,7 +74,7 @@ struct RoomModel: Sendable {
         -> UniqueID?
     {
         room(named: name, at: index).flatMap {
-            room($0, at: index)?.failure(for: requester) == nil ? $0 : nil
+            room($0, at: index)?.failure(for: requester) == .unauthorized ? nil : $0
         }
     }
 
@@ -352,9 +352,10 @@ struct RoomModel: Sendable {
         self[number].members.remove(at: position)
         self[number].leaving.removeAll { $0 == user }
         let (id, count) = (records[number].id, self[number].members.count)
+        let named: LeaveReason = reason == .removed && !self[number].isPrivate ? .banned : reason
         notify(
             number,
-            .memberLeft(room: id, user: user.text, memberCount: count, reason: reason, at: at))
+            .memberLeft(room: id, user: user.text, memberCount: count, reason: named, at: at))
         let event = MemberEvent(
             kind: .left, user: user.text, memberCount: count, reason: reason, at: at)
         announce(.memberEvent(room: id, event), in: number, at)
@@ -368,7 +369,7 @@ struct RoomModel: Sendable {
         guard let number = find(new.room) else { throw .roomNotFound }
         let user = TextKey(new.user)
         guard self[number].seats.contains(where: { $0.connection == connection && $0.user == user })
-        else { throw .notMember }
+        else { throw self[number].bans(new.user) ? .banned : .notMember }
         guard self[number].host == nil else { throw .hostUnavailable }
         do throws(RoomFailure) {
             let message = try add(new, to: number)
@@ -426,6 +427,7 @@ struct RoomModel: Sendable {
         for number in rest.prefix(4) {
             while self[number].history.hasExpired(at: stamp, age: limits.historyAge) {
                 self[number].history.dropOldest()
+                if !version.supports(.badges) { records[number].mayHaveStaleBadges = true }
             }
         }
     }
@@ -433,8 +435,13 @@ struct RoomModel: Sendable {
 
 extension RoomFailure {
     fileprivate var refusal: Refusal {
-        self == .messageIDReused
-            ? .nameTaken : self == .unauthorized ? .unauthorized : .invalidState
+        switch self {
+        case .messageIDReused: .nameTaken
+        case .unauthorized: .unauthorized
+        case .muted: .muted
+        case .banned: .banned
+        default: .invalidState
+        }
     }
 }
 

@@ -35,18 +35,33 @@ struct RoomRecord: Sendable {
         var users: [TextKey]?
         /// The listed users who are no `editor`.
         var roles = SortedMap<TextKey, UserRole>()
+        /// Those of a public room, ascending.
+        var subscribers: [TextKey] = []
+        var restrictions = SortedMap<TextKey, Restriction>()
         var isClosed = false
         var readPositions = SortedMap<TextKey, UInt64>()
         /// The number of edits and deletions.
         var revision: UInt64 = 0
         /// The messages that an operator has given up.
         var lost: [Range<UInt64>] = []
+        /// The messages that were deleted or given up since the cluster has badges, ascending.
+        var unreadable: [UInt64] = []
 
         var isPrivate: Bool { users != nil }
 
         func lists(_ user: String?) -> Bool {
             user.map { users?.contains(TextKey($0)) == true } ?? false
         }
+
+        func isSubscribed(_ user: String?) -> Bool {
+            user.map { subscribers.contains(TextKey($0)) } ?? false
+        }
+
+        func restriction(of user: String?) -> Restriction? {
+            user.flatMap { restrictions[TextKey($0)] }
+        }
+
+        func bans(_ user: String?) -> Bool { restriction(of: user) == .banned }
 
         mutating func list(_ user: TextKey) {
             guard let listed = users, !listed.contains(user) else { return }
@@ -56,15 +71,32 @@ struct RoomRecord: Sendable {
         /// Why the requester cannot use the room without joining it, if at all.
         func failure(for requester: RoomRequester) -> RoomFailure? {
             if host != nil { return .invalidState }
-            let isExcluded = isPrivate && requester.role != .moderator && !lists(requester.user)
-            return isExcluded ? .unauthorized : nil
+            if requester.role == .moderator { return nil }
+            if bans(requester.user) { return .banned }
+            return isPrivate && !lists(requester.user) ? .unauthorized : nil
         }
 
         func role(of user: String?) -> UserRole { user.flatMap { roles[TextKey($0)] } ?? .editor }
 
         /// Why the user cannot do what takes one of these roles, if at all.
         func failure(of user: String?, needing allowed: UserRole...) -> RoomFailure? {
-            isClosed ? .invalidState : allowed.contains(role(of: user)) ? nil : .unauthorized
+            if isClosed { return .invalidState }
+            if restriction(of: user) != nil { return bans(user) ? .banned : .muted }
+            return allowed.contains(role(of: user)) ? nil : .unauthorized
+        }
+
+        /// The numbers of the messages after `sequence` that a user can still read.
+        func readable(after sequence: UInt64) -> [UInt64] {
+            (history.first..<history.last + 1).filter {
+                $0 > sequence && !unreadable.containsSorted($0)
+            }
+        }
+
+        func position(of user: String) -> ReadPosition {
+            let read = readPositions[TextKey(user)] ?? 0
+            var position = ReadPosition(user: user, readSequence: read, lastSequence: history.last)
+            position.unreadableCount = history.last - read - UInt64(readable(after: read).count)
+            return position
         }
 
         func details(for user: String?) -> RoomDetails {
@@ -72,6 +104,10 @@ struct RoomRecord: Sendable {
                 isPrivate: isPrivate, lastSequence: history.last, revision: revision,
                 readSequence: user.map { readPositions[TextKey($0)] ?? 0 })
             (details.isClosed, details.role, details.data) = (isClosed, role(of: user), data)
+            (details.isSubscribed, details.restriction) = (
+                isSubscribed(user), restriction(of: user)
+            )
+            details.unreadableCount = user.map { position(of: $0).unreadableCount } ?? 0
             return details
         }
 
@@ -88,15 +124,6 @@ struct RoomRecord: Sendable {
         let notification: ChatReply
         /// The client that caused it, which gets an answer instead.
         var cause: ConnectionID?
-        /// Set if the notification is only for the clients of a removed user.
-        var removal: Removal?
-    }
-
-    /// A user's removal from a private room.
-    struct Removal: Sendable {
-        let user: TextKey
-        /// The connections through which the user had joined.
-        let clients: [ConnectionID]
     }
 
     let id: UniqueID
@@ -109,6 +136,8 @@ struct RoomRecord: Sendable {
     var events: [Event] = []
     /// As of the newest entry.
     var messageIDs = MessageIDModel()
+    /// Messages have expired before the cluster had badges, of which live inboxes were not told.
+    var mayHaveStaleBadges = false
 
     /// The position in `states` of the room after an entry; nil if it did not exist then.
     func position(at index: LogIndex) -> Int? {

@@ -33,6 +33,7 @@ extension StateModel {
                 rooms[number].history.giveUp(range, limits)
             else { return }
             rooms[number].lost.append(range)
+            rooms.markUnreadable(range, in: number)
             losses.append(.messages(room: room, range))
         }
     }

@@ -4,9 +4,10 @@ package let roomSimulation = ServiceSimulation(
     Chat.number, minVersion: RoomCommand.since, RoomWorkload.self)
 
 /// Publishes, edits, deletes and reads messages in all rooms, also in batches and bulks, and keeps
-/// a few rooms of its own, whose users come and go, get roles, and find the room closed.
+/// a few rooms of its own, whose users come and go, get roles, and find the room closed. In public
+/// rooms, it subscribes, mutes and bans users.
 ///
-/// The `keys` of its options are the users of the chat clients.
+/// The `keys` of its options are the users of the chat clients, beginning with a follower.
 struct RoomWorkload: ServiceWorkload {
     private let tag: String
     private let options: WorkloadOptions
@@ -57,6 +58,12 @@ struct RoomWorkload: ServiceWorkload {
             readmission = .room(key, RoomCommand(.addUser(user), by: nil))
             return .room(key, RoomCommand(.removeUser(user), by: nil))
         }
+        // Followers are in the first two public rooms, and many tokens cannot read the backend's.
+        let shared = rooms.filter { !$0.details.isPrivate }.prefix(2)
+        if !shared.isEmpty, prng.chance(1, in: 5) {
+            let room = prng.pick(Array(shared) + own.filter { !$0.details.isPrivate })
+            return moderation(in: room, &prng)
+        }
         let room = prng.chance(1, in: 2) ? prng.pick(own) : prng.pick(rooms)
         switch prng.below(40) {
         case 0:
@@ -76,7 +83,7 @@ struct RoomWorkload: ServiceWorkload {
 
     private func creation(_ prng: inout Prng) -> ServiceMessage {
         let listed = (options.keys + [tag]).filter { _ in prng.chance(5, in: 6) }
-        let users = prng.chance(7, in: 8) ? listed : nil
+        let users = prng.chance(4, in: 5) ? listed : nil
         let restricted = users != nil && prng.chance(1, in: 3) ? options.keys + [tag] : []
         let roles = restricted.filter { _ in prng.chance(1, in: 2) }
             .map { (user: $0, role: prng.pick(UserRole.allCases)) }
@@ -108,6 +115,20 @@ struct RoomWorkload: ServiceWorkload {
         // The message fails, unless its sender is a poster, and takes the restriction with it.
         trial.insert(start, at: 0)
         return ServiceMessage(Batch([start, post(".b")]))
+    }
+
+    /// Changes a subscription or a restriction. Most chat clients insist on their messages, so in
+    /// their rooms it restricts only a follower, and a name that erratic clients of all clusters use.
+    private func moderation(in room: RoomInfo, _ prng: inout Prng) -> ServiceMessage {
+        let (follower, user) = (options.keys[0], prng.pick(options.keys))
+        let target = prng.pick([follower, room.creation.creator == tag ? user : follower, "twin"])
+        let actions: [RoomCommand.Action] = [
+            .subscribe(follower), .subscribe(user), .subscribe(user), .unsubscribe(user),
+            .restrict(target, .muted), .restrict(target, .banned), .restrict(target, .banned),
+            .restrict(target, nil), .restrict(target, nil),
+        ]
+        let command = RoomCommand(prng.pick(actions), by: prng.chance(1, in: 5) ? user : nil)
+        return .room(room.creation.id.description, command)
     }
 
     /// A batch is rolled back if a later command fails, such as a write whose version never matches.
@@ -164,6 +185,9 @@ struct RoomWorkload: ServiceWorkload {
     private mutating func command(
         in room: RoomInfo, isRetried: Bool = false, _ prng: inout Prng
     ) -> ServiceMessage {
+        if prng.chance(1, in: room.details.isPrivate ? 50 : 5) {
+            return moderation(in: room, &prng)
+        }
         textCount += 1
         let (text, user) = ("\(name).\(textCount)", prng.pick(options.keys))
         let data = prng.chance(1, in: 2) ? options.message(text) : nil
@@ -209,6 +233,8 @@ struct RoomWorkload: ServiceWorkload {
         )
         let subject: ChatQuery.Subject
         switch prng.below(options.speaksJSON ? 13 : 15) {
+        case 0..<3 where prng.chance(1, in: 2):
+            subject = .roster(prng.pick(Roster.allCases), paging)
         case 0: subject = .room
         case 1: subject = .members(paging)
         case 2: subject = .users(paging)

@@ -195,7 +195,7 @@ package struct ErraticPeer: Sendable {
         case 17..<21:
             let event = MemberEvent(
                 kind: prng.pick([.joined, .left]), user: prng.pick(Self.users + [user]),
-                memberCount: 1, reason: reason, at: Self.time)
+                memberCount: 1, reason: prng.pick([reason, reason, .removed]), at: Self.time)
             return (.memberEventBroadcast(room: own, event), broadcast)
         case 21:
             return (

@@ -117,7 +117,7 @@ extension PairRecorder {
         case .chat(.joined), .chat(.watching):
             let room = PairOperation.room(in: message)
             interests.append(.init(host: host, connection: connection, object: room, isWatch: true))
-        case .chat(.left), .chat(.unwatched), .chat(.watchEnded):
+        case .chat(.left), .chat(.unwatched), .chat(.watchEnded), .chat(.watcherBanned):
             let room = PairOperation.room(in: message)
             interests.removeAll { $0.connection == connection && $0.object == room }
         case .chat: break
