@@ -18,12 +18,12 @@ extension Node {
         return text(of: error, for: request, access).map { FailureCause($0) }
     }
 
-    /// Why a token that the driver has accepted is no longer valid; nil if it still is.
+    /// Why a token that the driver has accepted is no longer valid.
     package func cause(ofEnded access: Access?) -> FailureCause? {
         guard let access else { return nil }
         if core.state.isRevoked(access) { return FailureCause(revoked: access) }
-        return access.isExpired(at: core.wallTime)
-            ? FailureCause("The token has expired; get a new one.") : nil
+        // Between steps, the node's wall clock is too old to confirm this.
+        return FailureCause("The token has expired; get a new one.")
     }
 
     private func text(of error: RequestError, for request: ClientRequest, _ access: Access?)
@@ -39,7 +39,9 @@ extension Node {
             }
             if let use = RoomUse(request) { return use.fault(tokenUser: access?.user) }
             guard case .service(let message, _) = request else { return nil }
-            return message.fault(at: core.wallTime)
+            if let fault = message.fault(at: core.wallTime) { return fault }
+            guard message.command(to: Images.self)?.newImage?.user != nil else { return nil }
+            return "parley-user is too long, together with the token's issuer"
         case .unauthorized, .invalidState, .messageNotFound:
             return RoomUse(request).flatMap { cause(of: error, in: $0, tokenUser: access?.user) }
         default: return nil
@@ -57,7 +59,8 @@ extension Node {
             }
         let needed = request.requirements(info, core.state, for: access, isCaughtUp: true)
         guard var missing = needed.permissions.first(where: { !access.allows($0) }) else {
-            return nil
+            guard needed.refusal != nil else { return nil }
+            return "An upload for a user needs `write room` for a public room; nothing was done."
         }
         if access.isReadOnly, missing.isWrite,
             missing.kind != Permission.user || missing.name == nil

@@ -205,6 +205,21 @@ struct IdentityProviderTests {
         #expect(try keys.access(in: key.token(claims), at: .now).isReadOnly)
     }
 
+    @Test("a token sends only if one of its rules is neither read-only nor has no_send")
+    func noSendRules() throws {
+        let key = try SigningKey("a", "EdDSA")
+        let keys = try keys(
+            of: "x", key,
+            #""rules": [{"read": "*", "read_only": true}, {"write": "room*:", "no_send": true}, "#
+                + #"{"when": {"sub": "ann"}, "write": "room*:"}]"#)
+        for user in ["ann", "ben"] {
+            let access = try keys.access(
+                in: key.token(#""iss":"x","aud":"parley","sub":"\#(user)""#), at: .now)
+            #expect(access.forbidsSending == (user == "ben") && !access.isReadOnly)
+            #expect(try Access(decoding: access.encoded()) == access)
+        }
+    }
+
     @Test(
         "a rule that is probably misread gets a warning",
         arguments: [

@@ -66,6 +66,12 @@ def test_read_only_wins_in_any_spelling_and_order(claim: str) -> None:
     assert f"`{claim}` must be true or false" in shown(f'"read_only":true,"{claim}":[]')[1]
 
 
+@pytest.mark.parametrize("claim", ["no_send", "noSend", "NO-SEND"])
+def test_no_send_wins_in_any_spelling(claim: str) -> None:
+    assert "no sending" in shown(f'"{claim}":"true","no_send":false')[1]
+    assert f"`{claim}` must be true or false" in shown(f'"{claim}":[]')[1]
+
+
 @pytest.mark.parametrize(
     ("claims", "cause"),
     [

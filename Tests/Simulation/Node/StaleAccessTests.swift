@@ -62,6 +62,8 @@ import Testing
         #expect(
             net.received(1, connection)
                 == [.reply(.serviceFailed(service: Queues.number, key: "a", .unauthenticated))])
+        let cause = net.nodes[0].cause(of: .unauthenticated, for: nil, from: connection)
+        #expect(cause?.text == "The token has expired; get a new one.")
     }
 
     @Test("between steps, a node judges a token by its last reading of the wall clock")

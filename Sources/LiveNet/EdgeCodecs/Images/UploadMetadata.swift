@@ -30,8 +30,10 @@ struct UploadMetadata: Equatable, Sendable {
             throw raw.invalid("has a \(NewImage.roomKey) that is not the ID of a room")
         }
         guard rooms.count <= 1 else { throw raw.invalid("names two rooms") }
-        guard users.count <= 1, users.allSatisfy(TextRules.isName) else {
-            throw raw.invalid("has a \(NewImage.userKey) that is not the name of one user")
+        // Latin-1, as from a browser's `btoa`, would be repaired into another user's name.
+        let isRepaired = users.contains { $0.unicodeScalars.contains("\u{FFFD}") }
+        guard users.count <= 1, users.allSatisfy(TextRules.isName), !isRepaired else {
+            throw raw.invalid("has a \(NewImage.userKey) that is not the name of one user in UTF-8")
         }
         guard let values = NewImage.values(inMetadata: text) else {
             throw raw.invalid("is malformed")
