@@ -1689,7 +1689,7 @@ paths:
         - name: Upload-Metadata
           in: header
           required: false
-          description: "`filename` and `parley-room`, with values in Base64. `parley-room` is the ID of a room whose readers may download the image, and with which it is deleted."
+          description: "`filename`, `parley-room` and `parley-user`, with values in Base64. `parley-room` is the ID of a room whose readers may download the image, and with which it is deleted. `parley-user` is the user for whom a backend uploads, and who owns the image."
           schema: {type: string, examples: ["filename Y2F0LnBuZw=="], x-list: true}
         - name: Upload-Checksum
           in: header
@@ -1697,7 +1697,7 @@ paths:
           description: "The algorithm, and the checksum of this request's body in Base64."
           schema: {type: string, examples: ["sha1 2jmj7l5rSw0yVb/vlWAYkK/YBwk="]}
       responses:
-        "201": {description: "the upload is begun", headers: {Location: {description: "The path of the image.", schema: {type: string}}, Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}, Upload-Expires: {description: "When the upload is deleted unless it continues.", schema: {type: string}}}}
+        "201": {description: "the upload is begun", headers: {Location: {description: "The path of the image.", schema: {type: string}}, Parley-Owner: {description: "`user`, with `parley-user`. Older nodes ignore that key.", schema: {type: string}}, Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}, Upload-Expires: {description: "When the upload is deleted unless it continues.", schema: {type: string}}}}
         "404": {description: "this cluster has no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "409": {description: "the room is closed", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "412": {description: "`Tus-Resumable` names another version", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
@@ -1743,7 +1743,7 @@ paths:
           description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
           schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "one page, which may be empty although more follow", content: {"application/json": {schema: {type: object, required: [next], properties: {images: {description: "The images.", type: array, items: {type: object, required: [id, name, length, complete, owner, room_id], properties: {id: {description: "The ID of the image.", type: string}, name: {description: "The name of the file.", type: string}, length: {description: "The size of the image in bytes.", type: integer, format: int64, minimum: 0, maximum: 68719476736}, complete: {description: "All its bytes are stored.", type: boolean}, owner: {description: "The caller who uploaded it.", type: [string, "null"]}, room_id: {description: "The room to which it is attached.", type: [string, "null"]}}}}, uploads: {description: "With `unfinished`: the uploads.", type: array, items: {type: object, required: [id, name, length, offset, nodes, owner, room_id], properties: {id: {description: "The ID of the image.", type: string}, name: {description: "The name of the file.", type: string}, length: {description: "The size of the image in bytes.", type: integer, format: int64, minimum: 0, maximum: 68719476736}, offset: {description: "The number of bytes that are stored.", type: integer, format: int64}, nodes: {description: "The nodes that have them.", type: array, items: {type: string}}, owner: {description: "The caller who uploaded it.", type: [string, "null"]}, room_id: {description: "The room to which it is attached.", type: [string, "null"]}}}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
+        "200": {description: "one page, which may be empty although more follow", content: {"application/json": {schema: {type: object, required: [next], properties: {images: {description: "The images.", type: array, items: {type: object, required: [id, name, length, complete, owner, room_id, uploaded_at], properties: {id: {description: "The ID of the image.", type: string}, name: {description: "The name of the file.", type: string}, length: {description: "The size of the image in bytes.", type: integer, format: int64, minimum: 0, maximum: 68719476736}, complete: {description: "All its bytes are stored.", type: boolean}, owner: {description: "The caller who uploaded it, or the user for whom it did.", type: [string, "null"]}, room_id: {description: "The room to which it is attached.", type: [string, "null"]}, uploaded_at: {description: "When the upload began.", type: string, format: date-time}}}}, uploads: {description: "With `unfinished`: the uploads.", type: array, items: {type: object, required: [id, name, length, offset, nodes, owner, room_id, uploaded_at], properties: {id: {description: "The ID of the image.", type: string}, name: {description: "The name of the file.", type: string}, length: {description: "The size of the image in bytes.", type: integer, format: int64, minimum: 0, maximum: 68719476736}, offset: {description: "The number of bytes that are stored.", type: integer, format: int64}, nodes: {description: "The nodes that have them.", type: array, items: {type: string}}, owner: {description: "The caller who uploaded it, or the user for whom it did.", type: [string, "null"]}, room_id: {description: "The room to which it is attached.", type: [string, "null"]}, uploaded_at: {description: "When the upload began.", type: string, format: date-time}}}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
         "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1777,7 +1777,7 @@ paths:
           description: "A list of ETags. Unless one is current, the status is 412."
           schema: {type: string, examples: ["\"3\""], x-list: true}
       responses:
-        "200": {description: "the upload's progress", headers: {Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}, Upload-Expires: {description: "When the upload is deleted unless it continues.", schema: {type: string}}, Upload-Length: {description: "The size of the image in bytes.", schema: {type: integer, format: int64, minimum: 0, maximum: 68719476736}}, Upload-Metadata: {description: "`filename` and `parley-room`, with values in Base64. `parley-room` is the ID of a room whose readers may download the image, and with which it is deleted.", schema: {type: string, examples: ["filename Y2F0LnBuZw=="]}}}}
+        "200": {description: "the upload's progress", headers: {Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}, Upload-Expires: {description: "When the upload is deleted unless it continues.", schema: {type: string}}, Upload-Length: {description: "The size of the image in bytes.", schema: {type: integer, format: int64, minimum: 0, maximum: 68719476736}}, Upload-Metadata: {description: "`filename`, `parley-room` and `parley-user`, with values in Base64. `parley-room` is the ID of a room whose readers may download the image, and with which it is deleted. `parley-user` is the user for whom a backend uploads, and who owns the image.", schema: {type: string, examples: ["filename Y2F0LnBuZw=="]}}}}
         "304": {description: "`If-None-Match` has the current ETag", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}}
         "404": {description: "there is no such upload or image"}
         "412": {description: "the condition is not met", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}}
@@ -2606,7 +2606,7 @@ paths:
           description: "A repetition with the same key gets the first response again."
           schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the position", content: {"application/json": {schema: {type: object, required: [room_id, username, last_sequence_number, read_sequence_number, unread_count], properties: {room_id: {description: "The ID of the room.", type: string}, username: {description: "The name of the user.", type: string}, last_sequence_number: {description: "The number of the room's latest message, or 0.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, read_sequence_number: {description: "The last message that the user has read.", type: integer, format: int64}, unread_count: {description: "The number of messages after that one.", type: integer, format: int64}}}}}}
+        "200": {description: "the position", content: {"application/json": {schema: {type: object, required: [room_id, username, last_sequence_number, read_sequence_number, unread_count, badge_count], properties: {room_id: {description: "The ID of the room.", type: string}, username: {description: "The name of the user.", type: string}, last_sequence_number: {description: "The number of the room's latest message, or 0.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, read_sequence_number: {description: "The last message that the user has read.", type: integer, format: int64}, unread_count: {description: "The number of messages after that one.", type: integer, format: int64}, badge_count: {description: "How many of those are still in the history and not deleted.", type: integer, format: int64}}}}}}
         "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "409": {description: "another cluster hosts the room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -2839,7 +2839,7 @@ paths:
   /users/{user}/inbox:
     get:
       operationId: user.inbox
-      summary: "List the rooms that a user may read, by latest message, each with last_message and unread_count"
+      summary: "List the rooms that a user may read, by latest message, each with its last message and its badge"
       parameters:
         - name: user
           in: path
@@ -2854,7 +2854,7 @@ paths:
         - name: listed
           in: query
           required: false
-          description: "Lists only the private rooms that have the user on their list, as a live inbox does."
+          description: "Lists only the private rooms that have the user on their list, and the user's subscriptions, as a live inbox does."
           schema: {type: boolean, default: false}
         - name: after
           in: query
@@ -2873,6 +2873,258 @@ paths:
           schema: {type: string, enum: ["linearizable"], default: "linearizable"}
       responses:
         "200": {description: "one page; rooms without messages are last", content: {"application/json": {schema: {type: object, required: [rooms, next], properties: {rooms: {description: "One page of rooms.", type: array, items: {$ref: "#/components/schemas/Room"}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/subscribers/{user}:
+    put:
+      operationId: room.subscribe
+      summary: "Add a public room to a user's live inbox, with a badge that starts at zero"
+      x-shareable: true
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
+        - name: user
+          in: path
+          required: true
+          description: "The name of the user."
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: username
+          in: query
+          required: false
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
+      responses:
+        "200": {description: "the user is subscribed", content: {"application/json": {schema: {type: object, required: [room_id, status, user], properties: {room_id: {description: "The ID of the room.", type: string}, status: {description: "The outcome.", type: string, enum: ["user subscribed"]}, user: {description: "The name of the user.", type: string}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is private, or another cluster hosts it", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "429": {description: "The user's inbox already has 5,000 rooms", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: room.unsubscribe
+      summary: "Remove a user's subscription and read position from a public room"
+      x-shareable: true
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
+        - name: user
+          in: path
+          required: true
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: username
+          in: query
+          required: false
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
+      responses:
+        "200": {description: "both are gone", content: {"application/json": {schema: {type: object, required: [room_id, status, user], properties: {room_id: {description: "The ID of the room.", type: string}, status: {description: "The outcome.", type: string, enum: ["user unsubscribed"]}, user: {description: "The name of the user.", type: string}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is private, or another cluster hosts it", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/subscribers:
+    get:
+      operationId: room.subscribers
+      summary: "List the subscribers of a public room, or the users of a private one, with their badges"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
+        - name: readers
+          in: query
+          required: false
+          description: "Lists all users who have a read position instead, whether or not they are subscribed."
+          schema: {type: boolean, default: false}
+        - name: after
+          in: query
+          required: false
+          description: "The `next` of the previous page."
+          schema: {type: string}
+        - name: limit
+          in: query
+          required: false
+          description: "The maximum size of the page."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 1000}
+        - name: username
+          in: query
+          required: false
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
+      responses:
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [room_id, subscribers, subscriber_count, next], properties: {room_id: {description: "The ID of the room.", type: string}, subscribers: {description: "Ordered by name.", type: array, items: {$ref: "#/components/schemas/RoomUser"}}, subscriber_count: {description: "Their number, on all pages.", type: integer, format: int64}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/restrictions/{user}:
+    put:
+      operationId: room.restrict
+      summary: "Mute or ban a user in a public room"
+      x-shareable: true
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
+        - name: user
+          in: path
+          required: true
+          description: "The name of the user."
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: restriction
+          in: query
+          required: true
+          description: "A muted user can only read. A banned user cannot use the room at all."
+          schema: {type: string, enum: ["muted","banned"]}
+        - name: username
+          in: query
+          required: false
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
+      responses:
+        "200": {description: "the user is restricted", content: {"application/json": {schema: {type: object, required: [room_id, status, user, restriction], properties: {room_id: {description: "The ID of the room.", type: string}, status: {description: "The outcome.", type: string, enum: ["user restricted"]}, user: {description: "The name of the user.", type: string}, restriction: {description: "The restriction that you sent.", type: string, enum: ["muted","banned"]}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is private, or another cluster hosts it", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: room.unrestrict
+      summary: "Lift a mute or a ban"
+      x-shareable: true
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
+        - name: user
+          in: path
+          required: true
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: username
+          in: query
+          required: false
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
+      responses:
+        "200": {description: "it is lifted", content: {"application/json": {schema: {type: object, required: [room_id, status, user], properties: {room_id: {description: "The ID of the room.", type: string}, status: {description: "The outcome.", type: string, enum: ["restriction lifted"]}, user: {description: "The name of the user.", type: string}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is private, or another cluster hosts it", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/restrictions:
+    get:
+      operationId: room.restrictions
+      summary: "List the muted and banned users of a room"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
+        - name: after
+          in: query
+          required: false
+          description: "The `next` of the previous page."
+          schema: {type: string}
+        - name: limit
+          in: query
+          required: false
+          description: "The maximum size of the page."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 1000}
+        - name: username
+          in: query
+          required: false
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
+      responses:
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [room_id, restrictions, next], properties: {room_id: {description: "The ID of the room.", type: string}, restrictions: {description: "Ordered by name.", type: array, items: {$ref: "#/components/schemas/RoomUser"}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -3176,8 +3428,9 @@ components:
     Job: {type: object, required: [id, queue, state, message, deliveries, attempts, priority, group, schedule, scheduled_at, age, started_ago, finished_ago, due_in, error, progress, result, history], properties: {id: {description: "The ID of the job.", type: string}, queue: {description: "The name of the queue.", type: string}, state: {description: "Only a lookup that waits can see `canceled`.", type: string, enum: ["ready","delayed","active","dead","done","canceled"]}, message: {description: "The data of the job, as it was sent."}, deliveries: {description: "The attempts used so far.", type: integer, format: int64}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000}, priority: {description: "Jobs with a higher priority are delivered first.", type: integer, format: int64, minimum: 0, maximum: 9}, group: {description: "The jobs of a group are delivered one at a time, in order.", type: [string, "null"], x-converts: true, minLength: 1, maxLength: 255}, key: {description: "Names the job until it is done, dead or canceled. Another send with it adds nothing.", type: string, x-converts: true, minLength: 1, maxLength: 255}, at: {description: "The time until which the job is delayed.", type: string, format: date-time}, schedule: {description: "The schedule that created the job.", type: [string, "null"]}, scheduled_at: {description: "The time at which that schedule was due.", type: [string, "null"], format: date-time}, age: {description: "Seconds since the job was sent.", type: number}, started_ago: {description: "Seconds since its last delivery.", type: [number, "null"]}, finished_ago: {description: "Seconds since it became done or dead.", type: [number, "null"]}, due_in: {description: "Seconds until its delay, its lease or its `keep` ends.", type: [number, "null"]}, error: {description: "The last error that a worker reported.", type: [string, "null"]}, progress: {description: "The last progress that a worker reported."}, result: {description: "The result that the worker reported."}, result_dropped: {description: "The result could not be stored.", type: boolean}, history: {description: "The last 5 failed deliveries.", type: array, items: {type: object, required: [delivery, ago, outcome, error], properties: {delivery: {description: "The number of the delivery, from 1.", type: integer, format: int64}, ago: {description: "Seconds since it failed.", type: number}, outcome: {description: "The worker reported a failure, its lease expired, or `time_limit` was reached.", type: string, enum: ["failed","expired","timed_out"]}, error: {description: "The error that the worker reported.", type: [string, "null"]}, worker: {description: "The worker's host and process.", type: string}, trace: {description: "The stack trace of the error.", type: string}}}}}}
     Message: {type: object, required: [message_id, room_id, username, content, sequence_number, timestamp], properties: {message_id: {description: "The ID of the message.", type: string}, room_id: {description: "The ID of the room.", type: string}, username: {description: "The sender.", type: string}, content: {description: "The text; empty once it is deleted.", type: string}, sequence_number: {description: "Counts a room's messages from 1, without gaps.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, timestamp: {description: "When the message was sent.", type: string, format: date-time}, data: {description: "The application's data."}, revision: {description: "The room's revision at the message's last change.", type: integer, format: int64}, edited_at: {description: "When the message was last edited.", type: string, format: date-time}, changed_by: {description: "Who edited or deleted it, if that was not its sender.", type: string}, deleted: {description: "Present if the message is deleted.", type: boolean}, lost: {description: "Present, with `deleted`, if it was lost to disk damage.", type: boolean}}}
     Operation: {type: object, required: [method, path], properties: {method: {description: "The method, such as `POST`.", type: string}, path: {description: "The path, with its query.", type: string}, body: {description: "The body of the request.", type: object}, headers: {description: "Its header fields.", type: object}, query: {description: "Parameters, besides those in the path.", type: object}, idempotency_key: {description: "In a bulk: the operation's `Idempotency-Key`.", type: string}}}
-    Problem: {type: object, required: [type, title, status, detail], properties: {type: {description: "Always `about:blank`.", type: string}, title: {description: "A summary that is the same for every occurrence.", type: string}, status: {description: "The status of the response.", type: integer, format: int64}, detail: {description: "What is wrong with this request, and what to do.", type: string}, error_code: {description: "The error code, as over WebSocket.", type: string}, limit: {description: "The name of the limit that refused the request, such as `caller_rate`.", type: string}, operation: {description: "The index, from 0, of the operation that failed a batch.", type: integer, format: int64}, answer: {description: "The error of that operation."}, room_id: {description: "The room that already has the name, if you may see it.", type: string}, cycle: {description: "The owners in a deadlock.", type: array, items: {type: string}}, owners: {description: "The first holders of the lock.", type: array, items: {type: string}}, owner_count: {description: "The number of the lock's holders.", type: integer, format: int64}, waiters: {description: "The first owners who wait for the lock, in order.", type: array, items: {type: string}}, waiter_count: {description: "The number of requests that wait for the lock.", type: integer, format: int64}, fence: {description: "The fence of the last of `owners`.", type: [integer, "null"], format: int64}, expires_in: {description: "Seconds until the last of their leases ends.", type: [number, "null"]}}}
+    Problem: {type: object, required: [type, title, status, detail], properties: {type: {description: "Always `about:blank`.", type: string}, title: {description: "A summary that is the same for every occurrence.", type: string}, status: {description: "The status of the response.", type: integer, format: int64}, detail: {description: "What is wrong with this request, and what to do.", type: string}, error_code: {description: "The error code, as over WebSocket.", type: string}, limit: {description: "The name of the limit that refused the request, such as `caller_rate`.", type: string}, cause: {description: "Why the user is refused: `banned`, `muted` or `revoked`.", type: string}, operation: {description: "The index, from 0, of the operation that failed a batch.", type: integer, format: int64}, answer: {description: "The error of that operation."}, room_id: {description: "The room that already has the name, if you may see it.", type: string}, cycle: {description: "The owners in a deadlock.", type: array, items: {type: string}}, owners: {description: "The first holders of the lock.", type: array, items: {type: string}}, owner_count: {description: "The number of the lock's holders.", type: integer, format: int64}, waiters: {description: "The first owners who wait for the lock, in order.", type: array, items: {type: string}}, waiter_count: {description: "The number of requests that wait for the lock.", type: integer, format: int64}, fence: {description: "The fence of the last of `owners`.", type: [integer, "null"], format: int64}, expires_in: {description: "Seconds until the last of their leases ends.", type: [number, "null"]}}}
     Queue: {type: object, required: [queue, depth, in_flight, delayed, dead_letters, waiting_consumers, oldest_age, bytes, oldest_ready_age, done, paused, rate, per, schedules, sources, sent_total, completed_total, failed_total, node], properties: {queue: {description: "The name of the queue.", type: string}, depth: {description: "The jobs that wait for a worker, or for earlier jobs of their group.", type: integer, format: int64}, in_flight: {description: "The jobs that workers have now.", type: integer, format: int64}, delayed: {description: "The jobs that wait for a delay or a backoff to end.", type: integer, format: int64}, dead_letters: {description: "The jobs that have failed for good.", type: integer, format: int64}, waiting_consumers: {description: "The requests that wait for a job.", type: integer, format: int64}, oldest_age: {description: "Seconds since the oldest job was sent.", type: number}, bytes: {description: "The estimated memory use.", type: integer, format: int64}, oldest_ready_age: {description: "Seconds for which the oldest ready job has waited.", type: number}, done: {description: "The acknowledged jobs that are still kept.", type: integer, format: int64}, paused: {description: "No jobs are delivered. They can still be sent.", type: boolean}, rate: {description: "The most deliveries in one period, to all workers together. Null means no limit.", type: [integer, "null"], format: int64, minimum: 1, maximum: 1000000}, per: {description: "The period of `rate` in seconds. A delivery may wait 1/64 of it longer than necessary.", type: number, minimum: 0.001, maximum: 604800}, schedules: {description: "The number of schedules.", type: integer, format: int64}, sources: {description: "The number of sources.", type: integer, format: int64}, sent_total: {description: "Counts the jobs that were sent.", type: integer, format: int64}, completed_total: {description: "Counts the jobs that were acknowledged.", type: integer, format: int64}, failed_total: {description: "Counts the deliveries that failed.", type: integer, format: int64}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}}}
-    Room: {type: object, required: [room_id, room_name, description, creator_id, member_count, admin_node, private, last_sequence_number, revision], properties: {room_id: {description: "The ID of the room.", type: string}, room_name: {description: "The name of the room.", type: string}, description: {description: "What the room is for.", type: [string, "null"]}, creator_id: {description: "The user who created it.", type: [string, "null"]}, member_count: {description: "The number of users who have joined it and are online.", type: integer, format: int64}, admin_node: {description: "The node at which it was created.", type: string}, private: {description: "Only the room's users and moderators may use it.", type: boolean}, last_sequence_number: {description: "The number of the room's latest message, or 0.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, revision: {description: "Counts the room's edits and deletions.", type: integer, format: int64}, read_sequence_number: {description: "The last message that the user has read.", type: integer, format: int64}, unread_count: {description: "The number of messages after that one.", type: integer, format: int64}, closed: {description: "Present while the room is closed.", type: boolean}, role: {description: "The role of the acting user, unless it is `editor`.", type: string, enum: ["reader","poster","editor"]}, data: {description: "The application's data."}, sort_key: {description: "In an inbox: the rooms are in descending order of this ASCII string.", type: string}, last_message: {description: "In an inbox: the latest message.", anyOf: [{$ref: "#/components/schemas/Message"}, {type: "null"}]}}}
+    Room: {type: object, required: [room_id, room_name, description, creator_id, member_count, admin_node, private, last_sequence_number, revision], properties: {room_id: {description: "The ID of the room.", type: string}, room_name: {description: "The name of the room.", type: string}, description: {description: "What the room is for.", type: [string, "null"]}, creator_id: {description: "The user who created it.", type: [string, "null"]}, member_count: {description: "The number of users who have joined it and are online.", type: integer, format: int64}, admin_node: {description: "The node at which it was created.", type: string}, private: {description: "Only the room's users and moderators may use it.", type: boolean}, last_sequence_number: {description: "The number of the room's latest message, or 0.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, revision: {description: "Counts the room's edits and deletions.", type: integer, format: int64}, read_sequence_number: {description: "The last message that the user has read.", type: integer, format: int64}, unread_count: {description: "The number of messages after that one.", type: integer, format: int64}, badge_count: {description: "How many of those are still in the history and not deleted.", type: integer, format: int64}, closed: {description: "Present while the room is closed.", type: boolean}, role: {description: "The role of the acting user, unless it is `editor`.", type: string, enum: ["reader","poster","editor"]}, subscribed: {description: "Present if the acting user is a subscriber.", type: boolean}, restriction: {description: "Present if the acting user is restricted.", type: string, enum: ["muted","banned"]}, data: {description: "The application's data."}, sort_key: {description: "In an inbox: the rooms are in descending order of this ASCII string.", type: string}, last_message: {description: "In an inbox: the latest message.", anyOf: [{$ref: "#/components/schemas/Message"}, {type: "null"}]}, last_readable_message: {description: "The latest message that is not deleted, if that is not `last_message`.", anyOf: [{$ref: "#/components/schemas/Message"}, {type: "null"}]}}}
+    RoomUser: {type: object, required: [username, last_sequence_number, read_sequence_number, unread_count, badge_count], properties: {username: {description: "The name of the user.", type: string}, last_sequence_number: {description: "The number of the room's latest message, or 0.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, read_sequence_number: {description: "The last message that the user has read.", type: integer, format: int64}, unread_count: {description: "The number of messages after that one.", type: integer, format: int64}, badge_count: {description: "How many of those are still in the history and not deleted.", type: integer, format: int64}, restriction: {description: "Present if the user is restricted.", type: string, enum: ["muted","banned"]}}}
     Schedule: {type: object, required: [id, queue, data, cron, timezone, every, missed, priority, attempts, group, keep, time_limit, backoff, start_at, end_at, overlap, paused, suspended, creator, next_run, last_run, last_job, runs, skipped], properties: {id: {description: "The ID of the schedule.", type: string}, queue: {description: "The name of the queue.", type: string}, data: {description: "The data of each job.", type: object, x-max-bytes: 65536}, cron: {description: "The due times: minute, hour, day of month, month and day of week.", type: [string, "null"], examples: ["0 3 * * *"]}, timezone: {description: "A name in the nodes' `TZDIR` or `/usr/share/zoneinfo`, or a POSIX rule such as `CET-1CEST,M3.5.0,M10.5.0/3`.", type: [string, "null"], examples: ["Europe/Berlin"]}, every: {description: "Seconds between due times. They are its multiples since 1970, so 3600 means on the hour.", type: [number, "null"], minimum: 1, maximum: 31622400}, missed: {description: "Whether the due times during downtime get one job, or none.", type: string, enum: ["once","skip"]}, priority: {description: "Jobs with a higher priority are delivered first.", type: integer, format: int64, minimum: 0, maximum: 9}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000}, group: {description: "The jobs of a group are delivered one at a time, in order.", type: [string, "null"], x-converts: true, minLength: 1, maxLength: 255}, keep: {description: "Seconds for which a job and its result stay after the acknowledgment.", type: number, minimum: 0, maximum: 2592000}, time_limit: {description: "Seconds after which a delivery fails, even if its lease is extended.", type: [number, "null"], minimum: 0.100, maximum: 604800}, backoff: {description: "Seconds to wait after the first failure, doubled after each further one.", type: [number, "null"], minimum: 0, maximum: 604800}, start_at: {description: "The earliest due time.", type: [string, "null"], format: date-time, examples: ["2027-01-31T09:00:00Z"]}, end_at: {description: "The latest due time.", type: [string, "null"], format: date-time, examples: ["2027-01-31T09:00:00Z"]}, overlap: {description: "With `skip`, no job is sent while the previous one is unfinished.", type: string, enum: ["allow","skip"]}, paused: {description: "The schedule sends no jobs. A request without this field leaves it unchanged.", type: boolean}, suspended: {description: "It sends no jobs, because its creator is revoked.", type: boolean}, creator: {description: "The caller who last defined it.", type: [string, "null"]}, next_run: {description: "The next due time. Null while it is paused or suspended, and after its end.", type: [string, "null"], format: date-time}, last_run: {description: "The due time of its last job.", type: [string, "null"], format: date-time}, last_job: {description: "The ID of that job.", type: [string, "null"]}, runs: {description: "The due times that got a job.", type: integer, format: int64}, skipped: {description: "The due times that got none, apart from those during a pause or suspension.", type: integer, format: int64}}}
     Source: {type: object, required: [id, queue, rooms, events, priority, attempts, keep, time_limit, backoff, limit, creator, suspended, cluster_full, jobs, skipped, gaps], properties: {id: {description: "The ID of the source.", type: string}, queue: {description: "The name of the queue.", type: string}, rooms: {description: "The beginning of the rooms' names.", type: string}, events: {description: "The events that get a job.", type: array, minItems: 1, maxItems: 1024, items: {type: string, enum: ["message","edited","deleted","users","room_created","room_deleted","room_updated","room_closed","room_reopened"]}}, priority: {description: "Jobs with a higher priority are delivered first.", type: integer, format: int64, minimum: 0, maximum: 9}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000}, keep: {description: "Seconds for which a job and its result stay after the acknowledgment.", type: number, minimum: 0, maximum: 2592000}, time_limit: {description: "Seconds after which a delivery fails, even if its lease is extended.", type: [number, "null"], minimum: 0.100, maximum: 604800}, backoff: {description: "Seconds to wait after the first failure, doubled after each further one.", type: [number, "null"], minimum: 0, maximum: 604800}, limit: {description: "No job is added while the queue has this many, counting dead letters.", type: integer, format: int64, minimum: 1, maximum: 100000000}, creator: {description: "The caller who last defined it.", type: [string, "null"]}, suspended: {description: "It sends no jobs, because its creator is revoked.", type: boolean}, cluster_full: {description: "Events are skipped, because the cluster's data is close to `STATE_LIMIT`.", type: boolean}, jobs: {description: "The jobs that it has sent.", type: integer, format: int64}, skipped: {description: "The events that got no job.", type: integer, format: int64}, gaps: {description: "The rooms that are owed a gap job. Until there are none, further events are skipped.", type: integer, format: int64}}}

@@ -405,6 +405,36 @@ export const routes = {
     query: ["prefix", "listed", "after", "limit", "consistency"],
     headers: [], takesKey: false, isShareable: false,
   },
+  "room.subscribe": {
+    method: "PUT", path: "/rooms/{room}/subscribers/{user}",
+    query: ["username"],
+    headers: ["Idempotency-Key"], takesKey: true, isShareable: true,
+  },
+  "room.unsubscribe": {
+    method: "DELETE", path: "/rooms/{room}/subscribers/{user}",
+    query: ["username"],
+    headers: ["Idempotency-Key"], takesKey: true, isShareable: true,
+  },
+  "room.subscribers": {
+    method: "GET", path: "/rooms/{room}/subscribers",
+    query: ["readers", "after", "limit", "username"],
+    headers: [], takesKey: false, isShareable: false,
+  },
+  "room.restrict": {
+    method: "PUT", path: "/rooms/{room}/restrictions/{user}",
+    query: ["restriction", "username"],
+    headers: ["Idempotency-Key"], takesKey: true, isShareable: true,
+  },
+  "room.unrestrict": {
+    method: "DELETE", path: "/rooms/{room}/restrictions/{user}",
+    query: ["username"],
+    headers: ["Idempotency-Key"], takesKey: true, isShareable: true,
+  },
+  "room.restrictions": {
+    method: "GET", path: "/rooms/{room}/restrictions",
+    query: ["after", "limit", "username"],
+    headers: [], takesKey: false, isShareable: false,
+  },
   "node.backup": {
     method: "GET", path: "/backup",
     query: [],

@@ -333,6 +333,30 @@ ROUTES: dict[str, Route] = {
         "GET", "/users/{user}/inbox",
         ["prefix", "listed", "after", "limit", "consistency"],
         [], False, False),
+    "room.subscribe": Route(
+        "PUT", "/rooms/{room}/subscribers/{user}",
+        ["username"],
+        ["Idempotency-Key"], True, True),
+    "room.unsubscribe": Route(
+        "DELETE", "/rooms/{room}/subscribers/{user}",
+        ["username"],
+        ["Idempotency-Key"], True, True),
+    "room.subscribers": Route(
+        "GET", "/rooms/{room}/subscribers",
+        ["readers", "after", "limit", "username"],
+        [], False, False),
+    "room.restrict": Route(
+        "PUT", "/rooms/{room}/restrictions/{user}",
+        ["restriction", "username"],
+        ["Idempotency-Key"], True, True),
+    "room.unrestrict": Route(
+        "DELETE", "/rooms/{room}/restrictions/{user}",
+        ["username"],
+        ["Idempotency-Key"], True, True),
+    "room.restrictions": Route(
+        "GET", "/rooms/{room}/restrictions",
+        ["after", "limit", "username"],
+        [], False, False),
     "node.backup": Route(
         "GET", "/backup",
         [],

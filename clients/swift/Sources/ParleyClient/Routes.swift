@@ -328,6 +328,30 @@ struct Route: Sendable {
             method: "GET", path: "/users/{user}/inbox",
             query: ["prefix", "listed", "after", "limit", "consistency"],
             headers: [], takesKey: false, isShareable: false),
+        "room.subscribe": Route(
+            method: "PUT", path: "/rooms/{room}/subscribers/{user}",
+            query: ["username"],
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
+        "room.unsubscribe": Route(
+            method: "DELETE", path: "/rooms/{room}/subscribers/{user}",
+            query: ["username"],
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
+        "room.subscribers": Route(
+            method: "GET", path: "/rooms/{room}/subscribers",
+            query: ["readers", "after", "limit", "username"],
+            headers: [], takesKey: false, isShareable: false),
+        "room.restrict": Route(
+            method: "PUT", path: "/rooms/{room}/restrictions/{user}",
+            query: ["restriction", "username"],
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
+        "room.unrestrict": Route(
+            method: "DELETE", path: "/rooms/{room}/restrictions/{user}",
+            query: ["username"],
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
+        "room.restrictions": Route(
+            method: "GET", path: "/rooms/{room}/restrictions",
+            query: ["after", "limit", "username"],
+            headers: [], takesKey: false, isShareable: false),
         "node.backup": Route(
             method: "GET", path: "/backup",
             query: [],
