@@ -13,7 +13,6 @@ import re
 import secrets
 import shutil
 import socket
-import ssl
 import subprocess
 import sys
 import time
@@ -58,8 +57,6 @@ class Connection:
 
     def __init__(self, node: "Node") -> None:
         self.socket = socket.create_connection(("127.0.0.1", node.port + 2), timeout=120)
-        if node.tls:
-            self.socket = node.tls.wrap_socket(self.socket, server_hostname="127.0.0.1")
         self.file = self.socket.makefile("rb")
         self.fields = "Host: 127.0.0.1\r\n"
         if node.token:
@@ -174,8 +171,6 @@ class Node(Server):
             **dict.fromkeys(["BIND", "WEBSOCKET_HOST", "XMLRPC_HOST"], "127.0.0.1"),
             **settings,
         }
-        certificate = settings.get("TLS_CERT")
-        self.tls = ssl.create_default_context(cafile=certificate) if certificate else None
         self.token = sign(settings["CLUSTER_KEY"]) if settings.get("ACCESS") == "closed" else ""
         super().__init__(f"node{number}", [*wrapper, str(PROGRAMS / "parley-node")], environment)
 
