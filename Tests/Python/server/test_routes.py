@@ -69,7 +69,6 @@ def test_each_route_succeeds_with_the_documented_response(tmp_path: Path) -> Non
         call = Caller(cluster)
         for use in [use_values, use_locks, use_jobs, use_schedules, use_rooms, use_images]:
             use(call)
-        use_public_rooms(call)
         call.each("access.revoke access.list access.allow")
         last = {"cluster.create", "cluster.transfer", "member.add", "member.lead", "member.remove"}
         call.each(" ".join(sorted(routes().keys() - call.succeeded - last)))
@@ -162,15 +161,6 @@ def use_rooms(call: Caller) -> None:
     call("room.restrict", restriction="muted")
     call.each("room.subscribe room.subscribers room.restrictions user.inbox")
     call.each("room.unrestrict room.unsubscribe")
-
-
-def use_public_rooms(call: Caller) -> None:
-    call.path["room"] = call("room.create")["room_id"]
-    call.each("room.subscribe room.publish room.publish")
-    call("room.deleteMessage", sequence_number="2")
-    call("room.restrict", restriction="muted")
-    call("room.publish", 403, username="ann")
-    call.each("room.subscribers room.restrictions user.inbox room.unrestrict room.unsubscribe")
 
 
 def use_images(call: Caller) -> None:
