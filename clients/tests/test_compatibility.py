@@ -21,6 +21,10 @@ def release(tmp_path: Path) -> Path:
         reason = f"commit {RELEASE} is missing; this test needs the whole git history"
         (pytest.fail if os.environ.get("CI") else pytest.skip)(reason)
     extract_release(tmp_path)
+    # Responses must still match the release's description, but may have gained fields.
+    [validator] = tmp_path.rglob("openapi.py")
+    strict = '{"additionalProperties": False} | '
+    validator.write_text(validator.read_text().replace(strict, ""))
     return tmp_path
 
 
