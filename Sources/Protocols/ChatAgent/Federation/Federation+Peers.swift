@@ -292,6 +292,9 @@ extension Federation {
             // A peer that supports contexts is retried until it can report the outcome.
             peerStatuses.update(peer) { $0.faults += 1 }
             return retryDelivery(number, to: peer, &node)
+        case .answered(.refused(let refusal, FederationRefusal.bannedText)):
+            // The host has logged this refusal, so it is final.
+            answer = .refused(refusal, FederationRefusal.bannedText)
         case .answered(.refused(.invalidRequest, let text))
         where isJoin && peerStatuses[peer]?.understandsContext == true:
             // The host does not log this refusal, so it may still accept a delayed copy of the
