@@ -61,6 +61,7 @@ extension Options {
         // A client that is throttled must not count as idle.
         guard limits.inactivityTimeout == .zero else { return }
         if prng.chance(1, in: 4) { limits.callerRate = prng.int(in: 3..<20) }
+        limits.userRate = limits.callerRate / 2
         // Each client must be able to connect, and two of them may share a user.
         let sharesUsers = load.sharesUsers || load.focus.contains(.images)
         if prng.chance(1, in: 4) { limits.callerConnections = sharesUsers ? 2 : 1 }

@@ -174,6 +174,7 @@ public struct OptionField: Sendable {
         OptionField("upload-expiry", \.state.uploadExpiry),
         OptionField("caller-uploads", \.limits.uploadsPerCaller),
         OptionField("caller-rate", \.limits.callerRate),
+        OptionField("user-rate", \.limits.userRate),
         OptionField("caller-connections", \.limits.callerConnections),
         OptionField("backlog", \.limits.clientBacklog),
         OptionField("apply-batch", \.limits.applyBatch),
