@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pty
+import re
 import secrets
 import signal
 import socket
@@ -319,7 +320,10 @@ def test_attachments_are_listed_by_owner(closed_cluster: Cluster) -> None:
         return parley(cluster.nodes, "images", *words, given=given, code=code, PARLEY_ACCESS=token)
 
     def rows(*words: str) -> list[list[str]]:
-        return sorted(line.split()[1:] for line in images(*words).splitlines()[1:])
+        header, *lines = (line.split()[1:] for line in images(*words).splitlines())
+        for cells in lines:
+            assert re.fullmatch(r"[\d-]{10}T[\d:.]+\+00:00", cells.pop(header.index("UPLOADED")))
+        return sorted(lines)
 
     room = create_room(cluster, "board", ["ann"])
     images("send-image", "-", "--room", room, "--name", "a.gif", token=ann, given="GIF89a")
