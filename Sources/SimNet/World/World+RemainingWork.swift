@@ -49,8 +49,14 @@ extension World {
         case .keepingBlocks(let removed):
             // The manual says to verify the others first, which the simulated operator omits.
             let others = hosts.indices.filter { $0 != removed }
-            return others.flatMap { hosts[$0].packs.unreadable }.contains { name in
-                !destroyed.blocks.contains(name) && !others.contains { hasGoodCopy(of: name, $0) }
+            return others.contains { host in
+                // A node that has not learned of its own removal still runs, but repairs nothing.
+                let members = voters.ids + nodes[host].members
+                let sources = others.filter { members.contains(hosts[$0].id) }
+                return hosts[host].packs.unreadable.contains { name in
+                    !destroyed.blocks.contains(name)
+                        && !sources.contains { hasGoodCopy(of: name, $0) }
+                }
             }
         }
     }
