@@ -17,7 +17,7 @@ extension Room {
 }
 
 extension Rooms {
-    /// Up to this number, restrictions are admitted however full the cluster is, and whoever has
+    /// Up to this number, restrictions are admitted in a full cluster, even from the caller that has
     /// filled it. They take at most a few megabytes.
     package var hasManyRestrictions: Bool { restrictionCount >= 10_000 }
 

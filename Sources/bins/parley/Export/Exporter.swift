@@ -203,7 +203,7 @@ final class Exporter {
 }
 
 extension ImageName {
-    /// These do not overrule a name: a `.docx` is a ZIP archive, and a text may begin with `BM`.
+    /// These do not overrule a name: a `.docx` is a ZIP archive, and a text file may begin with `BM`.
     private static let weakSignatures: [(offset: Int, text: String, fileExtension: String)] = [
         (0, "BM", "bmp"), (0, "%PDF", "pdf"), (0, "PK\u{3}\u{4}", "zip"), (0, "ID3", "mp3"),
         (0, "OggS", "ogg"), (0, "\u{1A}E\u{7E3}", "webm"), (8, "WAVE", "wav"),
