@@ -1,7 +1,3 @@
-import Console
-import LiveNet
-import Protocols
-
 /// The options of one command. `init()` gives the defaults.
 protocol BenchOptions: SendableMetatype {
     static var usage: String { get }

@@ -1,8 +1,3 @@
-import Console
-import EdgeCodecs
-import LiveNet
-import Protocols
-
 /// A chat client that sends one request at a time, and runs the loop until the reply arrives.
 final class BlockingChatClient: WebSocketClientHandler {
     private let loop: Loop

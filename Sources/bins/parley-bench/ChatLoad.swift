@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 
 /// A chat load that measures throughput and latency, and verifies delivery.
 ///

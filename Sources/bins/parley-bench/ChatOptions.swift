@@ -1,7 +1,3 @@
-import Console
-import LiveNet
-import Protocols
-
 /// The options of `parley-bench chat`.
 struct ChatOptions: BenchOptions {
     var urls: [WebSocketURL] = []

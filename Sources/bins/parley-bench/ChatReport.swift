@@ -1,5 +1,3 @@
-import Console
-
 /// The results of a chat load.
 struct ChatReport {
     /// The duration of the measurement.

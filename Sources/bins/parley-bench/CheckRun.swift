@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 import SimNet
 
 /// The options of `parley-bench check`.

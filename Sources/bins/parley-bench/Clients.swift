@@ -1,8 +1,3 @@
-import Console
-import EdgeCodecs
-import LiveNet
-import Protocols
-
 extension WebSocketClient {
     func send(_ request: ClientRequest) {
         var text: [UInt8] = []

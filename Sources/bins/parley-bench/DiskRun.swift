@@ -1,7 +1,4 @@
-import Console
 import Glibc
-import LiveNet
-import Protocols
 import SimNet
 
 /// The options of `parley-bench disk`.

@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 
 /// The options of `parley-bench echo`.
 struct EchoOptions: BenchOptions {

@@ -1,7 +1,3 @@
-import Console
-import LiveNet
-import Protocols
-
 /// The options of `parley-bench fan-out` and `parley-bench nats`.
 struct FanOutOptions: BenchOptions {
     var endpoints: [Endpoint] = []

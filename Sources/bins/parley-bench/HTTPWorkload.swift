@@ -1,5 +1,4 @@
 import Glibc
-import Protocols
 
 /// The sequence of requests that one connection of `parley-bench http` sends.
 struct HTTPWorkload {

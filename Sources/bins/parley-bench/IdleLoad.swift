@@ -1,8 +1,3 @@
-import Console
-import EdgeCodecs
-import LiveNet
-import Protocols
-
 /// Holds many idle connections to one node, and measures their effect on its memory and latency.
 ///
 /// ## Overview

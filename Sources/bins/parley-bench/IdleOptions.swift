@@ -1,6 +1,3 @@
-import LiveNet
-import Protocols
-
 /// The options of `parley-bench idle`.
 struct IdleOptions: BenchOptions {
     var url: WebSocketURL!

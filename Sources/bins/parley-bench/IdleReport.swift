@@ -1,5 +1,3 @@
-import Console
-
 /// The results of `parley-bench idle`.
 struct IdleReport {
     let options: IdleOptions

@@ -1,6 +1,3 @@
-import Console
-import Protocols
-
 /// The options of `parley-bench jobs`.
 struct JobsOptions: BenchOptions {
     var jobs = Queues.maxLength

@@ -1,6 +1,3 @@
-import LiveNet
-import Protocols
-
 /// The most digits that a load reads of a number from a server. More could overflow an `Int`.
 let maxDigits = 18
 

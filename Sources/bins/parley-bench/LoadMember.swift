@@ -1,8 +1,3 @@
-import Console
-import EdgeCodecs
-import LiveNet
-import Protocols
-
 /// One member of a room in a chat load. It connects, joins and, with `--reconnect`, fails over.
 class LoadMember: WebSocketClientHandler {
     unowned let load: ChatLoad

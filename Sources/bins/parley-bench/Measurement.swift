@@ -1,7 +1,3 @@
-import Console
-import LiveNet
-import Protocols
-
 /// Measures the throughput and latency of a load, in the same way for every kind of server.
 final class Measurement {
     let loop = Loop()

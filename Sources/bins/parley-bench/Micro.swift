@@ -1,6 +1,3 @@
-import Console
-import Protocols
-
 /// The options of `parley-bench micro`.
 struct MicroOptions: BenchOptions {
     var filter = ""

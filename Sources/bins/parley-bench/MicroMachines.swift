@@ -1,6 +1,3 @@
-import Console
-import Protocols
-
 /// Benchmarks of state machines.
 enum MicroMachines {
     static var factories: [() -> [Micro.Row]] {

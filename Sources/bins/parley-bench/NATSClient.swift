@@ -1,6 +1,4 @@
 import Glibc
-import LiveNet
-import Protocols
 
 /// One connection to a NATS server, in its plain-text protocol (docs.nats.io, "Client Protocol").
 ///

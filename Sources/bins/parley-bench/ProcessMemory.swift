@@ -1,4 +1,3 @@
-import Console
 import Glibc
 
 /// The memory usage of a process and of the kernel, in bytes, read from `/proc`.

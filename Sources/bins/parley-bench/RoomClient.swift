@@ -1,6 +1,3 @@
-import LiveNet
-import Protocols
-
 /// A member of a chat room that counts its messages. Like `NATSClient`, it reads them in place.
 final class RoomClient: LoadConnection, FanOutClient {
     static let command = "fan-out"

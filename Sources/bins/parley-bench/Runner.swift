@@ -1,6 +1,3 @@
-import Console
-import LiveNet
-
 /// Why a command could not produce a result.
 struct BenchFailure: Error {
     let message: String

@@ -1,8 +1,3 @@
-import Console
-import EdgeCodecs
-import LiveNet
-import Protocols
-
 /// The options of `parley-bench state`.
 struct StateOptions: BenchOptions {
     var url: WebSocketURL!

@@ -1,7 +1,4 @@
-import Console
 import Glibc
-import LiveNet
-import Protocols
 
 /// The options of `parley-bench storage`.
 struct StorageOptions: BenchOptions {

@@ -1,8 +1,3 @@
-import Console
-import EdgeCodecs
-import LiveNet
-import Protocols
-
 /// `parley-node call METHOD URL [ARGUMENT ...]`: makes one XML-RPC call and prints the result as
 /// JSON.
 struct CallCommand {

@@ -1,7 +1,3 @@
-import Console
-import LiveNet
-import Protocols
-
 /// `parley-node healthcheck`: checks the health of the local node that has the same settings.
 enum HealthCommand {
     static let usage = """

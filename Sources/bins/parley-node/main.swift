@@ -1,7 +1,4 @@
-import Console
 import Glibc
-import LiveNet
-import Protocols
 
 /// The server, `parley-node [--flag value ...]`, and the subcommands that query a running node.
 ///

@@ -1,8 +1,4 @@
-import Console
 @preconcurrency import Glibc
-import Protocols
-import SimCodecs
-import SimNet
 
 /// `branch`: runs seeds up to a rare moment, runs several futures from copies of that state, and
 /// writes the first failure as a scenario.

@@ -1,8 +1,4 @@
-import Console
 @preconcurrency import Glibc
-import Protocols
-import SimCodecs
-import SimNet
 
 /// `branch --recording`: simulates possible futures of a recorded cluster from one moment on.
 struct BranchRecordingCommand {

@@ -1,6 +1,3 @@
-import Console
-import SimNet
-
 /// Prints the table of costs, or compares it with a file.
 struct CostsCommand {
     static let usage = """

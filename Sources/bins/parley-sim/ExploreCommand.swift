@@ -1,7 +1,4 @@
-import Console
 @preconcurrency import Glibc
-import Protocols
-import SimNet
 
 let exploreUsage = """
     usage: parley-sim explore [--list]

@@ -1,7 +1,4 @@
-import Console
 @preconcurrency import Glibc
-import Protocols
-import SimNet
 
 /// Enables each planted bug in turn, and reports which exhaustive search finds it and at what cost.
 ///

@@ -1,6 +1,3 @@
-import Console
-import SimFuzzers
-
 /// Runs the fuzzers of single components over a range of seeds.
 struct FuzzCommand {
     static let usage = """

@@ -1,7 +1,4 @@
-import Console
 @preconcurrency import Glibc
-import Protocols
-import SimNet
 
 /// An ablation study: disables faults and checkers one at a time, to show which bugs need each.
 ///

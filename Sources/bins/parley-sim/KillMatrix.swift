@@ -1,7 +1,3 @@
-import Console
-import Protocols
-import SimNet
-
 /// The arguments of `kill-matrix`.
 struct KillMatrixArguments {
     /// The bugs to plant. When empty, all that seeds should find.

@@ -1,8 +1,4 @@
-import Console
 @preconcurrency import Glibc
-import Protocols
-import SimFuzzers
-import SimNet
 
 /// A mechanical change to a machine, which is compiled into this build and enabled at run time.
 struct MutantSite: Sendable {

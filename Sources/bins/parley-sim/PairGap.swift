@@ -1,5 +1,3 @@
-import SimNet
-
 /// A group of pairs that seeds do not reach, and why.
 struct PairGap: Sendable {
     let reason: String

@@ -1,5 +1,3 @@
-import Console
-
 /// The files of one recording of a node, in order.
 struct Recording {
     private(set) var name: String

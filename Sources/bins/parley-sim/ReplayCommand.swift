@@ -1,7 +1,3 @@
-import Console
-import Protocols
-import SimNet
-
 /// `replay SEED`: reruns one seed and prints the result.
 struct ReplayCommand {
     private var settings = RunSettings()

@@ -1,7 +1,4 @@
-import Console
 @preconcurrency import Glibc
-import Protocols
-import SimNet
 
 /// `replay --recording`: replays recordings of live nodes through `Node` and compares the digests.
 struct ReplayRecordingCommand {

@@ -1,7 +1,5 @@
 import CReport
-import Console
 @preconcurrency import Glibc
-import SimNet
 
 /// Writes the HTML report of a recorded run, including the command that reproduces it. On failure,
 /// prints an error and returns false.

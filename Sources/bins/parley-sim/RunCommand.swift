@@ -1,7 +1,3 @@
-import Console
-import Protocols
-import SimNet
-
 /// The arguments of `run`.
 struct RunArguments {
     var settings = RunSettings()

@@ -1,9 +1,3 @@
-import Console
-import Protocols
-import SimCodecs
-import SimFuzzers
-import SimNet
-
 /// Everything besides the seed that determines a run.
 struct RunSettings {
     var mix = Mix.swarm

@@ -1,6 +1,4 @@
 import Glibc
-import Protocols
-import SimNet
 
 /// Runs a range of seeds on several threads. The result does not depend on the number of threads.
 ///

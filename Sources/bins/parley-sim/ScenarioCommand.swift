@@ -1,8 +1,3 @@
-import Console
-import Protocols
-import SimCodecs
-import SimNet
-
 /// `run-scenario`: runs scenario files and reports whether their expectations were met.
 struct ScenarioCommand {
     private var paths: [String] = []

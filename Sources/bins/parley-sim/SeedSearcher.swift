@@ -1,7 +1,4 @@
-import Console
 @preconcurrency import Glibc
-import Protocols
-import SimNet
 
 /// A bug that is compiled into this build and can be enabled at run time.
 struct PlantedBug: Sendable {

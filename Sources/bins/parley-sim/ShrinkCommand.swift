@@ -1,8 +1,4 @@
-import Console
 @preconcurrency import Glibc
-import Protocols
-import SimCodecs
-import SimNet
 
 /// `shrink`: reduces a failing run to a minimal one that still fails, and writes it as a scenario.
 ///

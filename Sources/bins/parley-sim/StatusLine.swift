@@ -1,4 +1,3 @@
-import Console
 @preconcurrency import Glibc
 
 /// A progress line on standard error, redrawn in place on a terminal.

@@ -1,6 +1,4 @@
-import Console
 @preconcurrency import Glibc
-import SimNet
 
 /// A simulation that can trace its events and effects.
 protocol Traceable {

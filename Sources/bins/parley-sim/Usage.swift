@@ -1,5 +1,3 @@
-import SimNet
-
 /// The help texts.
 enum Usage {
     static let overview = """

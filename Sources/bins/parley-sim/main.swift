@@ -1,4 +1,3 @@
-import Console
 @preconcurrency import Glibc
 
 setvbuf(stdout, nil, _IOLBF, 0)

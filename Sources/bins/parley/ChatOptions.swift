@@ -1,7 +1,3 @@
-import Console
-import EdgeCodecs
-import LiveNet
-import Protocols
 import TerminalClient
 
 /// The options of `parley chat`.

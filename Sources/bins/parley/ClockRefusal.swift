@@ -1,6 +1,4 @@
 import Glibc
-import LiveNet
-import Protocols
 
 /// A node has refused a token as expired or not yet valid. If its clock is wrong, other nodes accept
 /// the token.

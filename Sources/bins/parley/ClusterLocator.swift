@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 import TerminalClient
 
 /// Decides how every command reaches a cluster: at which addresses, whether with TLS, and trusting

@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 import TerminalClient
 
 /// `parley chat` on a terminal: feeds keys and network events to `ChatApp` and draws its frames.

@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 import TerminalClient
 
 /// `parley chat --plain`: one room, line by line, for pipes and dumb terminals.

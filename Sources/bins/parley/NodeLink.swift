@@ -1,6 +1,3 @@
-import EdgeCodecs
-import LiveNet
-import Protocols
 import TerminalClient
 
 /// The WebSocket connection of a chat session: performs its effects and delivers its inputs.

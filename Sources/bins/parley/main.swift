@@ -1,4 +1,3 @@
-import Console
 import Glibc
 
 let code = parley.run(SystemString.arguments.dropFirst())

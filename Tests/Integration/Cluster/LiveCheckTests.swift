@@ -119,7 +119,7 @@ struct LedgerTests {
 
     @Test("inconsistent joins and leaves are counted as faults")
     func roster() {
-        var roster = Roster(of: "ann")
+        var roster = parley_bench.Roster(of: "ann")
         roster.joined(["ann", "bob"], count: 2)
         roster.memberJoined("eve", count: 3)
         roster.memberLeft("bob", count: 2)
@@ -131,7 +131,7 @@ struct LedgerTests {
         #expect(again.faults == 2, "a user who is absent cannot leave")
         again.memberJoined("pia", count: 4)
         #expect(again.faults == 3, "the count is wrong")
-        var withoutSelf = Roster(of: "ann")
+        var withoutSelf = parley_bench.Roster(of: "ann")
         withoutSelf.joined(["bob"], count: 1)
         #expect(withoutSelf.faults == 1, "the joining user is not in the list")
     }

@@ -1,5 +1,3 @@
-import Protocols
-
 /// A state that is the worst one for some requests.
 struct StepState {
     let name: String

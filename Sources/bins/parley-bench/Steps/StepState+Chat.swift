@@ -1,5 +1,3 @@
-import Protocols
-
 extension StepState {
     private static let peer = ClusterName("peer")
 

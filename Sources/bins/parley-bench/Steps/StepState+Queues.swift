@@ -1,5 +1,3 @@
-import Protocols
-
 extension StepState {
     static var queues: [StepState] {
         [

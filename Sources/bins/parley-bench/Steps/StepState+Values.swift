@@ -1,5 +1,3 @@
-import Protocols
-
 extension StepState {
     /// The cache, registers and images.
     static var values: [StepState] {

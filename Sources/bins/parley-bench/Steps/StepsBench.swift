@@ -1,6 +1,3 @@
-import Console
-import Protocols
-
 /// The options of `parley-bench steps`.
 struct StepsOptions: BenchOptions {
     var states: [String] = []

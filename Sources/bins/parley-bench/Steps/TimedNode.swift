@@ -1,5 +1,4 @@
 import Glibc
-import Protocols
 
 /// A closed cluster of one node, whose disk completes writes at once and whose steps are timed.
 ///

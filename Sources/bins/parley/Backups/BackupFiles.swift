@@ -1,6 +1,4 @@
 import Glibc
-import LiveNet
-import Protocols
 
 /// Why `parley backup` or `parley restore` has failed.
 struct BackupError: Error, CustomStringConvertible {

@@ -1,6 +1,4 @@
 import Glibc
-import LiveNet
-import Protocols
 
 /// Writes a backup to a file or pipe, and verifies it as a restore would.
 struct BackupOutput {

@@ -1,5 +1,3 @@
-import Protocols
-
 /// The end of a log that `parley restore --before-entry` leaves out.
 struct DiscardedEntries {
     private let first: UInt64

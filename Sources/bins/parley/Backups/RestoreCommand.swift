@@ -1,7 +1,4 @@
-import Console
 import Glibc
-import LiveNet
-import Protocols
 
 /// `parley restore`.
 enum RestoreCommand {

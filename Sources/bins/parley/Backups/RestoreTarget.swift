@@ -1,7 +1,4 @@
-import Console
 import Glibc
-import LiveNet
-import Protocols
 
 /// The data directory that a restore writes.
 ///

@@ -1,6 +1,4 @@
 import Glibc
-import LiveNet
-import Protocols
 
 /// Writes the image files of a restore.
 final class RestoredImages {

@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 
 /// Why `parley export` or `parley erase` cannot go on.
 struct DataError: Error, CustomStringConvertible {

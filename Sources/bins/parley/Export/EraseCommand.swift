@@ -1,7 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import Protocols
 
 /// `parley erase`: revokes a user, and removes the user's data.
 enum EraseCommand {

@@ -1,6 +1,3 @@
-import Console
-import Protocols
-
 /// `parley export`: writes a cluster's data to files that other programs can read.
 enum ExportCommand {
     static let usage = """

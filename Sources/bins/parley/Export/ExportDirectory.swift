@@ -1,7 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import Protocols
 
 /// The directory of an export.
 ///

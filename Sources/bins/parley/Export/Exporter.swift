@@ -1,8 +1,3 @@
-import Console
-import EdgeCodecs
-import LiveNet
-import Protocols
-
 /// Copies data from a cluster to the files of an export. It holds one page of each list at a time.
 final class Exporter {
     /// What to export.

@@ -1,6 +1,3 @@
-import Console
-import EdgeCodecs
-
 /// A user as `ISSUER/USER`. Revocations and images carry both parts, but chat has only the second.
 struct UserName {
     /// As it was given.

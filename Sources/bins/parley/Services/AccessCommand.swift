@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 
 /// `parley access`: derives keys, and issues, inspects and revokes tokens.
 enum AccessCommand {

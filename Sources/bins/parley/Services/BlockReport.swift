@@ -1,7 +1,3 @@
-import EdgeCodecs
-import LiveNet
-import Protocols
-
 /// A node's response to `GET /blocks`.
 struct BlockReport {
     struct Block {

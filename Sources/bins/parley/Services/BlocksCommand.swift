@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 
 /// `parley blocks`: finds damaged history and jobs, and gives up what no member has.
 enum BlocksCommand {

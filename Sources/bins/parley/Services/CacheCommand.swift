@@ -1,7 +1,3 @@
-import Console
-import EdgeCodecs
-import Protocols
-
 /// `parley cache`: gets, sets, increments and deletes cached values.
 enum CacheCommand {
     static let usage = """

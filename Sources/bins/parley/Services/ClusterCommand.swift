@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 
 /// `parley cluster`: shows and changes the membership.
 enum ClusterCommand {

@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 
 /// The checks of `parley doctor`: queries the nodes and diagnoses their responses.
 struct ClusterDiagnostics {

@@ -1,6 +1,3 @@
-import Console
-import Protocols
-
 /// `parley completion bash`: prints a shell completion script.
 enum Completion {
     static let usage = """

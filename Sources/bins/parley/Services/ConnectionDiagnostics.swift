@@ -1,6 +1,3 @@
-import LiveNet
-import Protocols
-
 // What `parley doctor` says about addresses, certificates and tokens.
 extension DoctorCommand.Report {
     func diagnoseConnections(_ survey: MemberSurvey) {

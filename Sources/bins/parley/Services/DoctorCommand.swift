@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 
 /// `parley doctor`: diagnoses problems and suggests remedies.
 enum DoctorCommand {

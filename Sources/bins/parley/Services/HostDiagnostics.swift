@@ -1,6 +1,4 @@
 import Glibc
-import LiveNet
-import Protocols
 
 /// The checks of `parley doctor --here`: whether a node could run on this machine.
 struct HostDiagnostics {

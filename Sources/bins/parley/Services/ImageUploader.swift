@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 
 /// Uploads one file with the tus protocol. After a failure it queries the offset and resumes there.
 struct ImageUploader {

@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 import TerminalClient
 
 /// `parley images`: runs one command, or reads commands from a prompt.

@@ -1,7 +1,3 @@
-import Console
-import EdgeCodecs
-import Protocols
-
 /// The actions of `parley queue` that inspect and control jobs, and a queue's settings.
 enum JobCommand {
     static let actions = ["jobs", "job", "cancel", "retry", "pause", "resume", "limit", "settings"]

@@ -1,6 +1,3 @@
-import EdgeCodecs
-import Protocols
-
 // What `parley doctor` says about refused requests and skipped events.
 extension DoctorCommand.Report {
     /// Older refusals are only in the metrics.

@@ -1,7 +1,3 @@
-import Console
-import EdgeCodecs
-import Protocols
-
 /// `parley lock`: runs a command under a lock, or lists the locks.
 enum LockCommand {
     static let usage = """

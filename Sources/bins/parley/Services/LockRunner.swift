@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 
 /// `parley lock run`: runs a command only while a lock is held.
 ///

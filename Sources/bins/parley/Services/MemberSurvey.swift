@@ -1,8 +1,3 @@
-import Console
-import EdgeCodecs
-import LiveNet
-import Protocols
-
 /// Asks the known addresses for `GET /cluster`, and then finds the members that are not among them.
 struct MemberSurvey {
     struct Answer {

@@ -1,6 +1,4 @@
 import Glibc
-import LiveNet
-import Protocols
 
 /// The membership according to the node with the highest applied index, since a newcomer knows
 /// nothing yet.

@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 
 /// An HTTP client for a cluster. Tries the nodes in turn until one responds.
 struct NodeClient {

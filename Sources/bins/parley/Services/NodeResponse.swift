@@ -1,6 +1,3 @@
-import EdgeCodecs
-import Protocols
-
 extension HTTPResponse {
     /// False if the response comes from a proxy, load balancer or captive portal. Its status then
     /// says nothing about locks, jobs or values: a 404 from a proxy without a backend does not mean

@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 import TerminalClient
 
 /// `parley queue`: sends, receives and acknowledges messages.

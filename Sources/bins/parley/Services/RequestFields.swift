@@ -1,7 +1,3 @@
-import Console
-import EdgeCodecs
-import Protocols
-
 /// Values from the command line, for a request's JSON body or its query.
 struct RequestFields {
     private var fields: [(name: String, value: String, isJSON: Bool)] = []

@@ -1,7 +1,3 @@
-import Console
-import EdgeCodecs
-import Protocols
-
 /// `parley room`: manages chat rooms and their users, and shows a user's inbox.
 enum RoomsCommand {
     static let usage = """

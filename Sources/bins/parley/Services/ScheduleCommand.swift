@@ -1,7 +1,3 @@
-import Console
-import EdgeCodecs
-import Protocols
-
 /// `parley schedule`: manages recurring jobs.
 enum ScheduleCommand {
     static let usage = """

@@ -1,7 +1,3 @@
-import Console
-import EdgeCodecs
-import Protocols
-
 /// `parley source`: manages the sources that turn room events into jobs.
 enum SourceCommand {
     static let usage = """

@@ -1,8 +1,3 @@
-import Console
-import EdgeCodecs
-import LiveNet
-import Protocols
-
 /// `parley status`: shows the status that each node reports.
 enum StatusCommand {
     static let usage = """

@@ -1,6 +1,3 @@
-import Console
-import EdgeCodecs
-import Protocols
 import TerminalClient
 
 /// A text table. On a terminal, long cells are truncated so that each row fits on one line; pipes

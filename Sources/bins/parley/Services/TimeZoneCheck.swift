@@ -1,6 +1,3 @@
-import EdgeCodecs
-import Protocols
-
 /// The check of `parley doctor` that all nodes have the same rules for the zones of schedules.
 struct TimeZoneCheck {
     private var nodesWithoutDatabase: [String] = []

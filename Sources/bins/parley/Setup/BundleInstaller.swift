@@ -1,6 +1,4 @@
-import Console
 import Glibc
-import LiveNet
 
 /// Installs a bundle on this machine and starts its node. It never writes to a data directory.
 struct BundleInstaller {

@@ -1,6 +1,5 @@
 import COpenSSL
 import Glibc
-import LiveNet
 
 /// The private key of a certificate.
 final class PrivateKey {

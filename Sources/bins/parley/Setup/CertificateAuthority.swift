@@ -1,5 +1,4 @@
 import COpenSSL
-import LiveNet
 
 /// Issues the certificates of nodes.
 struct CertificateAuthority {

@@ -1,6 +1,4 @@
-import Console
 import Glibc
-import LiveNet
 
 /// The CA and the certificates in the operator's directory. Nothing is written before `save`, so a
 /// refused change leaves the directory as it was.

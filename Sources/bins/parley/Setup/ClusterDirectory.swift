@@ -1,6 +1,4 @@
-import Console
 import Glibc
-import LiveNet
 
 /// The operator's directory. It holds a cluster's keys and certificates, from which the bundles and
 /// the other files are derived. The cluster's key and the CA are replaced only on request.

@@ -1,6 +1,4 @@
-import Console
 import Glibc
-import Protocols
 
 /// `parley down`: stops the nodes of `parley up`.
 enum DownCommand {

@@ -1,6 +1,4 @@
-import Console
 import Glibc
-import LiveNet
 
 /// A DNS name or an IP address, which is safe to put in a certificate and in settings.
 struct HostName: Hashable {

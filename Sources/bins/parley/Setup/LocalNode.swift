@@ -1,6 +1,4 @@
-import Console
 import Glibc
-import LiveNet
 
 /// One of the three nodes of `parley up`, with its files in `.parley/nodeN`.
 struct LocalNode {

@@ -1,5 +1,3 @@
-import LiveNet
-
 /// Everything that one server needs, as one text file:
 ///
 /// ```

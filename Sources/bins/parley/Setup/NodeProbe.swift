@@ -1,7 +1,5 @@
 import COpenSSL
 import Glibc
-import LiveNet
-import Protocols
 
 /// Connects to this machine's node as a client would. It sends no token.
 struct NodeProbe {

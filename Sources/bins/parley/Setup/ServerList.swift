@@ -1,6 +1,3 @@
-import Console
-import LiveNet
-
 /// The servers of a cluster, each with the number of its node.
 struct ServerList: Equatable {
     private var byNumber: [Int: HostName] = [:]

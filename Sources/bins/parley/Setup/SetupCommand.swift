@@ -1,6 +1,3 @@
-import Console
-import LiveNet
-
 /// `parley cluster init`, `install` and `renew`: sets up a cluster on servers.
 enum SetupCommand {
     static let usage = """

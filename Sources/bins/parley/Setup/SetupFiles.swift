@@ -1,6 +1,4 @@
-import Console
 import Glibc
-import LiveNet
 
 /// Why a cluster cannot be created, installed, started or stopped.
 struct SetupError: Error, CustomStringConvertible {

@@ -1,6 +1,4 @@
 import CBuild
-import Console
-import LiveNet
 
 /// Writes the files with which the backup timer, Prometheus and nginx reach a cluster.
 struct ToolConfiguration {

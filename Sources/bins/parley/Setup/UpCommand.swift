@@ -1,8 +1,4 @@
-import Console
-import EdgeCodecs
 import Glibc
-import LiveNet
-import Protocols
 
 /// `parley up`: starts three nodes on the loopback interface.
 struct UpCommand {

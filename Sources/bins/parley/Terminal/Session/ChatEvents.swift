@@ -1,6 +1,3 @@
-import EdgeCodecs
-import Protocols
-
 extension ChatSession {
     /// The input of `step`.
     public enum Input: Equatable, Sendable {

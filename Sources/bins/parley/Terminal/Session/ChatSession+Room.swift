@@ -1,5 +1,3 @@
-import Protocols
-
 extension RequestError {
     /// True when the same request may succeed in a moment.
     var isTransient: Bool {

@@ -1,5 +1,3 @@
-import Protocols
-
 /// Splits streamed input, such as standard input, into lines. `TextFile` does the same for a whole
 /// file.
 ///

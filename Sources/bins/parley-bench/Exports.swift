@@ -1,0 +1,2 @@
+@_exported import Console
+@_exported import LiveNet
