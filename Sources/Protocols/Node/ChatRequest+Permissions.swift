@@ -37,7 +37,7 @@ extension ChatRequest {
         case .signal(let signal), .postSignal(let signal):
             return Requirements(authorizer.decide(signal, in: rooms))
         case .call(let call, let context):
-            let names = Set([context.caller, call.sender].compactMap { $0?.text }).sorted()
+            let names = Set([context.caller, call.caller].compactMap { $0?.text }).sorted()
             let callers: [String?] = names.isEmpty ? [nil] : names
             return Requirements(
                 permissions: callers.map { Permission(Permission.peer, $0, isWrite: true) })

@@ -111,18 +111,3 @@ extension ServiceMessage {
             + info.permissions.dropFirst(info.messages.count).map { " and `\($0)`" }.joined()
     }
 }
-
-extension FederationCall {
-    /// The cluster that the call claims to come from, if it names one.
-    var sender: ClusterName? {
-        switch self {
-        case .joinRoom(_, _, let from), .leaveRoom(_, _, let from),
-            .forwardMessage(_, _, _, let from), .memberDisconnected(_, _, let from, _):
-            from
-        case .prepareDeletion(_, _, let coordinator): coordinator
-        case .heartbeat, .hostedRooms, .messageBroadcast, .memberEventBroadcast, .commitDeletion,
-            .rollbackDeletion:
-            nil
-        }
-    }
-}

@@ -128,12 +128,10 @@ package struct SingleNode {
     }
 
     /// Connects a caller who may do everything.
-    package mutating func connect(issuer: String = "web", user: String) throws(Violation)
-        -> ConnectionID
-    {
+    package mutating func connect(user: String) throws(Violation) -> ConnectionID {
         let connection = try connect()
         let token = Access(
-            issuer: issuer, user: user, expires: WallTime(milliseconds: .max),
+            issuer: "web", user: user, expires: WallTime(milliseconds: .max),
             write: ["*"].compactMap { Scope($0) })
         try step(.access(connection, token, lasts: false))
         return connection

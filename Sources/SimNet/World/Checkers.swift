@@ -189,8 +189,7 @@ public struct Checkers: Sendable {
             case .messages(let room, let range): chat.gaveUp(range, in: room)
             }
         }
-        try muted.filter(
-            modelChecker?.checkChat(id, node.pointer, event, effects, localTime: localTime))
+        try muted.filter(modelChecker?.checkChat(id, node.pointer, event, effects))
         try muted.filter(readiness.stepped(id, node.pointer, event, localTime: localTime))
         try muted.filter(access.stepped(id, node.pointer, event, effects, at: localTime))
         try muted.filter(isolation.stepped(id, node.pointer, effects))

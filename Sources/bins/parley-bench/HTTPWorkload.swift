@@ -21,7 +21,6 @@ struct HTTPWorkload {
     private let keys: Int
     private var prng: Prng
     private var step = 0
-    private var name = ""
 
     init(_ kind: Kind, _ number: Int, keys: Int) {
         self.kind = kind

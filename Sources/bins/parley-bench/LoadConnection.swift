@@ -47,7 +47,6 @@ class LoadConnection: StreamHandler {
     }
 
     func streamReachedEnd(_ stream: Stream) { measurement.fail("a connection ended") }
-    func stream(_ stream: Stream, backlog bytes: Int) {}
     func stream(_ stream: Stream, closed end: StreamEnd) {
         self.stream = nil
         measurement.fail("a connection ended: \(end)")

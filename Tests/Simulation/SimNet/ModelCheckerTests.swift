@@ -29,7 +29,7 @@ struct ModelHarness {
         let effects = out.effects.flatMap(mutation)
         try withUnsafePointer(to: node) { (node) throws(Violation) in
             try checker.stepped(ModelHarness.id, node, event, effects, localTime: now)
-            try checker.checkChat(ModelHarness.id, node, event, effects, localTime: now)
+            try checker.checkChat(ModelHarness.id, node, event, effects)
         }
         for effect in effects {
             switch effect {

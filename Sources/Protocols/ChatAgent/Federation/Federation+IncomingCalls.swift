@@ -411,7 +411,7 @@ extension ChatMessage {
 
 extension FederationCall {
     /// The cluster that the call itself names as its caller.
-    fileprivate var caller: ClusterName? {
+    package var caller: ClusterName? {
         switch self {
         case .joinRoom(_, _, let from), .leaveRoom(_, _, let from),
             .forwardMessage(_, _, _, let from), .memberDisconnected(_, _, let from, _),

@@ -132,20 +132,6 @@ extension ChatRequest {
         }
     }
 
-    /// The cluster version that the request needs; 0 if any will do.
-    var minVersion: UInt32 {
-        switch self {
-        case .sendMessageWithData, .createPrivateRoom, .editMessage, .deleteMessage, .markRead,
-            .signal, .postSignal:
-            13
-        case .sendAndMarkRead, .listenWithPositions: 17
-        case .send(let message): message.draft.marksRead ? 17 : 13
-        case .createRoomWithRoles: 18
-        case .listenWithInbox: 21
-        default: 0
-        }
-    }
-
     /// True if the message has the type and the identifying fields of an answer to this request.
     func isAnswered(by message: ServerMessage) -> Bool {
         guard case .chat(let reply) = message else { return roomQuery != nil }

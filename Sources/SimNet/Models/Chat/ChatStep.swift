@@ -9,8 +9,6 @@ struct ChatStep {
     let entries: ClosedRange<LogIndex>
     /// The index of the snapshot that the node installed before it applied further entries.
     let snapshot: LogIndex?
-    /// The time on the node's clock.
-    let now: Instant
     /// The node has put off its decision on the request of this step.
     var delaysRequest = false
 
@@ -55,15 +53,14 @@ struct ChatStep {
         return room.members.count >= limits.memberLimit && !room.members.contains(TextKey(user))
     }
 
-    func require(
-        _ condition: Bool, _ message: @autoclosure () -> String,
-        checker: String = ModelChecker.name
-    ) throws(Violation) {
-        guard condition else { throw violation(message(), checker: checker) }
+    func require(_ condition: Bool, _ message: @autoclosure () -> String) throws(Violation) {
+        guard condition else { throw violation(message()) }
     }
 
-    func violation(_ what: String, checker: String = ModelChecker.name) -> Violation {
-        Violation(checker, "\(id), which applied \(after.rawValue) entries: \(what.prefix(8_000))")
+    func violation(_ what: String) -> Violation {
+        Violation(
+            ModelChecker.name,
+            "\(id), which applied \(after.rawValue) entries: \(what.prefix(8_000))")
     }
 }
 
@@ -82,10 +79,9 @@ extension ModelChecker {
     package var roomsWithDroppedCalls: [UniqueID] { model.rooms.federation.roomsWithDroppedCalls }
 
     /// Checks the part of a step that concerns chat and federation. Call it after `stepped`, which
-    /// advances the model. `localTime` is the time on the node's clock.
+    /// advances the model.
     package mutating func checkChat(
-        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
-        localTime: Instant
+        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect]
     ) throws(Violation) {
         let (before, applied) = (chat.applied[id], node.pointee.state.applied.index)
         var isRelevant = applied != before
@@ -102,7 +98,7 @@ extension ModelChecker {
         let step = ChatStep(
             id: id, node: node, model: model.rooms, liveNodes: model.liveNodes,
             entries: before...applied, snapshot: effects.installedSnapshot,
-            now: localTime, delaysRequest: marks.delaysRequest)
+            delaysRequest: marks.delaysRequest)
         if let difference { throw step.violation(difference) }
         exercised += try chat.observer.check(step, event, effects)
     }

@@ -75,14 +75,3 @@ public struct Trial: Equatable, Sendable {
             ending: ending, isAsExpected: isAsExpected, at: at, events: result.statistics.events)
     }
 }
-
-extension Scenario.Expectation {
-    /// True if the run ended in this way; false for an expectation that does not concern the end.
-    func isMet(by verdict: Verdict) -> Bool {
-        switch (self, verdict) {
-        case (.held, .held), (.stuck, .stuck): true
-        case (.violation(let checker), .violated(let violation)): violation.checker == checker
-        default: false
-        }
-    }
-}

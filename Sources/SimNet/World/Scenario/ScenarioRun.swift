@@ -70,7 +70,7 @@ public struct ScenarioRun: Sendable {
     public var unmetExpectations: [String] {
         var lines: [String] = []
         let verdict = world.verdict ?? .held
-        if !isAsExpected(verdict) {
+        if !scenario.expectedVerdict.isMet(by: verdict) {
             lines.append("expected \(scenario.expectedVerdict.text), and it \(verdict.summary)")
         }
         for (expectation, isMet) in expectations where isMet == false {
@@ -92,14 +92,6 @@ public struct ScenarioRun: Sendable {
         let words = answers.words(of: client, question, about)
         return ", and the answers were: "
             + (words.isEmpty ? "none" : words.joined(separator: " "))
-    }
-
-    private func isAsExpected(_ verdict: Verdict) -> Bool {
-        switch (scenario.expectedVerdict, verdict) {
-        case (.held, .held), (.stuck, .stuck): true
-        case (.violation(let checker), .violated(let violation)): violation.checker == checker
-        default: false
-        }
     }
 
     // MARK: Story
@@ -245,6 +237,17 @@ extension Verdict {
         case .held: "held"
         case .violated(let violation): "violated \(violation.checker): \(violation.message)"
         case .stuck: "stuck"
+        }
+    }
+}
+
+extension Scenario.Expectation {
+    /// True if the run ended in this way; false for an expectation that does not concern the end.
+    package func isMet(by verdict: Verdict) -> Bool {
+        switch (self, verdict) {
+        case (.held, .held), (.stuck, .stuck): true
+        case (.violation(let checker), .violated(let violation)): violation.checker == checker
+        default: false
         }
     }
 }

@@ -49,7 +49,7 @@ extension World {
                     epoch: event.epoch)
             }
         } else if backup.sections?.hasFailed == false {
-            restoreAndCompare(backup, host)
+            restoreAndCompare(backup)
         } else if !hosts[host].isDamaged {
             fail(World.backup, "\(hosts[host].id) cuts a backup short without waiting for a repair")
         }
@@ -107,7 +107,7 @@ extension World {
 
     /// A backup has the announced length, and exactly what the node had applied. Restoring or checking
     /// it keeps no more blocks in memory than it may.
-    private mutating func restoreAndCompare(_ backup: RunningBackup, _ host: Int) {
+    private mutating func restoreAndCompare(_ backup: RunningBackup) {
         func require(_ condition: Bool, _ problem: @autoclosure () -> String) {
             if !condition {
                 fail(World.backup, "a backup of \(backup.node[0].configuration.id) \(problem())")

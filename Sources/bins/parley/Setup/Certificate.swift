@@ -184,11 +184,7 @@ extension SetupError {
 }
 
 private func readPEM<Value>(_ bytes: [UInt8], _ read: (OpaquePointer?) -> Value) -> Value {
-    PastedText.pem(bytes).withUnsafeBytes {
-        let input = BIO_new_mem_buf($0.baseAddress, Int32($0.count))
-        defer { BIO_free(input) }
-        return read(input)
-    }
+    withBIO(PastedText.pem(bytes), read)
 }
 
 private func written(by write: (OpaquePointer?) -> Int32) -> String {
