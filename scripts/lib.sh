@@ -195,8 +195,8 @@ build_earlier_release() {
     ! compgen -G "$earlier/*.deb" >/dev/null || return 0
     git clone --quiet --no-checkout . "$work/earlier"
     git -C "$work/earlier" checkout --quiet "$commit"
-    # Its folder depends on the release.
-    env -u PROGRAMS -u OBJECTS REVISION=1 DIST="$earlier" "$(find "$work/earlier/scripts" -name package)" deb
+    # Its folder depends on the release. Without PROFILE=0, release 1.1.0 is compiled twice.
+    env -u PROGRAMS -u OBJECTS PROFILE=0 REVISION=1 DIST="$earlier" "$(find "$work/earlier/scripts" -name package)" deb
 }
 
 quick=$root/.build-quick/debug
