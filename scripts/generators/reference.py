@@ -97,6 +97,13 @@ def metrics(programs: Path) -> str:
     return guide + table(["Metric", "Type", "Meaning"], rows)
 
 
+def constant(interpolation: re.Match[str]) -> str:
+    """The number that a Swift string takes from a static constant in its type's file."""
+    (path,) = ROOT.glob(f"Sources/**/{interpolation[1]}.swift")
+    (value,) = re.findall(rf"static let {interpolation[2]} = ([\d_]+)\n", path.read_text())
+    return f"{int(value):,}"
+
+
 def limits(programs: Path) -> str:
     """A node says which limits exist, so that the pattern cannot miss one."""
     source = (ROOT / "Sources/Protocols/Core/Admission/Limit.swift").read_text()
@@ -105,6 +112,7 @@ def limits(programs: Path) -> str:
     rows = []
     for name in find_all(r'^parley_refusals_total\{limit="(\w+)"', fetch(programs, "/metrics")):
         _, error, rest = declared[name[1]].groups()
+        rest = re.sub(r"\\\((\w+)\.(\w+)\)", constant, rest)
         info = dict(re.findall(r'(\w+):\s*"(.*?)"', rest))
         setting = f"`{info['setting']}`" if "setting" in info else ""
         waiting = f"no: {info['advice']}" if "advice" in info else "yes"

@@ -46,6 +46,10 @@ def test_the_pages_and_decisions_that_sources_cite_exist() -> None:
     assert missing == []
 
 
+def test_no_generated_page_shows_a_swift_interpolation() -> None:
+    assert [page for page in DOCS.glob("reference/*.md") if "\\(" in prose(page)] == []
+
+
 def test_each_page_is_in_an_index() -> None:
     listed = {path for folder in (DOCS, DECISIONS) for path, _ in links(folder / "README.md")}
     assert set(DOCS.rglob("*.md")) - listed == {DOCS / "README.md"}
