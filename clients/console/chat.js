@@ -149,7 +149,7 @@ function oneRoom(route) {
         discountRequest();
         info = await parley.chat.getRoom(id, { signal, timeout: 4 });
         if (hasAttachmentLists()) await attachments.load(id, signal);
-        // Both lists are for moderators only.
+        // A token that may not list the attachments is not a moderator's.
         const canRestrict = !isPrivate && hasRestrictions() && attachments.isListed;
         restrictions = canRestrict ? await loadRestrictions(id, signal) : undefined;
       }

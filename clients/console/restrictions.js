@@ -1,5 +1,6 @@
 // The muted and banned users of a public room.
 
+import { access, statusOf } from "./access.js";
 import { h } from "./dom.js";
 import { number } from "./format.js";
 import { discountRequest, parley } from "./nodes.js";
@@ -12,14 +13,24 @@ import { badge, card, field } from "./parts.js";
 
 const USERS_SHOWN = 100;
 
+/** The last room and token that got 403. They are not tried again, because nodes log refusals. */
+let refused = "";
+
 /**
  * @param {string} room
  * @param {AbortSignal} signal
- * @returns {Promise<Page>}
+ * @returns {Promise<Page | undefined>} Undefined unless the token may moderate the room.
  */
-export function loadRestrictions(room, signal) {
+export async function loadRestrictions(room, signal) {
+  const attempt = `${room} ${access.token}`;
+  if (attempt === refused) return;
   discountRequest();
-  return parley.call("room.restrictions", room, { limit: USERS_SHOWN, signal, timeout: 4 });
+  try {
+    return await parley.call("room.restrictions", room, { limit: USERS_SHOWN, signal, timeout: 4 });
+  } catch (error) {
+    if (statusOf(error) !== 403) throw error;
+    refused = attempt;
+  }
 }
 
 /**

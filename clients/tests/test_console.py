@@ -504,6 +504,16 @@ def test_attachments_and_owners(closed_cluster: Cluster, new_console: Opener) ->
     expect(page.locator(".preview img")).to_have_count(1)
     console.inspect("attachment")
 
+    # This token may list the attachments, but not the mutes and bans.
+    reader = new_console(cluster)
+    reader.allowed.append(r"^Failed to load resource: .* status of 403 ")
+    reader.open(cluster.token("--read", "room*:", "--read", "image*:"))
+    reader.go(f"/chat/{quote(MARKUP, safe='')}")
+    reader.sees("a.png")
+    cluster.call("PATCH", f"/rooms/{room}", {"description": "polled again"})
+    reader.sees("polled again")
+    expect(reader.page.get_by_text("moderate")).to_have_count(0)
+
 
 def test_a_moderator_removes_a_message_and_a_photo(
     closed_cluster: Cluster, new_console: Opener
