@@ -12,7 +12,7 @@ import pytest
 from cluster import Cluster, until
 from driving import Driver, Start
 from gateway import Gateway, Request, page
-from parley import AsyncJob, AsyncParley, Parley
+from parley import AsyncJob, AsyncParley, Parley, ParleyError
 
 
 @pytest.fixture(scope="session")
@@ -249,6 +249,25 @@ def test_a_mute_and_a_ban_are_named(
     assert refusal(user, "upload", text="a", room=room) == (403, "banned")
     assert refusal(user, "download", id=image) == (403, "banned")
     assert refusal(user, "join", room=name, user=name) == (403, "banned")
+
+
+def test_an_application_can_set_the_reason_of_a_python_error() -> None:
+    error = ParleyError("refused")
+    error.reason = "spam"
+    assert error.reason == "spam"
+
+
+def test_subscribers_and_restrictions_are_paged(client: Driver, backend: Parley, name: str) -> None:
+    room = backend.chat.create_room(name, "ann").id
+    users = [f"{number:04} +&/é" for number in range(1001)]
+    operations = [backend.operation("room.subscribe", room, user=user) for user in users]
+    operations += [
+        backend.operation("room.restrict", room, user=user, restriction="muted") for user in users
+    ]
+    for index in range(0, len(operations), 50):
+        backend.batch(operations[index : index + 50])
+    assert [each[0] for each in client.call("subscribers", room=room)] == users
+    assert client.call("restrictions", room=room) == dict.fromkeys(users, "muted")
 
 
 def test_an_older_node_has_badges_but_no_uploads_for_a_user(

@@ -1,5 +1,6 @@
 """Error types, distinguished by what the caller should do next."""
 
+import functools
 from typing import Any
 
 from ._arguments import Duration, seconds
@@ -26,9 +27,10 @@ class ParleyError(Exception):
         #: After `send_many`, for each item: its ID, its error, or None if it was not sent.
         self.results: list[str | ParleyError | None] = []
 
-    @property
+    @functools.cached_property
     def reason(self) -> str | None:
         """`banned`, `muted` or `revoked`, if that is why the user was refused."""
+        # Not a plain property, because an application's subclass may assign this name.
         cause = (self.answer.get("answer") or self.answer).get("cause")
         return cause if isinstance(cause, str) else None
 
