@@ -31,9 +31,9 @@ class Checkout:
         self.directory = directory
         self._offset = free_offset(DEFAULT_PORTS)
         ignored = shutil.ignore_patterns("build", "__pycache__", "*.egg-info")
-        for name in ["scripts", "examples", "clients/python"]:
+        for name in ["scripts", "examples", "clients/python", "clients/javascript"]:
             shutil.copytree(ROOT / name, directory / name, ignore=ignored)
-        for name in ["Makefile", "VERSION"]:
+        for name in ["Makefile", "VERSION", "package.json"]:
             shutil.copy(ROOT / name, directory)
         for name in [".build", "bin", "built", "home/.config", "root/tmp", "root/backups"]:
             (directory / name).mkdir(parents=True)

@@ -11,18 +11,22 @@ import subprocess
 from collections.abc import Iterator
 
 import pytest
+from browsers import launch
 from checkout import Checkout, Shell
 from documents import CONSOLE, PAGES, RULES, Command, blocks, commands, inline_code
+from playwright.sync_api import expect
 
-from cluster import PROGRAMS, ROOT
+from cluster import PROGRAMS, ROOT, until
 
 #: A field of a JSON object with its value, also in a transcript that leaves parts out.
 FIELD = re.compile(r'"(\w+)":\s*(?:"([^"]*)"|([\w.]*))')
+TUTORIAL = "docs/Tutorial.md"
 PYTHON_GUIDES = [
     "Cache",
     "Chat",
     "Clients",
     "Connections",
+    "Libraries",
     "Locks",
     "Moderation",
     "Queues",
@@ -38,7 +42,7 @@ def checkout(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Checkout]:
     checkout.make("down")
 
 
-@pytest.mark.parametrize("page", PAGES)
+@pytest.mark.parametrize("page", [page for page in PAGES if page != TUTORIAL])
 def test_the_commands_of_a_page_succeed(page: str, checkout: Checkout) -> None:
     wanted = [command for command in commands(page) if command.is_run]
     if not wanted:
@@ -79,6 +83,44 @@ def test_the_python_examples_of_a_guide_print_what_it_shows(name: str, checkout:
         assert shell.run(f"{python} {shlex.quote(program)}") == expected
         for pid in pids:
             shell.run(f"kill {pid}")
+
+
+def test_the_javascript_example_prints_what_the_guide_shows(checkout: Checkout) -> None:
+    pairs = itertools.pairwise(blocks("docs/building/Clients.md"))
+    [(program, expected)] = [(code[2], output[2]) for code, output in pairs if code[1] == "js"]
+    checkout.start()
+    with Shell(checkout) as shell:
+        assert shell.run(f"node --input-type=module -e {shlex.quote(program)}") == expected
+
+
+def test_the_application_of_the_tutorial_works(checkout: Checkout) -> None:
+    *setup, list_dead_letters = commands(TUTORIAL)
+    # Other pages revoke the same users, so this needs a new cluster.
+    checkout.make("down")
+    checkout.start()
+    with Shell(checkout) as shell, launch() as browser:
+        for command in setup:
+            run(command, command.text, shell, checkout)
+        ann, ben = browser.new_page(), browser.new_page()
+        for page, user in [(ann, "ann"), (ben, "ben")]:
+            page.goto(checkout.localize(f"http://localhost:8091/?user={user}"))
+            page.wait_for_function("document.getElementById('count').onclick !== null")
+        ann.fill("#guest", "ben")
+        # The page can send only when it has opened the room, which empties this element.
+        ann.evaluate("document.getElementById('messages').append('no room')")
+        ann.click("#invite")
+        expect(ann.locator("#messages")).to_be_empty()
+        ann.fill("#text", "Tea at four?")
+        ann.click("#send")
+        ben.get_by_text("ann and ben (1)").click()
+        expect(ben.locator("#inbox")).to_contain_text("ann and ben (0)")
+        shell.run("kill -9 $(cat .parley/node1/pid)")
+        ann.click("#count")
+        for page in (ann, ben):
+            expect(page.locator("p")).to_have_text(["ann: Tea at four?", "bot: 3 words"])
+        ann.fill("#text", "")
+        ann.click("#count")
+        until(lambda: "nothing to count" in shell.run(list_dead_letters.text), "the dead letter")
 
 
 def fields(text: str) -> dict[str, str]:
