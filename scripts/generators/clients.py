@@ -65,14 +65,14 @@ def statuses(library: str, indent: int) -> str:
 
 
 def guide() -> str:
-    """docs/building/Clients.md, with the current table of exceptions."""
+    """docs/reference/Libraries.md, with the current table of exceptions."""
     head = f"| `error_code` | HTTP | {' | '.join(STATUS_EXCEPTIONS)} |\n|---|---|---|---|---|\n"
     rows = ""
     for code, status in sorted(DESCRIPTION["x-error-statuses"].items()):
         cells = [str(table.get(code, "")) for table in STATUS_EXCEPTIONS.values()]
         if any(cells):
             rows += f"| `{code}` | {status} | {' | '.join(cells)} |\n"
-    text = (ROOT / "docs/building/Clients.md").read_text()
+    text = (ROOT / "docs/reference/Libraries.md").read_text()
     return re.sub(r"\| `error_code` .*\n(\|.*\n)*", head + rows, text)
 
 
@@ -188,7 +188,7 @@ def main() -> int:
         "clients/python/parley/_routes.py": python(table),
         "clients/javascript/routes.js": javascript(table),
         "clients/swift/Sources/ParleyClient/Routes.swift": swift(table),
-        "docs/building/Clients.md": guide(),
+        "docs/reference/Libraries.md": guide(),
         "Sources/LiveNet/CPage/files.h": embedded(),
         "package.json": re.sub(r'(?<="version": ")[^"]*', VERSION, package, count=1),
         "deployment/helm/Chart.yaml": re.sub(r"(?<=ersion: )\d.*", VERSION, chart),
