@@ -88,6 +88,8 @@ public struct WorkloadOptions: Equatable, Sendable {
     package var timeScale: Int64 = 1
     /// Whether the client also sends unusual requests, such as boundary values and made-up tokens.
     package var isIrregular = false
+    /// Whether nodes may run the previous release, which cannot decode newer commands.
+    package var mayMeetOldNodes = false
     /// Whether the cluster remembers an idempotency key until the end of the run.
     package var keysOutlastRun = false
     /// Whether no other client has its caller, so that it may use the same idempotency keys.

@@ -153,6 +153,7 @@ public enum Workload {
                 options.keys = (0..<2).map { "\(tag).k\($0)" }
                 options.tag = "\(tag).\(clients.count)"
                 options.thinkTime = .milliseconds(100)
+                options.mayMeetOldNodes = true
                 options.usesSession = prng.chance(3, in: 4)
                 clients.append(
                     .service(

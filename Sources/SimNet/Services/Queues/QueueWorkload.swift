@@ -122,6 +122,8 @@ struct QueueWorkload: ServiceWorkload {
         let command: QueueCommand
         switch prng.below(20) {
         case 0..<3: command = .complete(receipt, result: options.value(text))
+        case 3 where options.mayMeetOldNodes, 9 where options.mayMeetOldNodes:
+            command = .extend(receipt, visibility)
         case 3: command = .completeIfRoom(receipt, result: options.value(text))
         // Over HTTP, each message is acknowledged in its own request.
         case 4 where !options.speaksHTTP, 5 where !options.speaksHTTP:
