@@ -31,7 +31,7 @@ struct BlockExchange: Equatable, Sendable {
     fileprivate var ticket: UInt64 = 0
     /// The node is incomplete, and knows that blocks are missing.
     fileprivate var lacksBlocks = false
-    /// It has fetched blocks that the saved index of the packs may not list.
+    /// It has fetched or repaired blocks that the saved index of the packs may not list.
     fileprivate var hasUnsavedBlocks = false
     /// When an incomplete node that is out of space asks for another snapshot.
     fileprivate var requestSnapshotAt: Instant?
@@ -153,7 +153,6 @@ extension NodeStorage {
         // Blocks of a snapshot that is already saved must survive a crash, as repairs do.
         let isSaved = fetching.held.isEmpty
         writeBlocks(fetched, usedAt: index, damaged: isSaved || replacesCopies)
-        if isSaved { fetching.hasUnsavedBlocks = true }
         continueFetch(state)
     }
 
@@ -165,6 +164,7 @@ extension NodeStorage {
     }
 
     mutating func writeBlocks(_ received: [DataBlock], usedAt index: LogIndex, damaged: Bool) {
+        if damaged, condition.isIncomplete { fetching.hasUnsavedBlocks = true }
         writes.append(Write(names: received.map(\.name)))
         emit(.disk(.blocks(.write(received, usedAt: index, damaged: damaged))))
     }
