@@ -58,6 +58,24 @@ struct StorageSnapshotTests {
         #expect(!node.storage.condition.isIncomplete)
     }
 
+    @Test("a block that arrives as a repair is durable too, before the node is complete")
+    func repairWhileIncomplete() {
+        var node = StorageHarness(blockIn: .pack)
+        node.storage = NodeStorage(node.storage.configuration, state: node.state, snapshotBytes: 9)
+        node.expect(.run(.retries), [.packs(.scan(bytes: 256 << 10)), lookup])
+        node.expect(missing, [.note(.fetchingBlocks), .send(node2, request)])
+        node.expect(.message(node2, .blocksUnavailable([block.name])), [.send(node3, request)])
+        node.expect(.message(node3, .blocksUnavailable([block.name])), [])
+        node.expect(.load([reference], for: .read(1)), [])
+        node.expect(.endOfStep, [.read()])
+        node.expect(.readFailed(), [.note(.blockDamaged(block.name))])
+        node.expect(
+            .message(node3, .blocks([block])),
+            [.note(.blockRepaired(block.name)), .write(damaged: true)])
+        node.expect(.written, after: .seconds(2), [.packs(.free(before: .zero))])
+        #expect(node.storage.condition.isIncomplete)
+    }
+
     @Test("a snapshot pauses for a slow disk and resumes, but a restore discards it")
     func slowDisk() {
         var node = StorageHarness()
