@@ -1,6 +1,7 @@
 """Installs conda-forge's glibc, to link against: sysroot.py VERSION DIRECTORY"""
 
 import asyncio
+import os
 import platform
 import sys
 
@@ -15,3 +16,5 @@ async def install(version: str, directory: str) -> None:
 
 
 asyncio.run(install(*sys.argv[1:]))
+# Rattler's threads may still be releasing Python objects, and crash if the interpreter shuts down.
+os._exit(0)
