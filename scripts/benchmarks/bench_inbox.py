@@ -168,6 +168,8 @@ def compare_listening(nodes: list[Node]) -> None:
         ("3 bulks of 100 at a time", 3, 100, 45_000),
     ]
     for name, width, per_request, count in loads:
+        # The nodes close connections that were idle during the previous load.
+        connections = [Connection(nodes[number % 3]) for number in range(width)]
         costs: dict[bool, list[float]] = {False: [], True: []}
         rates, delays = [], []
         for number in range(2 * ROUNDS):
@@ -176,7 +178,7 @@ def compare_listening(nodes: list[Node]) -> None:
             # No room gets two messages at once, so its last one is known.
             rooms = random.Random(number // 2).sample(range(ROOMS), min(count, ROOMS))
             before, start = cpu_seconds(nodes), time.monotonic()
-            expected = publish(connections[:width], paths, rooms, per_request, listeners)
+            expected = publish(connections, paths, rooms, per_request, listeners)
             end = time.monotonic()
             if is_on:
                 listeners.wait_for(expected)
