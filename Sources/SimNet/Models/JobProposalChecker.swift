@@ -8,6 +8,8 @@ package struct JobProposalChecker: Checker {
     package static let name = "job-proposals"
     /// How many decisions were checked.
     package private(set) var exercised = 0
+    /// The current step has evicted blocks, so the state may have been full before its end.
+    package var didEvict = false
 
     private struct Leader: Sendable {
         var hasSchedules = false
@@ -108,7 +110,7 @@ package struct JobProposalChecker: Checker {
             options.readBlocks = proposal.finalReceive?.readBlocks
             allowed = [.receive(options)]
         } else {
-            let room = Self.room(node)
+            let room = roomAtDecision(node)
             allowed = (room == false ? [] : [sent]) + (room == true ? [] : [sent.withoutPayload])
         }
         try Self.require(allowed.contains(logged), "\(id) proposes \(logged) instead of \(allowed)")
@@ -122,6 +124,11 @@ package struct JobProposalChecker: Checker {
         if used >= limit { return false }
         let margin = node.pointee.configuration.access == .closed ? 1 << 20 : 4_096
         return used + margin >= limit ? nil : true
+    }
+
+    private func roomAtDecision(_ node: UnsafePointer<Node>) -> Bool? {
+        let room = Self.room(node)
+        return didEvict && room == true ? nil : room
     }
 
     private static func schedules(_ node: UnsafePointer<Node>) -> ScheduleTable? {
@@ -214,7 +221,7 @@ package struct JobProposalChecker: Checker {
                 $0.configuration.access == .closed && $0.state.isRevoked(access)
             }
         }
-        let mayHaveJob = isMissed || isRevoked == true ? false : Self.room(node)
+        let mayHaveJob = isMissed || isRevoked == true ? false : roomAtDecision(node)
         let hasJob = (isStateKnown ? mayHaveJob : nil) ?? (run.due != nil)
         var expected = ScheduleRun(
             revision: run.revision,

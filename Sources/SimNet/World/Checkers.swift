@@ -144,6 +144,7 @@ public struct Checkers: Sendable {
     mutating func marked(_ id: NodeID, _ event: NodeEvent, _ marks: MarkSet) {
         modelChecker?.marked(id, event, marks)
         access.isRequestDelayed = marks.delaysRequest
+        jobProposals.didEvict = marks.contains(.blockEvicted)
     }
 
     /// Checks a node after it has handled an event. `localTime` is the time on the node's clock.
