@@ -165,7 +165,7 @@ package struct CommittedDurableChecker: Checker {
             records[id] = Record()
         }
         if now.isInRepair {
-            records.update(id) { $0.isInRepair = true }
+            records.update(id) { ($0.incarnation, $0.isInRepair) = (now.incarnation, true) }
             return
         }
         var terms: [Term] = []

@@ -457,6 +457,29 @@ struct CheckerTests {
             } == nil)
     }
 
+    @Test("a node that first starts in repair may lose its log only with its directory")
+    func wipedInRepair() {
+        let empty = FakeReplica().modified { $0.incarnation = Incarnation(7) }
+        let log = FakeReplica.with([1, 1]).modified {
+            $0.incarnation = Incarnation(7)
+            $0.isInRepair = true
+        }
+        func history(_ checkers: inout Checkers, endingWith restarted: FakeReplica) throws {
+            let leader = FakeReplica.with([1, 1])
+            try checkers.checkRestart(two, empty.modified { $0.isInRepair = true })
+            try checkers.checkStep(of: leader, one, [persist(log.entries)])
+            try checkers.checkStep(
+                of: log, two, [persist(log.entries), matched(2, to: one, in: 1)])
+            try checkers.checkStep(of: leader.leading(durable: 2, commit: 2), one, [])
+            checkers.crashed(two)
+            try checkers.checkRestart(two, restarted)
+        }
+        let wiped = empty.modified { $0.incarnation = Incarnation(8) }
+        let truncated = empty.modified { $0.term = Term(1) }
+        #expect(failedChecker { try history(&$0, endingWith: wiped) } == nil)
+        #expect(failedChecker { try history(&$0, endingWith: truncated) } == "committed-durable")
+    }
+
     @Test("replicas with the same applied index but different states are detected")
     func differentStates() throws {
         var agreement = StateAgreementChecker()
