@@ -47,7 +47,11 @@ extension Options {
             state.uploadExpiry = .milliseconds(Int64(prng.int(in: 2_000..<15_000)))
         }
         if prng.chance(1, in: 3) {
-            limits.imageStallTimeout = .milliseconds(Int64(prng.int(in: 500..<3_000)))
+            // While a member is leaving, an upload may wait for a second and a tick before it counts
+            // that member's copy. With a shorter timeout, every attempt would be aborted first.
+            let shortest = load.changesMembers ? 1_500 : 500
+            let drawn = prng.int(in: 500..<3_000)
+            limits.imageStallTimeout = .milliseconds(Int64(max(shortest, drawn)))
         }
         if prng.chance(1, in: 2) { state.imagesPerPage = prng.int(in: 1..<4) }
         if prng.chance(1, in: 3) { limits.imageCopies = prng.int(in: 1..<4) }

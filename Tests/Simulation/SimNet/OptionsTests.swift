@@ -2,6 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
+@testable import ParleyImageAgent
 @testable import SimWorld
 
 /// What seeds draw: limits, kinds of faults and clients, and steps that fail.
@@ -43,6 +44,14 @@ struct OptionsTests {
             (copy.nodes, copy.duration) = (options.nodes, options.duration)
             for field in OptionField.all { field.copy(from: options, to: &copy) }
             #expect(copy == options.asWritten)
+        }
+    }
+
+    @Test("an upload has time to fall back on a leaving member's copy")
+    func uploadsOutlastLeavingMembers() {
+        for seed in 0..<100 as Range<UInt64> {
+            let options = Options.draw(mix: .members, seed: seed, duration: .seconds(60))
+            #expect(options.limits.imageStallTimeout > ImageAgent.Upload.shortTimeout)
         }
     }
 
