@@ -158,7 +158,7 @@ plan_debug_build() {
 
 # Builds one program into $quick. That takes a fraction of the time, but the program is slow.
 build_unoptimized() {
-    say "Building $1 (not optimized; the first time takes a minute or two)"
+    say "Building $1 (not optimized; the first time takes a few minutes)"
     refresh_commit
     PARLEY_TRY=1 swift build --scratch-path .build-quick -debug-info-format none \
         --disable-index-store --product "$1" </dev/null

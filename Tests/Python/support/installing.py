@@ -62,10 +62,7 @@ def extract_release(directory: Path) -> None:
     """The libraries, the examples and their tests, as they were released."""
     archive = directory / "release.tar"
     paths = ["VERSION", "clients", "examples", "package.json", "pytest.ini", "Tests/Python"]
-    paths += ["scripts/release/signatures.py", "scripts/signatures.py"]
-    # Not every release has all of them.
-    present = run("git", "ls-tree", "--name-only", RELEASE, *paths).split()
-    run("git", "archive", "--output", archive, RELEASE, *present)
+    run("git", "archive", "--output", archive, RELEASE, *paths, "scripts/release/signatures.py")
     run("tar", "-xf", archive, directory=directory)
 
 
