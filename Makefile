@@ -4,7 +4,7 @@
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help help-all up down status logs build build-node test try lint format clean docs recording \
+.PHONY: help help-all up down status logs build build-node test test-all try lint format clean docs recording \
 	sim replay demo-bug soak coverage kill-matrix mutants bench load-test bench-peers bench-node \
 	bench-instructions bench-services bench-images live-check rolling-restart rolling-update partition trial isolation-trial celery-trial \
 	dist deb wheel libraries test-portable test-deb test-servers test-docker test-kubernetes test-examples test-pythons \
@@ -38,10 +38,13 @@ build: ## build all programs with optimization
 build-node: ### build only parley-node and parley with optimization, which is quicker
 	@scripts/build node
 
-test: ## run the tests; PARTS=simulation, integration or clients selects a part
-	@scripts/test
+test: ## run the quick tests; PARTS=simulation, integration or clients selects a part
+	@scripts/test quick
 
-try: ### run some tests quickly after an edit: TESTS=LocksTests
+test-all: ## run all tests on an optimized build, which takes several times as long; PARTS selects a part
+	@scripts/test all
+
+try: ### run some Swift tests in the quick build: TESTS=LocksTests
 	@scripts/build try
 
 lint: ## check formatting, types, generated files and scripts

@@ -1,23 +1,34 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// The pure modules are optimized in debug builds too, so that plain `swift test` can run thousands
-// of seeds (decision 0001). PARLEY_TRY turns that off, for a build that is ready sooner.
+/// What a debug build optimizes (decision 0001).
+enum DebugBuild {
+    /// The pure modules, so that plain `swift test` can run thousands of seeds.
+    case optimized
+    /// Only the base: the kernel, Raft, the log and the simulator's engine. For `make up` and `make test`.
+    case quick
+    /// Nothing, and there is full debug information. For a debugger.
+    case plain
+}
+
+let debugBuild: DebugBuild =
+    Context.environment["PARLEY_QUICK"] != nil
+    ? .quick : Context.environment["PARLEY_TRY"] != nil ? .plain : .optimized
+
 // A package that depends on this one accepts such flags since tools version 6.2.
-let optimizesDebug = Context.environment["PARLEY_TRY"] == nil
 let wholeModule = ["-wmo", "-disable-batch-mode", "-num-threads", "2"]
 // SwiftPM passes -g last, so only an option of the frontend can override it.
-let optimization = ["-O", "-Xfrontend", "-gline-tables-only"] + wholeModule
+let lineTables = ["-Xfrontend", "-gline-tables-only"]
 
-/// - Parameter inlines: Other modules may inline and specialize this module's functions. Without
-///   that, no edit of a function body recompiles another module.
-func optimized(inlines: Bool) -> [SwiftSetting] {
-    let flags = [inlines ? "-cross-module-optimization" : "-disable-cmo"]
-    let debug = optimizesDebug ? optimization + flags : []
-    return [
-        .unsafeFlags(debug, .when(configuration: .debug)),
-        .unsafeFlags(flags, .when(configuration: .release)),
-    ]
+/// The flags for a debug build of a module that seeds or nodes spend much of their time in.
+func debugOptimization(_ flags: [String] = [], isBase: Bool = false) -> SwiftSetting {
+    let optimization =
+        switch debugBuild {
+        case .optimized: ["-O"] + lineTables + wholeModule + flags
+        case .quick where isBase: ["-O"] + flags
+        case .quick, .plain: [String]()
+        }
+    return .unsafeFlags(optimization, .when(configuration: .debug))
 }
 
 // Tests check exclusive access to the variables of a class. In a node that would slow reads by 6 %.
@@ -55,20 +66,29 @@ func isCModule(_ name: String) -> Bool {
 }
 
 /// A module that uses only the standard library and other pure modules.
-func pure(_ name: String, _ folder: String, uses: String = "", inlines: Bool = true) -> Target {
-    .target(
+/// - Parameters:
+///   - inlines: Other modules may inline and specialize this module's functions. Without that, no
+///     edit of a function body recompiles another module.
+///   - isBase: The quick build optimizes it too.
+func pure(
+    _ name: String, _ folder: String, uses: String = "", inlines: Bool = true, isBase: Bool = false
+) -> Target {
+    let flags = [inlines ? "-cross-module-optimization" : "-disable-cmo"]
+    return .target(
         name: name, dependencies: targets(uses), path: "Sources/\(folder)",
-        swiftSettings: optimized(inlines: inlines))
+        swiftSettings: [
+            debugOptimization(flags, isBase: isBase),
+            .unsafeFlags(flags, .when(configuration: .release)),
+        ])
 }
 
 /// A module that may use C libraries and the operating system.
-/// - Parameter isHot: The nodes of the tests spend much of their time in it, so it is optimized for
-///   tests too.
+/// - Parameter isHot: The nodes of the tests spend much of their time in it, so `swift test`
+///   optimizes it too.
 func live(_ name: String, _ folder: String, uses: String, isHot: Bool = false) -> Target {
-    let debug = isHot && optimizesDebug ? optimization : []
-    return .target(
+    .target(
         name: name, dependencies: targets(uses), path: "Sources/\(folder)",
-        swiftSettings: unchecked + [.unsafeFlags(debug, .when(configuration: .debug))])
+        swiftSettings: unchecked + (isHot ? [debugOptimization()] : []))
 }
 
 func program(_ name: String, uses: String, exclude: [String] = []) -> Target {
@@ -82,12 +102,14 @@ func program(_ name: String, uses: String, exclude: [String] = []) -> Target {
 /// The time to expand the macros of Swift Testing grows faster than their number, so test modules
 /// are small. Each is compiled by one process, which expands them once. Debug information for the
 /// expansions would take a fifth of the time.
-func tests(_ folder: String, uses: String, name: String? = nil) -> Target {
-    let flags = wholeModule + ["-no-emit-module-separately-wmo", "-Xfrontend", "-gnone"]
+/// - Parameter isHot: It instantiates generic code that must be specialized, so it is optimized.
+func tests(_ folder: String, uses: String, name: String? = nil, isHot: Bool = false) -> Target {
+    var flags = wholeModule + ["-no-emit-module-separately-wmo", "-Xfrontend", "-gnone"]
+    if isHot { flags.append("-O") }
     return .testTarget(
         name: name ?? folder.split(separator: "/").reversed().joined() + "Tests",
-        dependencies: targets(uses), path: "Tests/\(folder)",
-        swiftSettings: [.unsafeFlags(optimizesDebug ? flags : [])])
+        dependencies: targets(uses + " TestTiers"), path: "Tests/\(folder)",
+        swiftSettings: [.unsafeFlags(debugBuild == .plain ? [] : flags)])
 }
 
 /// A C library from a Debian package.
@@ -105,17 +127,17 @@ func c(_ name: String, _ path: String, uses: String = "", links: [String] = []) 
 
 // The comment above each module goes into docs/reference/Modules.md.
 // swift-format-ignore
-let modules: [Target] = [
+var modules: [Target] = [
     // `Machine`, time, IDs, binary encoding, the JSON writer, collections.
-    pure("ParleyKernel", "Protocols/Kernel"),
+    pure("ParleyKernel", "Protocols/Kernel", isBase: true),
     // `HostMachine`: the contract between a user's machine and its host.
-    pure("ParleyHost", "Protocols/Host", uses: "ParleyKernel"),
+    pure("ParleyHost", "Protocols/Host", uses: "ParleyKernel", isBase: true),
     // Consensus and its messages.
-    pure("ParleyRaft", "Protocols/Raft", uses: "ParleyKernel"),
+    pure("ParleyRaft", "Protocols/Raft", uses: "ParleyKernel", isBase: true),
     // Log and snapshot files, recovery.
-    pure("ParleyLog", "Protocols/Log", uses: "ParleyRaft"),
+    pure("ParleyLog", "Protocols/Log", uses: "ParleyRaft", isBase: true),
     // `Replicated`: Raft and its log around a user's state machine.
-    pure("ParleyReplication", "Protocols/Replication", uses: "ParleyHost ParleyLog"),
+    pure("ParleyReplication", "Protocols/Replication", uses: "ParleyHost ParleyLog", isBase: true),
     // HTTP/1.1, WebSocket, the state of a client connection.
     pure("ParleyWeb", "Protocols/Web", uses: "ParleyKernel"),
     // XML-RPC values.
@@ -150,11 +172,11 @@ let modules: [Target] = [
     pure("Protocols", "Protocols/Protocols", uses: "ParleyEdge"),
 
     // The engine: event queue, hosts, links, disks, clocks, fault plans, shrinking, report data.
-    pure("SimCore", "SimNet/Core", uses: "ParleyKernel"),
+    pure("SimCore", "SimNet/Core", uses: "ParleyKernel", isBase: true),
     // `Simulation`: runs and checks any `HostMachine`.
-    pure("SimHost", "SimNet/Host", uses: "SimCore ParleyHost"),
+    pure("SimHost", "SimNet/Host", uses: "SimCore ParleyHost", isBase: true),
     // Consensus checkers.
-    pure("SimRaft", "SimNet/Raft", uses: "SimCore ParleyRaft"),
+    pure("SimRaft", "SimNet/Raft", uses: "SimCore ParleyRaft", isBase: true),
     // Exhaustive search.
     pure("SimExplore", "SimNet/Explore", uses: "SimRaft", inlines: false),
     // Protocols for workloads and checkers.
@@ -200,6 +222,7 @@ let modules: [Target] = [
     program("parley-sim", uses: "SimCodecs SimFuzzers Console CReport"),
     program("parley-bench", uses: "SimNet LiveNet Console"),
 
+    .testTarget(name: "TestTiers", path: "Tests/Tiers"),
     tests("Simulation/Support", uses: "SimNet", name: "SimulationSupport"),
     tests("Simulation/Cache", uses: "SimulationSupport"),
     tests("Simulation/Chat", uses: "SimulationSupport EdgeCodecs"),
@@ -214,6 +237,7 @@ let modules: [Target] = [
     tests("Simulation/Queues", uses: "SimulationSupport EdgeCodecs"),
     tests("Simulation/Raft", uses: "SimulationSupport SimCodecs"),
     tests("Simulation/Registers", uses: "SimulationSupport"),
+    tests("Simulation/Replication", uses: "ParleySimulation ParleyReplication", isHot: true),
     tests("Simulation/Seeds", uses: "SimCodecs SimFuzzers"),
     tests("Simulation/SimNet", uses: "SimulationSupport SimCodecs SimFuzzers CReport"),
     tests("Simulation/Storage", uses: "ParleyStorage"),
@@ -262,6 +286,21 @@ let modules: [Target] = [
     c("CParleyClient", "clients/swift/Sources/CParleyClient", links: ["curl"]),
     .target(name: "ParleyClient", dependencies: targets("CParleyClient"), path: "clients/swift/Sources/ParleyClient"),
 ]
+
+if debugBuild == .quick {
+    // `make test-all` builds this program from the library's archive instead.
+    modules.append(
+        .executableTarget(
+            name: "client-scenarios", dependencies: targets("ParleyClient"),
+            path: "clients/tests/swift"))
+    // One compiler process for each module needs less CPU time than batches of files. SwiftPM needs
+    // an index to link the tests, but none of the system's modules.
+    let flags = wholeModule + ["-index-ignore-system-modules"]
+    for module in modules where module.type != .system && module.type != .plugin {
+        guard !isCModule(module.name) else { continue }
+        module.swiftSettings = (module.swiftSettings ?? []) + [.unsafeFlags(flags)]
+    }
+}
 
 // SwiftPM recompiles a target only if a direct dependency has changed. But a target also contains
 // the memory layout of types from indirect ones, and would read the wrong fields after an edit. So

@@ -105,18 +105,23 @@ install_packages() {
     done
 }
 
-# use_tools [PACKAGE...]: installs the Python tools and the given packages, and puts the tools on the PATH.
-use_tools() {
-    local tools=$root/.tools list=Tests/Python/requirements.txt
-    install_missing python3 python3-venv "$@"
-    if ! cmp --silent "$list" "$tools/installed"; then
+# use_requirements FILE [PACKAGE...]: installs the Python tools that a file lists and the given packages,
+# and puts the tools on the PATH.
+use_requirements() {
+    local tools=$root/.tools list=$1 installed=$root/.tools/installed-${1##*/}
+    install_missing python3 python3-venv "${@:2}"
+    # One list includes the other.
+    if ! cat Tests/Python/requirements*.txt | cmp --silent - "$installed"; then
         say "Installing with pip, into .tools: $list"
         [[ -x $tools/bin/pip ]] || python3 -m venv "$tools"
         "$tools/bin/pip" install --quiet --disable-pip-version-check --requirement "$list" </dev/null
-        cp "$list" "$tools/installed"
+        cat Tests/Python/requirements*.txt >"$installed"
     fi
     PATH=$tools/bin:$PATH
 }
+
+# use_tools [PACKAGE...]: the same with all Python tools.
+use_tools() { use_requirements Tests/Python/requirements.txt "$@"; }
 
 products=(parley-node parley parley-sim parley-bench)
 
@@ -156,12 +161,32 @@ plan_debug_build() {
     fi
 }
 
-# Builds one program into $quick. That takes a fraction of the time, but the program is slow.
-build_unoptimized() {
-    say "Building $1 (not optimized; the first time takes a few minutes)"
+# build_quick OPTION...: runs `swift build` for $quick, in which only the base is optimized. That takes a
+# fraction of the time, but the programs are slow. SwiftPM never has a terminal here, so its options stay the
+# same and all callers share the objects.
+build_quick() {
     refresh_commit
-    PARLEY_TRY=1 swift build --scratch-path .build-quick -debug-info-format none \
-        --disable-index-store --product "$1" </dev/null
+    PARLEY_QUICK=1 swift build --scratch-path .build-quick -debug-info-format none "$@" </dev/null 2>&1 | show_build
+}
+
+# Prints SwiftPM's output without the remark that it repeats for each module. In a terminal, each step
+# overwrites the previous one.
+show_build() {
+    local line erase=''
+    [[ ! -t 1 ]] || erase=$'\r\e[K'
+    while IFS= read -r line || [[ -n $line ]]; do
+        [[ $line != 'remark: Incremental compilation has been disabled'* ]] || continue
+        if [[ -n $erase && $line =~ ^\[[0-9]+/[0-9]+\] ]]; then
+            printf '%s' "$erase${line:0:79}"
+        else
+            say "$erase$line"
+        fi
+    done
+}
+
+build_quick_program() {
+    say "Building $1 (the quick build; the first time takes a few minutes)"
+    build_quick --product "$1"
 }
 
 # link_program FILE: stands in for the program of that name in the release directory, so that each
@@ -176,11 +201,11 @@ link_program() {
 }
 
 # For the first start: builds the programs that have no optimized version yet.
-build_quickly() {
+link_quick_programs() {
     local product
     for product in "$@"; do
         is_optimized "$product" && continue
-        build_unoptimized "$product"
+        build_quick_program "$product"
         link_program "$quick/$product"
     done
 }
@@ -226,7 +251,7 @@ node_pid() {
     printf '%s' "$pid"
 }
 
-# True if a process runs a program from build_quickly.
+# True if a process runs a program of the quick build.
 is_unoptimized_process() { [[ $(readlink "/proc/$1/exe" 2>/dev/null) == "$root"/.build-quick/* ]]; }
 
 # The ACCESS setting of a running node.

@@ -1,6 +1,6 @@
 """No Celery task is lost while leaders are killed, and none is repeated unless its worker dies.
 
-`make trial KIND=celery` runs this. It depends on leases of a few seconds, so `make test` does not.
+`make trial KIND=celery` runs this. It depends on leases of a few seconds, so it runs alone.
 """
 
 import contextlib

@@ -32,6 +32,8 @@ from parley._cluster import Cluster as LibraryCluster
 from parley._requests import Answer, Request
 from parley.celery import _consumers, _results, _routing
 
+pytestmark = pytest.mark.long
+
 TIMEOUT = 90
 DAY = 86_400
 

@@ -1,6 +1,6 @@
 """One Celery application runs on Parley and on Redis. The table says what it observes on each.
 
-`make test` runs the quick rows. `make trial KIND=celery` runs all, and times the failures.
+`make test-all` runs the quick rows. `make trial KIND=celery` runs all, and times the failures.
 """
 
 import os
@@ -18,6 +18,8 @@ import pytest
 from celery_brokers import Process, Shop
 from celery_tasks import kill
 from cluster import ROOT
+
+pytestmark = pytest.mark.long
 
 LEASE = 6
 #: The outcome of a scenario that does not end. Where it is expected, the wait is shorter.
@@ -201,7 +203,7 @@ class Row(NamedTuple):
     reason: str = ""
 
 
-#: `make test` can overload the machine for longer than the default.
+#: `make test-all` can overload the machine for longer than the default.
 LOADED = {"broker_connection_timeout": 60}
 STARTED = {"task_track_started": True}
 LATE = {"task_acks_late": True}

@@ -23,6 +23,8 @@ from parley import Full, Parley, Unavailable
 from parley._deliveries import Delivery
 from parley.celery import _consumers, _prefetch, _revocations
 
+pytestmark = pytest.mark.long
+
 TIMEOUT = 90
 #: A call that waited for this timeout, instead of the one under test, would not return.
 DAY = 86_400

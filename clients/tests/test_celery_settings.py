@@ -17,6 +17,8 @@ from installing import run
 from parley._arguments import warn_once
 from parley.celery import _settings, _tls
 
+pytestmark = pytest.mark.long
+
 URL = "parley://127.0.0.1:1"
 
 

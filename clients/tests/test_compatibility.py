@@ -14,6 +14,8 @@ import pytest
 from cluster import PROGRAMS, ROOT
 from installing import RELEASE, Installations, extract_release
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def release(tmp_path: Path) -> Path:

@@ -33,6 +33,8 @@ from test_attachments import begin, create_room, user_token
 from cluster import NODES, Cluster, until
 from parley import Parley
 
+pytestmark = pytest.mark.long
+
 Opener = Callable[[Cluster], Console]
 
 

@@ -20,6 +20,8 @@ import pytest
 from cluster import ROOT, Cluster, until
 from driving import DRIVERS, TIMEOUT
 
+pytestmark = pytest.mark.long
+
 #: The "plain" kinds have a handler that is not async.
 BLOCKING, ASYNCIO = ("threads", "gevent"), ("asyncio", "asyncio_plain")
 JAVASCRIPT = ("javascript", "javascript_plain")

@@ -24,6 +24,8 @@ from driving import DRIVERS, TIMEOUT
 from gateway import Gateway, Request, page
 from parley import Full, Parley
 
+pytestmark = pytest.mark.long
+
 WRITES = ["send", "send_many", "send_group", "set", "batch", "commit", "commit_result", "result"]
 CONCURRENCY = 9
 TIME_LIMIT = 4

@@ -16,6 +16,8 @@ from browsers import launch
 
 from cluster import PROGRAMS, ROOT, Cluster, Proxy
 
+pytestmark = pytest.mark.long
+
 CASES = Path(__file__).parent / "javascript"
 
 

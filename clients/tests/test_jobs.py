@@ -11,6 +11,8 @@ from cluster import Cluster, Proxy, until
 from driving import TIMEOUT, Driver, Start
 from gateway import Gateway, Request, page
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def client(start: Start, cluster: Cluster) -> Driver:

@@ -14,6 +14,8 @@ from driving import Driver, Start
 from gateway import Gateway, Request, page
 from parley import AsyncJob, AsyncParley, Parley, ParleyError
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="session")
 def closed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:

@@ -12,6 +12,8 @@ from driving import Start
 from gateway import Gateway, Request, problem
 from parley import AsyncParley
 
+pytestmark = pytest.mark.long
+
 #: The first grant expires before its response, and the second before its confirmation.
 SLOW_STEPS = ["POST 5 wait", "POST 10 wait", "PUT 3600", "POST 20 wait", "PUT 3600"]
 

@@ -2,10 +2,13 @@
 
 import json
 
+import pytest
 from test_command import running
 
 from driving import Start
 from gateway import Gateway, Request, page, problem
+
+pytestmark = pytest.mark.long
 
 JSON, PROBLEM = "application/json", "application/problem+json"
 TUS = {"Tus-Resumable": "1.0.0"}

@@ -17,6 +17,8 @@ from parley import AsyncJob, AsyncParley, Full, Job, Parley
 from parley._deliveries import Delivery
 from parley._order import StartOrder
 
+pytestmark = pytest.mark.long
+
 
 @contextlib.contextmanager
 def silent(address: tuple[str, int]) -> Iterator[None]:

@@ -4,9 +4,13 @@ import itertools
 import json
 import threading
 
+import pytest
+
 from cluster import Cluster, until
 from driving import TIMEOUT, Driver, Start
 from gateway import Gateway, Request, problem
+
+pytestmark = pytest.mark.long
 
 
 def waiting_worker(

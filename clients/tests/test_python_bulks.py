@@ -22,6 +22,8 @@ from parley import (
     Unavailable,
 )
 
+pytestmark = pytest.mark.long
+
 TIMEOUT = 60
 T = TypeVar("T")
 

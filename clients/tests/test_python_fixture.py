@@ -5,9 +5,13 @@ import sysconfig
 import venv
 from pathlib import Path
 
+import pytest
+
 from cluster import PROGRAMS, ROOT
 from gateway import Gateway
 from installing import run
+
+pytestmark = pytest.mark.long
 
 LIBRARY = str(ROOT / "clients/python")
 TESTS = """

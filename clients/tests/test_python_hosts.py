@@ -20,6 +20,8 @@ import pytest
 from cluster import ROOT, Cluster, Proxy, until
 from parley import AsyncParley, Parley
 
+pytestmark = pytest.mark.long
+
 TIMEOUT = 60
 PYTHONPATH = f"{ROOT}/clients/python:{ROOT}/clients/tests/servers"
 GUNICORN = "gunicorn shop_site --bind fd://{socket} --workers 2"

@@ -22,6 +22,8 @@ from parley import OutcomeUnknown, Parley, ParleyError, Unavailable
 from parley._http import Exchange
 from parley._loop import background_loop
 
+pytestmark = pytest.mark.long
+
 TIMEOUT = 60
 
 

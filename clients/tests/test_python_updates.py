@@ -21,6 +21,8 @@ from parley import (
     _rooms,
 )
 
+pytestmark = pytest.mark.long
+
 INTERRUPTED, RESUMED = Event("interrupted", ""), Event("resumed", "")
 
 

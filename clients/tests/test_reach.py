@@ -11,6 +11,8 @@ import pytest
 from cluster import NODES, PROGRAMS, Cluster, Proxy, until
 from driving import Start, hosts
 
+pytestmark = pytest.mark.long
+
 WARNING = "token is sent unencrypted"
 #: The CA has no key usage, which only strict clients mind.
 CERTIFICATES = """

@@ -19,6 +19,8 @@ from cluster import NODES, PROGRAMS, ROOT, Cluster, Proxy
 from gateway import Gateway, overtake_first_job, page, problem
 from ports import free_ports
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def program(swift_scenarios: Path) -> Path:

@@ -6,11 +6,15 @@
 import os
 from collections import Counter
 
+import pytest
+
 from cluster import ROOT, Cluster
 from faults import Trial
 from installing import Installations
 from job_verdict import find_job_violations
 from verdict import find_violations
+
+pytestmark = pytest.mark.long
 
 PROGRAMS = {
     "blocking": ("python", "blocking.py"),

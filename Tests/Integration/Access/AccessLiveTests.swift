@@ -2,6 +2,7 @@ import EdgeCodecs
 import Foundation
 import Glibc
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -110,7 +111,7 @@ extension Live {
         }
 
         @Test(
-            "any user can be revoked, whatever the name",
+            "any user can be revoked, whatever the name", .long,
             arguments: [
                 ("bob ", "bob%20"), ("*", "%2A"), ("spiffe://a/b", "spiffe%3A%2F%2Fa%2Fb"),
             ])
@@ -246,7 +247,8 @@ extension Live {
             #expect((list.data["rooms"] as? [Any])?.count == 0)
         }
 
-        @Test("a chat connection closes when its token expires, or if it never authenticates")
+        @Test(
+            "a chat connection closes when its token expires, or if it never authenticates", .long)
         func expiry() throws {
             let node = cluster.nodes[0]
             let silent = try node.connect()

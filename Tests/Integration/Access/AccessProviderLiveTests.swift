@@ -3,6 +3,7 @@ import Glibc
 import LiveNet
 import Protocols
 import Synchronization
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -76,7 +77,7 @@ extension Live {
             try runToEnd(try program("parley"), arguments, variables)
         }
 
-        @Test("a provider rotates its key under load: no valid token is refused")
+        @Test("a provider rotates its key under load: no valid token is refused", .long)
         func rotation() throws {
             let keys = try ["RS256", "RS256", "ES256", "EdDSA"].enumerated().map {
                 try SigningKey("key\($0)", $1)
@@ -111,7 +112,7 @@ extension Live {
             #expect(count <= 3 * (1 + Int((Deadline.now - begin) / 2_000_000_000)))
         }
 
-        @Test("requests of every kind wait for a new key, and others are served meanwhile")
+        @Test("requests of every kind wait for a new key, and others are served meanwhile", .long)
         func waiting() throws {
             let (old, new) = (try SigningKey("old", "EdDSA"), try SigningKey("new", "EdDSA"))
             let provider = try MockProvider(jwkSet(old))
@@ -161,7 +162,9 @@ extension Live {
             #expect(try chat.wait(for: "room_created").text("room_id") != "")
         }
 
-        @Test("a node starts while its provider is down, and keeps the last good keys in an outage")
+        @Test(
+            "a node starts while its provider is down, and keeps the last good keys in an outage",
+            .long)
         func outage() throws {
             let key = try SigningKey("a", "EdDSA")
             let provider = try MockProvider("<html>")
@@ -237,7 +240,7 @@ extension Live {
             #expect(provider.requests.first?.contains("Authorization: Bearer x.y.z\r\n") == true)
         }
 
-        @Test("revoke rejects names that cannot match, and can spare tokens issued later")
+        @Test("revoke rejects names that cannot match, and can spare tokens issued later", .long)
         func revoking() throws {
             let directory = TemporaryDirectory()
             let key = try SigningKey("a", "EdDSA")
@@ -270,7 +273,7 @@ extension Live {
             #expect(try parley(["access", "show"], variables).text.contains("issued before 2"))
         }
 
-        @Test("a long-running command rereads its token file")
+        @Test("a long-running command rereads its token file", .long)
         func tokenFile() throws {
             let directory = TemporaryDirectory()
             let key = try SigningKey("a", "EdDSA")

@@ -1,5 +1,6 @@
 import EdgeCodecs
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -138,7 +139,7 @@ struct AccessTokenTests {
             "the all-zero key is public")
     }
 
-    @Test("a token that was evicted from the cache is verified again")
+    @Test("a token that was evicted from the cache is verified again", .long)
     func manyTokens() throws {
         let keys = AccessKeys(cluster: cluster)
         let first = token(#""exp":1798100000"#)

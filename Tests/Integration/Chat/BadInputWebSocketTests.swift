@@ -1,6 +1,7 @@
 import EdgeCodecs
 import Glibc
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -254,7 +255,7 @@ extension Live {
             try node.expectService(in: try node.createRoom())
         }
 
-        @Test("an unfinished handshake times out, even if bytes keep trickling in")
+        @Test("an unfinished handshake times out, even if bytes keep trickling in", .long)
         func halfOpenHandshakes() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

@@ -1,13 +1,14 @@
 import Foundation
 import Glibc
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 @testable import LiveNet
 
 extension Live {
-    @Suite("many connections")
+    @Suite("many connections", .long)
     struct Idle {
         @Test("an idle connection costs less than 12 KiB, as measured by parley-bench idle")
         func memory() throws {

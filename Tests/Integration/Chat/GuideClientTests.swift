@@ -1,4 +1,5 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -25,7 +26,8 @@ extension Live {
             for node in cluster.nodes { #expect(node.errors == []) }
         }
 
-        @Test("three federated nodes share their rooms, and two continue when the third dies")
+        @Test(
+            "three federated nodes share their rooms, and two continue when the third dies", .long)
         func federation() throws {
             let directory = TemporaryDirectory()
             let nodes = (1...3).map { NodeProcess($0, in: directory.path) }

@@ -1,10 +1,11 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 
 extension Live {
-    @Suite("the chat client in a terminal")
+    @Suite("the chat client in a terminal", .long)
     struct TerminalScreen {
         private func nodes(_ nodes: [NodeProcess]) -> String {
             nodes.map { "127.0.0.1:\($0.ports.webSocket)" }.joined(separator: ",")

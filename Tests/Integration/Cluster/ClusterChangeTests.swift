@@ -1,13 +1,14 @@
 import EdgeCodecs
 import Foundation
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 
 extension Live {
     /// Operator workflows with `parley cluster`, `parley backup` and `parley restore`.
-    @Suite("membership changes and backups")
+    @Suite("membership changes and backups", .long)
     struct ClusterChange {
         private func parley(
             _ arguments: String, at nodes: [NodeProcess] = [], exits code: Int32 = 0

@@ -1,4 +1,5 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -62,7 +63,7 @@ extension Live {
             try cluster.waitUntilEqual()
         }
 
-        @Test("the next message is acknowledged after kill -9 of the leader")
+        @Test("the next message is acknowledged after kill -9 of the leader", .long)
         func failover() throws {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()

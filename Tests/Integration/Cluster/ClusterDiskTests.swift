@@ -1,10 +1,11 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 
 extension Live {
-    @Suite("hung and full disks")
+    @Suite("hung and full disks", .long)
     struct ClusterDisks {
         @Test("a leader with a hung disk steps down, reports it, and recovers with the disk")
         func hungDisk() throws {

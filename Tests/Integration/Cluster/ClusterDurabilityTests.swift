@@ -1,4 +1,5 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -86,7 +87,7 @@ extension Live {
             try expectRefusal(node, "identity", "missing")
         }
 
-        @Test("a corrupt snapshot is refused, not treated as absent")
+        @Test("a corrupt snapshot is refused, not treated as absent", .long)
         func damagedSnapshot() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -19,7 +20,7 @@ extension Live {
             try cluster.waitUntilEqual()
         }
 
-        @Test("members that list only their peers reconnect after a link times out")
+        @Test("members that list only their peers reconnect after a link times out", .long)
         func cutLinks() throws {
             let cluster = try Cluster(starts: false)
             for node in cluster.nodes {
@@ -39,7 +40,8 @@ extension Live {
             }
         }
 
-        @Test("new nodes with existing images request to join, even when they start together")
+        @Test(
+            "new nodes with existing images request to join, even when they start together", .long)
         func oldImages() throws {
             let cluster = try Cluster()
             let new = cluster.newNodes(2)
@@ -171,7 +173,8 @@ extension Live {
         }
 
         @Test(
-            "a member with a full disk stays up, restarts, and catches up once there is space"
+            "a member with a full disk stays up, restarts, and catches up once there is space",
+            .long
         )
         func diskFull() throws {
             let cluster = try Cluster(3, starts: false)

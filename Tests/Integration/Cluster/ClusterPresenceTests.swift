@@ -1,4 +1,5 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -13,7 +14,8 @@ extension Live {
             return cluster
         }
 
-        @Test("an idle user is notified of its removal and can rejoin on the same connection")
+        @Test(
+            "an idle user is notified of its removal and can rejoin on the same connection", .long)
         func idle() throws {
             let cluster = try Self.singleNode(["INACTIVITY_TIMEOUT": "1", "CLEANUP_INTERVAL": "1"])
             let node = cluster.nodes[0]
@@ -32,7 +34,7 @@ extension Live {
             #expect(node.errors == [])
         }
 
-        @Test("a connection that does not answer pings is closed and leaves its rooms")
+        @Test("a connection that does not answer pings is closed and leaves its rooms", .long)
         func silent() throws {
             let cluster = try Self.singleNode(["PING_INTERVAL": "1", "PING_TIMEOUT": "1"])
             let node = cluster.nodes[0]
@@ -62,7 +64,7 @@ extension Live {
             }
         }
 
-        @Test("broadcasting a thousand departures to 200 users takes little memory")
+        @Test("broadcasting a thousand departures to 200 users takes little memory", .long)
         func crowd() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -85,7 +87,7 @@ extension Live {
             #expect(after - before < 15 << 20, "\(after - before) bytes more")
         }
 
-        @Test("when a node dies, its users leave and a live node takes over its rooms")
+        @Test("when a node dies, its users leave and a live node takes over its rooms", .long)
         func deadNode() throws {
             let cluster = try Cluster()
             let (first, second) = (cluster.nodes[0], cluster.nodes[1])
@@ -109,7 +111,8 @@ extension Live {
         }
 
         @Test(
-            "a rolling restart under load loses and duplicates nothing, and every client catches up"
+            "a rolling restart under load loses and duplicates nothing, and every client catches up",
+            .long
         )
         func rollingRestart() throws {
             let cluster = try Cluster()

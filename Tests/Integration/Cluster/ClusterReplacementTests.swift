@@ -1,13 +1,14 @@
 import EdgeCodecs
 import Foundation
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 
 extension Live {
     /// Members are removed and disks replaced while clients have unfinished uploads.
-    @Suite("membership changes during paused uploads")
+    @Suite("membership changes during paused uploads", .long)
     struct ClusterReplacement {
         /// An upload whose first half is stored on a majority.
         private struct Upload {

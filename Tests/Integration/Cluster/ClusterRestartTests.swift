@@ -1,4 +1,5 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -37,7 +38,7 @@ extension Live {
         }
 
         @Test(
-            "members that are stopped one after another all exit with 0",
+            "members that are stopped one after another all exit with 0", .long,
             arguments: [SIGTERM, SIGINT])
         func stopAll(signal: Int32) throws {
             let cluster = try Cluster()
@@ -78,7 +79,7 @@ extension Live {
             #expect(try follower.history(of: room, through: 501) == sender.received)
         }
 
-        @Test("a follower that is behind the compacted log catches up from a snapshot")
+        @Test("a follower that is behind the compacted log catches up from a snapshot", .long)
         func catchUpBySnapshot() throws {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()

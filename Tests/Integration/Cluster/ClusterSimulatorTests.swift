@@ -1,10 +1,11 @@
 import Foundation
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 
 extension Live {
-    @Suite("the parley-sim executable")
+    @Suite("the parley-sim executable", .long)
     struct ClusterSimulator {
         private func run(jobs: Int, _ options: String...) throws -> [String: Any] {
             let text = try runToEnd(

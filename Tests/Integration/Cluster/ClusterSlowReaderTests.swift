@@ -1,12 +1,13 @@
 import Foundation
 import Glibc
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 
 extension Live {
-    @Suite("slow readers")
+    @Suite("slow readers", .long)
     struct ClusterSlowReader {
         @Test(
             "slow readers are dropped, other clients receive everything, and memory stays bounded")

@@ -1,11 +1,12 @@
 import Glibc
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 
 extension Live {
-    @Suite("entries and snapshots that are only on disk")
+    @Suite("entries and snapshots that are only on disk", .long)
     struct ClusterStorage {
         /// Stores a value of 900 kB under each key.
         private func store(_ keys: Range<Int>, letter: Character, at node: NodeProcess) throws {

@@ -1,6 +1,7 @@
 import Glibc
 import LiveNet
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -14,6 +15,14 @@ private enum OldDirectories {
     /// A federated cluster, with guests in its rooms and with users in rooms of the other cluster.
     static let federated = "1-federated.tgz"
     static let all = names(in: path, prefix: "").filter { $0 != federated }.sorted()
+    /// The format of the previous release, which the changelog names, and all newer ones.
+    static let recent: [String] = {
+        let changelog = String(decoding: contents(of: package + "/CHANGELOG.md"), as: UTF8.self)
+        let release = changelog.firstMatch(of: /\n## [\d.]+\n\n\*\*Cluster version (\d+)/)
+        return all.filter { version(of: $0) >= release.flatMap { Int($0.1) } ?? 0 }
+    }()
+
+    static func version(of file: String) -> Int { Int(file.prefix { $0.isNumber }) ?? 0 }
 
     /// Extracts `node1` and so on into `directory`, and returns the number of nodes.
     static func unpack(_ file: String, into directory: String) throws -> Int {
@@ -33,15 +42,16 @@ private enum OldDirectories {
     }
 
     static func expected(in file: String) -> DirectoryContents {
-        let version = Int(file.prefix { $0.isNumber }) ?? 0
-        return DirectoryContents(version: version)
+        DirectoryContents(version: version(of: file))
     }
 }
 
 extension Live {
     @Suite("data directories of earlier versions")
     struct Directories {
-        @Test("a cluster starts from them with all its data", arguments: OldDirectories.all)
+        @Test(
+            "a cluster starts from them with all its data",
+            arguments: Tier.choose(quick: OldDirectories.recent, all: OldDirectories.all))
         func open(file: String) throws {
             let cluster = try Cluster(file == "1.tgz" ? 3 : 1, starts: false)
             let count = try OldDirectories.unpack(file, into: cluster.directory.path)

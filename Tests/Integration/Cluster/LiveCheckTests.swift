@@ -1,13 +1,14 @@
 import Console
 import Foundation
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 @testable import parley_bench
 
 extension Live {
-    @Suite("three nodes under load and faults")
+    @Suite("three nodes under load and faults", .long)
     struct UnderFaults {
         private func report(_ text: String) throws -> [String: Any] {
             let line = text.split(separator: "\n").first { $0.hasPrefix("{") }

@@ -1,6 +1,7 @@
 import Foundation
 import Glibc
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -31,7 +32,8 @@ extension Live {
         }
 
         @Test(
-            "recordings of three nodes replay to their final digest, across kill -9 of the leader under load"
+            "recordings of three nodes replay to their final digest, across kill -9 of the leader under load",
+            .long
         )
         func leaderKilled() throws {
             let cluster = try recorded(3)
@@ -141,7 +143,7 @@ extension Live {
             #expect(text.contains("the last words"), "\(text)")
         }
 
-        @Test("a recording stops at its size limit, and the node keeps serving")
+        @Test("a recording stops at its size limit, and the node keeps serving", .long)
         func full() throws {
             let cluster = try recorded(1, limit: "1M")
             try cluster.start()
@@ -164,7 +166,8 @@ extension Live {
         }
 
         @Test(
-            "a node that cannot write its recording runs without it", arguments: ["", "/below"])
+            "a node that cannot write its recording runs without it", .long,
+            arguments: ["", "/below"])
         func unwritable(below: String) throws {
             let cluster = try Cluster(1, starts: false)
             let file = cluster.directory.path + "/file"

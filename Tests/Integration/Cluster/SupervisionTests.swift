@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -54,7 +55,7 @@ extension Live {
             #expect(try run("parley-node", ["healthcheck", "--port", "x"]).end == .exited(2))
         }
 
-        @Test("doctor diagnoses a cluster as its nodes fail")
+        @Test("doctor diagnoses a cluster as its nodes fail", .long)
         func doctor() throws {
             let cluster = try Cluster()
             let list = cluster.nodes.map { "127.0.0.1:\($0.ports.http)" }.joined(separator: ",")

@@ -3,6 +3,7 @@ import LiveNet
 import Protocols
 import SimNet
 import Synchronization
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -11,7 +12,7 @@ import Testing
 extension Live {
     /// Real data directories satisfy the disk contract, and the simulated disk can reproduce
     /// everything they do.
-    @Suite("conformance of real disks")
+    @Suite("conformance of real disks", .long)
     struct DiskConformance {
         private static let segment = 2_048
         private let directory = TemporaryDirectory()

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -14,7 +15,7 @@ extension Live {
             return try pair.run(script)
         }
 
-        @Test("real links behave as streams through cuts, stalls, kills and restarts")
+        @Test("real links behave as streams through cuts, stalls, kills and restarts", .long)
         func holds() throws {
             var received = 0
             for seed in 0..<12 as Range<UInt64> {
@@ -27,7 +28,7 @@ extension Live {
             #expect(received > 40)
         }
 
-        @Test("a link reconnects although the log has a wrong address for the peer")
+        @Test("a link reconnects although the log has a wrong address for the peer", .long)
         func wrongAddress() throws {
             let pair = try LinkPair(seed: 1)
             defer { pair.close() }
@@ -43,7 +44,7 @@ extension Live {
         }
 
         @Test(
-            "the simulated link can reproduce the trace of a real one",
+            "the simulated link can reproduce the trace of a real one", .long,
             arguments: [
                 "settle; say 0 1 2; say 1 3; settle",
                 "settle; say 0 10 20; kill 0; start 0; settle",

@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -7,7 +8,7 @@ import Testing
 
 @Suite("Conformance of the simulated disk")
 struct DiskConformanceTests {
-    @Test("random scripts satisfy the contract through kills, power cuts and clean stops")
+    @Test("random scripts satisfy the contract through kills, power cuts and clean stops", .long)
     func holds() throws {
         var kinds = [0, 0, 0]
         var partial = 0
@@ -67,7 +68,8 @@ struct DiskConformanceTests {
         }
     }
 
-    @Test("a simulated disk can reproduce another's trace", arguments: 0..<40 as Range<UInt64>)
+    @Test(
+        "a simulated disk can reproduce another's trace", .long, arguments: 0..<40 as Range<UInt64>)
     func reproducesItself(seed: UInt64) throws {
         var prng = Prng(seed: seed)
         let script = DiskScript.draw(12, power: false, from: &prng)
@@ -77,7 +79,9 @@ struct DiskConformanceTests {
         #expect(index == nil, "\(script): \(trace[index ?? 0])")
     }
 
-    @Test("a killed process may leave snapshots that it never learned of, and no earlier write")
+    @Test(
+        "a killed process may leave snapshots that it never learned of, and no earlier write", .long
+    )
     func snapshotsOvertakeLog() throws {
         var player = DiskPlayer()
         player.began(Boot(1), DurableState())
@@ -97,7 +101,7 @@ struct DiskConformanceTests {
         }
     }
 
-    @Test("an impossible disk trace is reported at its first divergence")
+    @Test("an impossible disk trace is reported at its first divergence", .long)
     func divergence() throws {
         let script = try #require(DiskScript("append 1; settle; append 2; settle"))
         var disk = SimulatedDisk(seed: 1, segmentBytes: 1_024)
@@ -140,7 +144,7 @@ struct DiskConformanceTests {
 @Suite("Conformance of the simulated network")
 struct LinkConformanceTests {
     @Test(
-        "random scripts satisfy the contract, as streams unless the link is lossy",
+        "random scripts satisfy the contract, as streams unless the link is lossy", .long,
         arguments: SimulatedLink.Behavior.allCases)
     func holds(behavior: SimulatedLink.Behavior) throws {
         var received = 0
@@ -185,7 +189,8 @@ struct LinkConformanceTests {
         #expect(broken)
     }
 
-    @Test("a simulated link can reproduce another's trace", arguments: 0..<20 as Range<UInt64>)
+    @Test(
+        "a simulated link can reproduce another's trace", .long, arguments: 0..<20 as Range<UInt64>)
     func reproducesItself(seed: UInt64) throws {
         var prng = Prng(seed: seed)
         let script = LinkScript.draw(8, maxLength: 100, from: &prng)
@@ -195,7 +200,7 @@ struct LinkConformanceTests {
         #expect(index == nil, "\(script): \(trace[index ?? 0])")
     }
 
-    @Test("an impossible link trace is reported at its first divergence")
+    @Test("an impossible link trace is reported at its first divergence", .long)
     func divergence() {
         let trace: [LinkTraceEvent] = [
             .did(.settle), .up(0), .up(1), .did(.say(0, [1, 1])), .sent(0, 1), .sent(0, 2),

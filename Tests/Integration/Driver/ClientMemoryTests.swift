@@ -1,5 +1,6 @@
 import EdgeCodecs
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -52,7 +53,7 @@ extension ChatSocket {
 }
 
 extension Live {
-    @Suite("one client cannot exhaust the memory or the connections of others")
+    @Suite("one client cannot exhaust the memory or the connections of others", .long)
     struct ClientMemory {
         @Test("a caller with too many unfinished requests is disconnected", arguments: [1, 3])
         func unfinished(threads: Int) throws {

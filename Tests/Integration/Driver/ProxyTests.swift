@@ -1,11 +1,12 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 
 extension Live {
     /// Tests `deployment/nginx/parley.conf` with a real nginx.
-    @Suite("nginx in front of the nodes")
+    @Suite("nginx in front of the nodes", .long)
     struct Proxy {
         private let directory = TemporaryDirectory()
         private let port = FreePorts.take(1)[0]

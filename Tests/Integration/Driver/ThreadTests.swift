@@ -2,6 +2,7 @@ import EdgeCodecs
 import Foundation
 import Glibc
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -22,7 +23,9 @@ extension Live {
             #expect([1, 2, 3, 4, 9, 64].map(NodeSettings.threads) == [1, 1, 2, 3, 8, 8])
         }
 
-        @Test("all users get the same messages, and /metrics sums all threads", arguments: [1, 4])
+        @Test(
+            "all users get the same messages, and /metrics sums all threads", .long,
+            arguments: [1, 4])
         func room(threads: Int) throws {
             let cluster = try node(threads: threads)
             let node = cluster.nodes[0]
@@ -41,7 +44,7 @@ extension Live {
         }
 
         @Test(
-            "a sender gets the acknowledgement before the broadcast of its message",
+            "a sender gets the acknowledgement before the broadcast of its message", .long,
             arguments: [1, 4])
         func order(threads: Int) throws {
             let cluster = try node(threads: threads)
@@ -69,7 +72,7 @@ extension Live {
         }
 
         @Test(
-            "large unread responses do not pile up between the threads", arguments: [1, 4])
+            "large unread responses do not pile up between the threads", .long, arguments: [1, 4])
         func unreadResponses(threads: Int) throws {
             let cluster = try node(threads: threads)
             let node = cluster.nodes[0]
@@ -91,7 +94,7 @@ extension Live {
             #expect(try sendRequest("GET", node, "/cache/large").status == 200)
         }
 
-        @Test("requests sent before a half-close are all answered", arguments: [1, 4])
+        @Test("requests sent before a half-close are all answered", .long, arguments: [1, 4])
         func halfClosed(threads: Int) throws {
             let cluster = try node(threads: threads)
             for _ in 1...20 {
@@ -104,7 +107,7 @@ extension Live {
             }
         }
 
-        @Test("errors arrive in request order", arguments: [1, 4])
+        @Test("errors arrive in request order", .long, arguments: [1, 4])
         func refusals(threads: Int) throws {
             let cluster = try node(threads: threads)
             let room = try cluster.nodes[0].createRoom()

@@ -1,11 +1,12 @@
 import Glibc
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 
 extension Live {
-    @Suite("unfinished client input")
+    @Suite("unfinished client input", .long)
     struct UnfinishedInput {
         private static let size = 1_000_000
 

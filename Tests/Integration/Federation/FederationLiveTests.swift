@@ -1,6 +1,7 @@
 import Foundation
 import Glibc
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -165,7 +166,7 @@ extension Live {
             close(silent)
         }
 
-        @Test("thousands of pipelined calls on one connection are answered in order")
+        @Test("thousands of pipelined calls on one connection are answered in order", .long)
         func pipelined() throws {
             let directory = TemporaryDirectory()
             let node = NodeProcess(1, in: directory.path)

@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -70,7 +71,9 @@ extension Live {
             }
         }
 
-        @Test("three federated nodes share their rooms, and drop the users of a node that dies")
+        @Test(
+            "three federated nodes share their rooms, and drop the users of a node that dies", .long
+        )
         func threeNodes() throws {
             let directory = TemporaryDirectory()
             let nodes = try nodes(3, in: directory)
@@ -123,7 +126,8 @@ extension Live {
             for node in nodes.dropLast() { try node.terminate() }
         }
 
-        @Test("a cluster that accepts connections and never responds does not slow down chat")
+        @Test(
+            "a cluster that accepts connections and never responds does not slow down chat", .long)
         func hungPeer() throws {
             let directory = TemporaryDirectory()
             let port = FreePorts.take(1)[0]

@@ -1,4 +1,5 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -209,7 +210,7 @@ struct LiveHostTests {
         }
     }
 
-    @Test("a host that has the key but is not among the addresses is refused")
+    @Test("a host that has the key but is not among the addresses is refused", .long)
     func stranger() async throws {
         let group = HostGroup(hosts: 2)
         var alone = group.settings(1)

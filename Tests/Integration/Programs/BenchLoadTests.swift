@@ -1,10 +1,11 @@
 import LiveNet
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 @testable import parley_bench
 
-@Suite("The loads of parley-bench")
+@Suite("The loads of parley-bench", .long)
 struct BenchLoadTests {
     private let endpoint = Endpoint(host: "127.0.0.1", port: FreePorts.take(1)[0])
 
@@ -55,7 +56,7 @@ struct BenchLoadTests {
 extension Live {
     @Suite("The counting load of parley-bench")
     struct CountingLoad {
-        @Test("fan-out counts each delivery of several senders, also if it spans two reads")
+        @Test("fan-out counts each delivery of several senders, also if it spans two reads", .long)
         func fanOut() throws {
             let cluster = try Cluster(1)
             defer { withExtendedLifetime(cluster) {} }

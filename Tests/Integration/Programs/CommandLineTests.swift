@@ -1,4 +1,5 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -24,7 +25,7 @@ extension Live {
             #expect(lines.first?.wholeMatch(of: form) != nil, "\(lines)")
         }
 
-        @Test("a simulation prints a one-line summary, and statistics only with --stats")
+        @Test("a simulation prints a one-line summary, and statistics only with --stats", .long)
         func outcome() throws {
             let plain = try run("parley-sim", ["run", "--seeds", "0..<3", "--for", "20s"])
             #expect(plain.end == .exited(0))
@@ -37,7 +38,7 @@ extension Live {
             }
         }
 
-        @Test("Ctrl-C stops a long simulation, which reports how many seeds passed")
+        @Test("Ctrl-C stops a long simulation, which reports how many seeds passed", .long)
         func interrupted() throws {
             let directory = TemporaryDirectory()
             let output = directory.path + "/output"
@@ -56,7 +57,7 @@ extension Live {
             #expect(text.contains(#/[0-9]+ seeds? passed in /#), "\(text)")
         }
 
-        @Test("--require-all lists the faults and marks that no seed hit")
+        @Test("--require-all lists the faults and marks that no seed hit", .long)
         func unhit() throws {
             let (end, lines) = try run(
                 "parley-sim", ["run", "--mix", "calm", "--seeds", "0..<2", "--require-all", "2"])
@@ -94,7 +95,7 @@ extension Live {
             }
         }
 
-        @Test("shrinking succeeds even if some smaller scenarios are invalid")
+        @Test("shrinking succeeds even if some smaller scenarios are invalid", .long)
         func invalidCandidates() throws {
             let directory = TemporaryDirectory()
             let (path, small) = ("\(directory.path)/a.scenario", "\(directory.path)/b.scenario")

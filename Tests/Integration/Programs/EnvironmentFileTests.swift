@@ -1,5 +1,6 @@
 import Glibc
 import Protocols
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -50,7 +51,7 @@ struct EnvironmentFileTests {
     }
 
     @Test(
-        "random files are read exactly as systemd reads them",
+        "random files are read exactly as systemd reads them", .long,
         .enabled(if: Systemd.installed != nil))
     func likeSystemd() throws {
         let directory = TemporaryDirectory()

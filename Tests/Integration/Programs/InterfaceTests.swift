@@ -1,6 +1,7 @@
 import Foundation
 import Glibc
 import LiveNet
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -87,7 +88,7 @@ extension Live {
             }
         }
 
-        @Test("commands exit with their published codes")
+        @Test("commands exit with their published codes", .long)
         func exitCodes() throws {
             let cluster = try Cluster(1)
             let ports = cluster.nodes[0].ports

@@ -1,11 +1,12 @@
 import Foundation
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 
 extension Live {
     /// Programs outside this repository use `Protocols` and `SimNet` as they were at some commit.
-    @Suite("published libraries")
+    @Suite("published libraries", .long)
     struct PublishedLibraries {
         /// Runs a script in the directory of the build's products.
         private func run(_ script: String) throws -> (end: ProcessEnd, text: String) {

@@ -1,8 +1,9 @@
+import TestTiers
 import Testing
 
 @testable import parley_bench
 
-@Suite("The benchmark of steps")
+@Suite("The benchmark of steps", .long)
 struct StepsBenchTests {
     @Test("every command and query has a row that works")
     func coverage() throws {

@@ -1,4 +1,5 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -192,7 +193,7 @@ extension Live {
             #expect(statuses(in: text) == [200, 404, 200, 200, 200])
         }
 
-        @Test("a flood of requests with unread responses takes bounded memory")
+        @Test("a flood of requests with unread responses takes bounded memory", .long)
         func flood() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -211,7 +212,7 @@ extension Live {
             try node.expectService(in: room)
         }
 
-        @Test("large responses to pipelined requests are produced only as the client reads")
+        @Test("large responses to pipelined requests are produced only as the client reads", .long)
         func largeResponses() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

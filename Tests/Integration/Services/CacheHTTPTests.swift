@@ -1,4 +1,5 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -40,7 +41,7 @@ extension Live {
             }
         }
 
-        @Test("a read at any node sees the latest acknowledged write")
+        @Test("a read at any node sees the latest acknowledged write", .long)
         func coherent() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes

@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -51,7 +52,7 @@ extension Live {
         }
 
         @Test(
-            "every example works as written",
+            "every example works as written", .long,
             arguments: ["Locks", "Queues", "Cache", "Images", "Chat"])
         func page(name: String) throws {
             let cluster = try Cluster()
@@ -64,7 +65,7 @@ extension Live {
             }
         }
 
-        @Test("a command runs while its lock is held, and is stopped when the lock is lost")
+        @Test("a command runs while its lock is held, and is stopped when the lock is lost", .long)
         func lockRun() throws {
             let cluster = try Cluster()
             let (first, output) = try run(
@@ -116,7 +117,7 @@ extension Live {
         }
 
         @Test(
-            "a job waiting for its lock fails over when its node exits",
+            "a job waiting for its lock fails over when its node exits", .long,
             arguments: ["TERM", "KILL"])
         func lockRunFailsOver(signal: String) throws {
             let cluster = try Cluster()

@@ -1,5 +1,6 @@
 import EdgeCodecs
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -61,7 +62,8 @@ extension Live {
         }
 
         @Test(
-            "garbage, a partial frame and a wrong key are refused and logged, and the port keeps serving"
+            "garbage, a partial frame and a wrong key are refused and logged, and the port keeps serving",
+            .long
         )
         func invalidFrames() throws {
             let cluster = try Cluster()
@@ -82,7 +84,7 @@ extension Live {
             #expect(HTTPAnswer(try http.receiveAll(within: 10))?.status == 200)
         }
 
-        @Test("a client that keeps sending requests and never reads takes little memory")
+        @Test("a client that keeps sending requests and never reads takes little memory", .long)
         func neverReads() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -98,7 +100,8 @@ extension Live {
         }
 
         @Test(
-            "a node partitioned by iptables accepts no uploads, and has all images after it rejoins"
+            "a node partitioned by iptables accepts no uploads, and has all images after it rejoins",
+            .long
         )
         func partition() throws {
             let programs = try program("parley-node").split(separator: "/").dropLast()

@@ -1,6 +1,7 @@
 import EdgeCodecs
 import Foundation
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -224,7 +225,7 @@ extension Live {
             withExtendedLifetime(cluster) {}
         }
 
-        @Test("unrelated files in the image directory are left alone")
+        @Test("unrelated files in the image directory are left alone", .long)
         func foreignFiles() throws {
             let cluster = try Cluster(3, starts: false)
             let files = cluster.nodes.map { "\($0.dataDirectory)/images/holiday_1.jpg" }
@@ -270,7 +271,7 @@ extension Live {
             }
         }
 
-        @Test("an upload continues without loss when the coordinator is killed")
+        @Test("an upload continues without loss when the coordinator is killed", .long)
         func killed() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes

@@ -1,4 +1,5 @@
 import Foundation
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -240,7 +241,9 @@ extension Live {
             #expect(detail(try locks(9)).contains("9 do"))
         }
 
-        @Test("every response has a Date header, and a requested wait does not count as latency")
+        @Test(
+            "every response has a Date header, and a requested wait does not count as latency",
+            .long)
         func datesAndTimes() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

@@ -1,4 +1,5 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -90,7 +91,7 @@ extension Live {
             #expect(try sendRequest("POST", leader, "/lock/a?wait=20").status == 200)
         }
 
-        @Test("a job runs even if the first node hangs")
+        @Test("a job runs even if the first node hangs", .long)
         func hangingNode() throws {
             let cluster = try Cluster()
             let hanging = try cluster.follower()
@@ -133,7 +134,7 @@ extension Live {
             #expect(try sendRequest("GET", nodes[2], "/lock/a?consistency=stale&_=1").status == 200)
         }
 
-        @Test("a lease survives the leader's death and expires on time")
+        @Test("a lease survives the leader's death and expires on time", .long)
         func leases() throws {
             let cluster = try Cluster()
             let leader = try cluster.leader()
@@ -148,7 +149,7 @@ extension Live {
             #expect(try sendRequest("POST", others[0], "/lock/a").status == 423)
         }
 
-        @Test("a command is stopped before its lease expires, even if the renewal hangs")
+        @Test("a command is stopped before its lease expires, even if the renewal hangs", .long)
         func endlessRenewal() throws {
             let script = """
                 import http.server, os, subprocess, sys, threading, time

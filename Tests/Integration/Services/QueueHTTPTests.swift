@@ -1,4 +1,5 @@
 import EdgeCodecs
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -53,7 +54,9 @@ extension Live {
             #expect(String(decoding: routes.body, as: UTF8.self).contains("/queue/{name}/ack:"))
         }
 
-        @Test("across a leader's death, a schedule has one job per due time and groups keep order")
+        @Test(
+            "across a leader's death, a schedule has one job per due time and groups keep order",
+            .long)
         func schedulesAndGroups() throws {
             let cluster = try Cluster()
             let leader = try cluster.leader()
@@ -102,7 +105,7 @@ extension Live {
             #expect(dueTimes - times.count == last.json["skipped"] as? Int)
         }
 
-        @Test("a waiting consumer gets 504 when its node has no leader")
+        @Test("a waiting consumer gets 504 when its node has no leader", .long)
         func leaderless() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes

@@ -1,11 +1,12 @@
 import Glibc
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
 
 extension Live {
     /// Reads the copies of the queues in a real Redis, as another program would.
-    @Suite("queue copies in Redis")
+    @Suite("queue copies in Redis", .long)
     struct RedisCopy {
         private let directory = TemporaryDirectory()
         private let port = FreePorts.take(1)[0]
@@ -46,7 +47,7 @@ extension Live {
             "each queue is copied to a list, even after Redis and a node are killed",
             .enabled(
                 if: access("/usr/bin/redis-server", X_OK) == 0,
-                "redis-server is not installed: make test installs it"))
+                "redis-server is not installed: make test-all installs it"))
         func follows() throws {
             let cluster = try Cluster(starts: false)
             for node in cluster.nodes {

@@ -1,3 +1,4 @@
+import TestTiers
 import Testing
 
 @testable import IntegrationSupport
@@ -52,7 +53,7 @@ extension Live {
             #expect(tags == [#"ETag: "1""#, #"ETag: "2""#, #"ETag: "2""#])
         }
 
-        @Test("without a majority the response is 503 with Retry-After")
+        @Test("without a majority the response is 503 with Retry-After", .long)
         func unavailable() throws {
             let cluster = try Cluster()
             let node = cluster.nodes[0]

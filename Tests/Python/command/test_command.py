@@ -21,6 +21,8 @@ from cluster import PROGRAMS, Cluster, until
 from driving import hosts
 from gateway import Gateway, Request, page
 
+pytestmark = pytest.mark.long
+
 
 @contextlib.contextmanager
 def running(nodes: str, *words: str, **variables: str) -> Iterator[subprocess.Popen[str]]:

@@ -20,6 +20,8 @@ from cluster import PROGRAMS, Cluster
 from gateway import Gateway, Request, page, problem
 from parley import Parley
 
+pytestmark = pytest.mark.long
+
 ODD_TEXT = 'a "quoted"\ttab,\nline\r \\ 漢 \u2028'
 
 

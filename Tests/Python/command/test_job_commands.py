@@ -6,6 +6,7 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from urllib.parse import quote
 
+import pytest
 from test_command import parley, running
 
 from cluster import Cluster, until
@@ -93,6 +94,7 @@ def test_a_schedule_takes_text_from_files(cluster: Cluster, name: str) -> None:
     assert stored["data"] == {"n": 1}
 
 
+@pytest.mark.long
 def test_doctor_notices_differing_and_missing_zones(own_cluster: Cluster, tmp_path: Path) -> None:
     for zone, source in [("Etc/UTC", "Etc/UTC"), ("America/Lima", "Asia/Tokyo")]:
         (tmp_path / "2" / zone).parent.mkdir(parents=True)

@@ -15,6 +15,8 @@ from test_disks import mounted
 from cluster import NODES, PROGRAMS, until
 from ports import DEFAULT_PORTS, free_offset
 
+pytestmark = pytest.mark.long
+
 
 class Project:
     def __init__(self, directory: Path) -> None:

@@ -12,6 +12,8 @@ from installing import run
 from parley import Parley, Unavailable
 from ports import free_ports
 
+pytestmark = pytest.mark.long
+
 NGINX = Path("/usr/sbin/nginx")
 
 

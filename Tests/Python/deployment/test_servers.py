@@ -34,6 +34,8 @@ from operating import (
 
 from cluster import NODES, until
 
+pytestmark = pytest.mark.long
+
 COMPANY_CA = """openssl req -x509 -nodes -newkey rsa:2048 -subj /CN=company -days 900 \\
     -addext keyUsage=keyCertSign -keyout company.key -out company.crt
 """

@@ -25,7 +25,7 @@ from operating import (
 
 from cluster import NODES, until
 
-pytestmark = slow
+pytestmark = [slow, pytest.mark.long]
 
 
 @pytest.fixture(scope="module")

@@ -30,7 +30,7 @@ from operating import (
 
 from cluster import NODES, until
 
-pytestmark = slow
+pytestmark = [slow, pytest.mark.long]
 
 
 @pytest.fixture(scope="module")

@@ -2,10 +2,13 @@
 
 import re
 
+import pytest
 from documents import blocks, commands, inline_code
 from operating import PAGES, needs_systemd, remedies, scripts
 
 from cluster import ROOT
+
+pytestmark = pytest.mark.long
 
 #: Code in prose is a command if it begins with one of these, and has arguments.
 PROGRAM = r"(parley\S*|init|install|renew|sudo|ssh|curl|\w+ctl|iostat|ulimit|docker|\./\S+) "
@@ -20,7 +23,7 @@ ELSEWHERE = (
 
 
 def test_each_block_of_commands_belongs_to_a_test() -> None:
-    """An early warning for `make test`, which skips most of those tests."""
+    """An early warning for `make test-all`, which skips most of those tests."""
     tests = "".join(
         path.read_text() for path in ROOT.glob("Tests/Python/deployment/test_servers*.py")
     )

@@ -18,6 +18,8 @@ from playwright.sync_api import expect
 
 from cluster import PROGRAMS, ROOT, until
 
+pytestmark = pytest.mark.long
+
 #: A field of a JSON object with its value, also in a transcript that leaves parts out.
 FIELD = re.compile(r'"(\w+)":\s*(?:"([^"]*)"|([\w.]*))')
 TUTORIAL = "docs/Tutorial.md"

@@ -20,6 +20,8 @@ from cluster import ROOT, Cluster, until
 from parley import Parley, Unavailable
 from ports import free_ports
 
+pytestmark = pytest.mark.long
+
 LIBRARY = str(ROOT / "clients/python")
 
 TIMEOUT = 90

@@ -20,6 +20,8 @@ from playwright.sync_api import expect
 from cluster import NODES, Cluster, until
 from parley import Conflict, Parley, ParleyError
 
+pytestmark = pytest.mark.long
+
 Load = Callable[..., Any]
 
 

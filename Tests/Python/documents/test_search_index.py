@@ -18,8 +18,12 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Self
 
+import pytest
+
 from cluster import PROGRAMS, ROOT, Cluster, until
 from parley import AsyncParley, Message
+
+pytestmark = pytest.mark.long
 
 EXAMPLE = ROOT / "examples/team-chat"
 ROOMS = int(os.environ.get("TRIAL_ROOMS") or 50)

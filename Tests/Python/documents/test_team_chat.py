@@ -18,6 +18,8 @@ from cluster import NODES, Cluster, until
 from parley import Chat, Parley, ParleyError
 from ports import free_ports
 
+pytestmark = pytest.mark.long
+
 PASSWORD = "correct horse"
 DELETED = "This message was deleted."
 

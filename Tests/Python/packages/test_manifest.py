@@ -11,6 +11,8 @@ import pytest
 from cluster import ROOT
 from installing import run
 
+pytestmark = pytest.mark.long
+
 
 def test_an_edit_recompiles_the_modules_that_use_it_indirectly(tmp_path: Path) -> None:
     command = ["swift", "package", "--scratch-path", str(tmp_path), "dump-package"]
@@ -45,7 +47,7 @@ def test_a_build_has_a_terminal_if_the_previous_one_had(tmp_path: Path, had_term
     assert plan_after(build, not had_terminal) == before
 
 
-@pytest.mark.parametrize("build", ["build_release", "build_unoptimized"])
+@pytest.mark.parametrize("build", ["build_release", "build_quick_program"])
 def test_a_build_that_skips_the_plugin_updates_the_commit(tmp_path: Path, build: str) -> None:
     shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
     shutil.copy(ROOT / "VERSION", tmp_path)

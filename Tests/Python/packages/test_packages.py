@@ -11,6 +11,8 @@ import pytest
 from cluster import PROGRAMS, ROOT, Cluster, until
 from installing import VERSION, Installations, run
 
+pytestmark = pytest.mark.long
+
 ORIGINS = pytest.mark.parametrize(
     "origin", ["archive", pytest.param("git", marks=pytest.mark.release)]
 )

@@ -88,6 +88,7 @@ def test_make_up_starts_a_closed_cluster_that_stays_closed(checkout: Checkout) -
     assert checkout.status_without_token(2) == 200
 
 
+@pytest.mark.long
 def test_make_up_lifts_the_limits_of_a_new_cluster_only(checkout: Checkout) -> None:
     def limits(variables: str = "") -> list[str]:
         checkout.shell(f"make down up DOWN_SECONDS=0 {variables}")
@@ -101,6 +102,7 @@ def test_make_up_lifts_the_limits_of_a_new_cluster_only(checkout: Checkout) -> N
     assert limits() == []
 
 
+@pytest.mark.long
 def test_make_down_needs_no_build(checkout: Checkout) -> None:
     down = "env -u PROGRAMS make down DOWN_SECONDS=120"
     assert "No nodes" in checkout.shell(down)

@@ -8,6 +8,8 @@ import pytest
 
 from cluster import ROOT
 
+pytestmark = pytest.mark.long
+
 #: A file, a part of it, its replacement, and what the report must name; None if it is compatible.
 CHANGES = {
     "python": [

@@ -5,6 +5,8 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from cluster import NODES, Cluster, until
 from ports import free_ports
 from test_history import (
@@ -20,6 +22,8 @@ from test_history import (
     settled,
     wait_for_purge,
 )
+
+pytestmark = pytest.mark.long
 
 JOB_BYTES = 20_000
 #: Three times STATE_LIMIT.

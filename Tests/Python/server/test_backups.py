@@ -25,6 +25,8 @@ from test_history import (
     wait_for_purge,
 )
 
+pytestmark = pytest.mark.long
+
 METRIC = "backup_last_success_timestamp_seconds"
 IMAGE = b"GIF89a <the image>"
 CHUNK, ENTRIES, IMAGE_HEADER, END, BLOCK = range(1, 6)

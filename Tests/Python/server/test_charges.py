@@ -24,6 +24,8 @@ from websockets.uri import parse_uri
 
 from cluster import Cluster, until
 
+pytestmark = pytest.mark.long
+
 ROOMS, WATCHERS = (19_000, 2_000) if FULL_SIZE else (50, 40)
 SETTINGS = {"ACCESS": "closed", "ROOM_LIMIT": "0", "STATE_LIMIT": "256M" if FULL_SIZE else "8M"}
 

@@ -11,6 +11,8 @@ from cluster import NODES, PROGRAMS, Cluster, until
 from test_backlog import receive, send, snapshot
 from test_history import SETTINGS, Room, metric, packs, parley, restart, settled, wait_for_packs
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def nodes(tmp_path: Path) -> Iterator[Cluster]:

@@ -20,6 +20,8 @@ from test_isolation import FULL_SIZE, Caller, token
 
 from cluster import NODES, PROGRAMS, Cluster, until
 
+pytestmark = pytest.mark.long
+
 #: The data that fits on the smallest disk must exceed the margin and headroom of the largest.
 MEGABYTES = (160, 64, 96) if FULL_SIZE else (24, 8, 12)
 PADDING = "x" * (150_000 if FULL_SIZE else 30_000)

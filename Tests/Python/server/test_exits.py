@@ -17,6 +17,8 @@ import pytest
 from cluster import NODES, PROGRAMS, Cluster, until
 from ports import free_ports
 
+pytestmark = pytest.mark.long
+
 #: What Swift emits for a failed precondition, and a jump to itself.
 INSTRUCTIONS = {
     "x86_64": {"trap": "0f0b", "hang": "ebfe"},

@@ -17,6 +17,8 @@ from openapi import JSON, Object, Route, routes
 
 from cluster import Cluster
 
+pytestmark = pytest.mark.long
+
 FORM = "application/x-www-form-urlencoded"
 #: The headers that may also be members of the body.
 MOVABLE_HEADERS = ["If-Match", "If-None-Match", "Lock-Token", "Idempotency-Key"]

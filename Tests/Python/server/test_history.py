@@ -11,6 +11,8 @@ from websockets.sync.client import connect
 
 from cluster import NODES, PROGRAMS, Cluster, chat_request, until
 
+pytestmark = pytest.mark.long
+
 STATE_LIMIT = 2 << 20
 MESSAGE_BYTES = 5_000
 SETTINGS = {"STATE_LIMIT": str(STATE_LIMIT), "HISTORY_COUNT": "0", "HISTORY_BYTES": "0"}

@@ -165,6 +165,7 @@ def test_a_new_position_reaches_only_the_connections_that_asked(
         assert json.loads(old.recv(30))["type"] == "pong"
 
 
+@pytest.mark.long
 def test_the_inbox_and_changes_read_evicted_messages(tmp_path: Path) -> None:
     """The messages are twice as large as STATE_LIMIT."""
     with Cluster(tmp_path / "cluster", STATE_LIMIT=str(1 << 20)) as nodes:

@@ -25,6 +25,8 @@ from websockets.sync.client import connect
 
 from cluster import NODES, PROGRAMS, ROOT, Cluster, served, until
 
+pytestmark = pytest.mark.long
+
 FULL_SIZE = bool(os.environ.get("FULL_SIZE"))
 SETTINGS = {"STATE_LIMIT": "256M", "RATE_LIMIT": "1000"} if FULL_SIZE else {"STATE_LIMIT": "8M"}
 

@@ -12,6 +12,8 @@ from test_work import operation
 from cluster import NODES, PROGRAMS, Cluster, served, until
 from test_history import SETTINGS, Room, settled, wait_for_packs
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def nodes(tmp_path: Path) -> Iterator[Cluster]:

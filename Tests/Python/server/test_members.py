@@ -10,6 +10,8 @@ import pytest
 
 from cluster import NODES, PROGRAMS, Cluster, until
 
+pytestmark = pytest.mark.long
+
 
 def parley(nodes: Cluster, *arguments: str) -> subprocess.CompletedProcess[str]:
     command = [str(PROGRAMS / "parley"), *arguments]

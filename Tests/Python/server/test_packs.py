@@ -9,6 +9,8 @@ import pytest
 from cluster import Cluster, until
 from test_history import SETTINGS, Room, metric, packs, settled, wait_for_packs, wait_for_purge
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def nodes(tmp_path: Path) -> Iterator[Cluster]:

@@ -20,6 +20,8 @@ from test_history import (
     wait_for_purge,
 )
 
+pytestmark = pytest.mark.long
+
 MEGABYTES = 24
 #: These messages take 60 % of the disk.
 COUNT = (MEGABYTES << 20) * 6 // 10 // MESSAGE_BYTES

@@ -10,6 +10,8 @@ from test_disks import mounted
 from cluster import NODES, Cluster, until
 from test_history import MESSAGE_BYTES, SETTINGS, STATE_LIMIT, Room, bulk, metric
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize("is_lagging", [False, True])
 def test_a_user_is_erased_from_every_block_of_full_disks(tmp_path: Path, is_lagging: bool) -> None:

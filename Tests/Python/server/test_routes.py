@@ -12,6 +12,8 @@ from openapi import DESCRIPTION, description, routes
 
 from cluster import ROOT, Cluster, until
 
+pytestmark = pytest.mark.long
+
 
 def test_the_openapi_copy_matches_the_node(cluster: Cluster) -> None:
     assert cluster.call("GET", "/openapi.yaml").decode() == DESCRIPTION.read_text(), "make format"

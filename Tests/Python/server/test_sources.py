@@ -5,6 +5,8 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 from urllib.parse import quote
 
+import pytest
+
 from cluster import NODES, Cluster, until
 
 
@@ -129,6 +131,7 @@ def test_a_key_names_one_job_and_its_successor(cluster: Cluster, name: str) -> N
         assert cluster.request("POST", f"/queue/{name}?{query}", {})[0] == 400
 
 
+@pytest.mark.long
 def test_downtime_does_not_postpone_an_absolute_time(own_cluster: Cluster) -> None:
     cluster, at = own_cluster, datetime.now(UTC) + timedelta(seconds=8)
     cluster.call("POST", "/queue/q?key=relative&delay=8", {})

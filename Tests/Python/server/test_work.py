@@ -17,6 +17,8 @@ from test_isolation import FULL_SIZE, Caller, token
 
 from cluster import NODES, Cluster, until
 
+pytestmark = pytest.mark.long
+
 JOBS, BATCHES, CONNECTIONS, SECONDS = (60_000, 256, 16, 10) if FULL_SIZE else (800, 8, 1, 1)
 
 

@@ -23,7 +23,17 @@ from websockets.sync.client import ClientConnection, connect
 from ports import free_ports
 
 ROOT = Path(__file__).resolve().parents[3]
-PROGRAMS = Path(os.environ.get("PROGRAMS") or ROOT / ".build/debug").resolve()
+
+
+def _latest_build() -> Path:
+    """The optimized or the quick build: of those that are complete, the one with the newer node."""
+    builds = [ROOT / build / "debug" for build in [".build", ".build-quick"]]
+    complete = [each for each in builds if (each / "parley-bench").exists()] or builds
+    nodes = [each / "parley-node" for each in complete]
+    return max(nodes, key=lambda node: node.stat().st_mtime if node.exists() else 0).parent
+
+
+PROGRAMS = Path(os.environ.get("PROGRAMS") or _latest_build()).resolve()
 NODES = (1, 2, 3)
 T = TypeVar("T")
 R = TypeVar("R", bound=tuple[Any, ...])

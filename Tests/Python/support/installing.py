@@ -1,7 +1,7 @@
 """Installs the libraries into empty folders as their READMEs say: from archives, or from git.
 
-`python installing.py DIRECTORY` does that in advance. It needs no node, so `make test` runs it
-during the build.
+`python installing.py DIRECTORY` does that in advance. It needs no node, so `make test-all` runs
+it during the build.
 """
 
 import contextlib

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 import openapi
 import pytest
 
-from cluster import ROOT, Cluster
+from cluster import PROGRAMS, ROOT, Cluster
 from driving import DRIVERS, Driver, Start
 from gateway import Gateway
 from installing import Installations
@@ -136,6 +136,9 @@ def swift_scenarios(installations: Installations) -> Path:
     """The program in clients/tests/swift. SWIFT_SCENARIOS names one that is already built."""
     if built := os.environ.get("SWIFT_SCENARIOS"):
         return Path(built).resolve()
+    # The quick build has it.
+    if (program := PROGRAMS / "client-scenarios").exists():
+        return program
     return installations.swift_scenarios()
 
 

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyCore
@@ -78,7 +79,7 @@ struct IdempotencyKeysTests {
         #expect(services.state(of: IdempotencyKeys.self)?.count == 1)
     }
 
-    @Test("the last tenth of the keys is reserved for callers that hold few")
+    @Test("the last tenth of the keys is reserved for callers that hold few", .long)
     func reserve() {
         var state = ReplicatedState()
         let greedy = "https://id/50%:x"

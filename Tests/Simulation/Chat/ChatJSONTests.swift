@@ -1,5 +1,6 @@
 import EdgeCodecs
 import Protocols
+import TestTiers
 import Testing
 
 @testable import SimulationSupport
@@ -556,7 +557,7 @@ struct ChatJSONTests {
         }
     }
 
-    @Test("garbage and corrupted messages get an error response and never trap")
+    @Test("garbage and corrupted messages get an error response and never trap", .long)
     func garbage() {
         var prng = Prng(seed: 3)
         var texts = everyMessage.map { Array(text($0).utf8) }

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import SimulationSupport
@@ -177,7 +178,8 @@ struct RoomsTests {
     }
 
     @Test(
-        "a room remembers over 10,000 message IDs from version 7 on", arguments: [6, 7] as [UInt32])
+        "a room remembers over 10,000 message IDs from version 7 on", .long,
+        arguments: [6, 7] as [UInt32])
     func manyKeys(version: UInt32) {
         var (driver, session) = driver()
         driver.setClusterVersion(version)

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyChat
@@ -33,7 +34,7 @@ struct StoredChangeTests {
 
     @Test(
         "changes survive splits, trimming, eviction, snapshots and an upgrade",
-        arguments: 0..<4 as Range<UInt64>)
+        arguments: 0..<Tier.choose(quick: 1, all: 4) as Range<UInt64>)
     func randomChanges(seed: UInt64) throws {
         var (prng, resident) = (Prng(seed: seed), EvictingReplica(version: version - 1, count: 40))
         var evicting = resident

@@ -1,5 +1,6 @@
 import EdgeCodecs
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyXMLRPC
@@ -193,7 +194,7 @@ struct XMLRPCTests {
         #expect(refusal(text, limits: RPCLimits(maximumValues: 1)) == .tooManyValues)
     }
 
-    @Test("mutated documents are refused or parsed, and the parsed ones round-trip")
+    @Test("mutated documents are refused or parsed, and the parsed ones round-trip", .long)
     func mutations() throws {
         let call = RPCCall(
             "receive_message_broadcast",

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyChat
@@ -171,7 +172,8 @@ struct FederationTests {
         #expect(net.marks.contains(.federationCallTimedOut))
     }
 
-    @Test("a cluster that misses two heartbeats is away: its users leave, and return with it")
+    @Test(
+        "a cluster that misses two heartbeats is away: its users leave, and return with it", .long)
     func failure() {
         var net = FederationNet.ready([1, 1])
         let (tea, ann, bob) = net.shareRoom()
@@ -228,7 +230,7 @@ struct FederationTests {
         #expect(!net.state(0).members(of: tea).contains("bob"))
     }
 
-    @Test("users that the host removed in a one-way partition are rejoined")
+    @Test("users that the host removed in a one-way partition are rejoined", .long)
     func oneSidedFailure() {
         var net = FederationNet.ready([1, 1])
         let (tea, ann, bob) = net.shareRoom()
@@ -376,7 +378,7 @@ struct FederationTests {
         #expect(net.state(1).lastSequence(in: tea) == 3)
     }
 
-    @Test("catching up after a long outage takes several answers")
+    @Test("catching up after a long outage takes several answers", .long)
     func catchUp() {
         var net = FederationNet.ready([1, 1])
         let (tea, ann, bob) = net.shareRoom()

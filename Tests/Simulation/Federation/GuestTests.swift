@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyChat
@@ -21,7 +22,7 @@ struct GuestTests {
         return (net, room, ann, bob)
     }
 
-    @Test("a guest whose room filled up during a partition is closed and cannot rejoin")
+    @Test("a guest whose room filled up during a partition is closed and cannot rejoin", .long)
     func roomFilled() {
         var (net, tea, ann, bob) = ready(memberLimit: 2)
         net.lostCalls = [(0, 1), (1, 0)]
@@ -61,7 +62,9 @@ struct GuestTests {
         #expect(net.state(0).members(of: tea) == ["dan"])
     }
 
-    @Test("a member event from before a cluster was away does not undo its new list of members")
+    @Test(
+        "a member event from before a cluster was away does not undo its new list of members", .long
+    )
     func delayedMemberEvent() throws {
         var (net, tea, ann, _) = ready()
         net.lostCalls = [(0, 1), (1, 0)]

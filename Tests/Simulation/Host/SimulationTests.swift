@@ -1,3 +1,4 @@
+import TestTiers
 import Testing
 
 @testable import SimHost
@@ -377,7 +378,7 @@ private struct Sleeper: HostMachine {
     }
 
     @Test(
-        "a machine that breaks the host's contract fails the run",
+        "a machine that breaks the host's contract fails the run", .long,
         arguments: [
             (3, "does not exist"), (4, "not a peer"), (5, "deadline of node"), (6, "cannot start"),
             (7, "no more"), (8, "atomically"), (9, "longer than 255"),

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyImageAgent
@@ -90,7 +91,7 @@ private struct SearchState {
 
 @Suite("Bully: exhaustive search")
 struct BullySearchTests {
-    @Test("from every reachable state, three nodes agree on the highest once faults stop")
+    @Test("from every reachable state, three nodes agree on the highest once faults stop", .long)
     func everyOrder() {
         var seen: Set<[UInt32]> = []
         var frontier = [SearchState()]

@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import ParleyImageAgent
@@ -144,7 +145,7 @@ struct ImagesTests {
         #expect(net.marks.contains(.imageRotten))
     }
 
-    @Test("a node that starts without its files soon fetches all images")
+    @Test("a node that starts without its files soon fetches all images", .long)
     func emptied() {
         var net = ready()
         let ids = (0..<40).map { "image-\($0)" }
@@ -284,7 +285,7 @@ struct ImagesTests {
         )
     }
 
-    @Test("a fetch interrupted by a full disk resumes when there is space")
+    @Test("a fetch interrupted by a full disk resumes when there is space", .long)
     func fetchesAgain() {
         // It fetches 100 bytes at a time.
         var net = ready(imageBytes: 400)

@@ -1,4 +1,5 @@
 import ParleyServiceKit
+import TestTiers
 import Testing
 
 @Suite("PackedMap")
@@ -32,7 +33,8 @@ struct PackedMapTests {
     }
 
     @Test(
-        "random changes match a dictionary, and leave copies alone", arguments: [8, 300, 1_500],
+        "random changes match a dictionary, and leave copies alone", .long,
+        arguments: [8, 300, 1_500],
         [false, true])
     func matchesModel(maxBytes: Int, isTiny: Bool) {
         var prng = Prng(seed: UInt64(maxBytes))

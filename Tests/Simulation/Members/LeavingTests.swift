@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimWorld
@@ -138,6 +139,7 @@ struct LeavingTests {
 
     @Test(
         "a member with the last copy of an upload has a minute to return before it is removed",
+        .long,
         arguments: [true, false])
     func lastCopy(returns: Bool) {
         var net = NodeNet.newest()

@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimulationSupport
@@ -73,7 +74,8 @@ struct RecoveryMistakeTests {
     // MARK: A copied directory
 
     @Test(
-        "a copy of a member withdraws, and the original returns", arguments: [1, 2], [false, true])
+        "a copy of a member withdraws, and the original returns", .long, arguments: [1, 2],
+        [false, true])
     func clone(laterBoots: Int, needsSnapshot: Bool) {
         var net = NodeNet.newest {
             if needsSnapshot { ($0.limits.snapshotLogBytes, $0.raft.trailingBytes) = (64, 0) }

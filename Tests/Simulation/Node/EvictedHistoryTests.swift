@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimulationSupport
@@ -31,7 +32,7 @@ struct EvictedHistoryTests {
         #expect(evicting.messages == resident.messages)
     }
 
-    @Test("seeded runs pass, and evict, load, fetch and repair blocks")
+    @Test("seeded runs pass, and evict, load, fetch and repair blocks", .long)
     func seededRuns() throws {
         var scenario = try Scenario.parse(
             """

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyCore
@@ -30,7 +31,7 @@ struct InfallibleBatchTests {
         return all[prng.int(in: 0..<all.count)]
     }
 
-    @Test("a command classified as infallible succeeds, whatever precedes it in the batch")
+    @Test("a command classified as infallible succeeds, whatever precedes it in the batch", .long)
     func infallibleCommandsSucceed() {
         var infallibleCount = 0
         for seed in 1...3_000 as ClosedRange<UInt64> {

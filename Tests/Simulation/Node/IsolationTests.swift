@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyCore
@@ -170,7 +171,7 @@ struct IsolationTests {
         #expect(try cluster.takeJob("q")?.count == 1)
     }
 
-    @Test("the caller that fills the state is refused and identified, and others continue")
+    @Test("the caller that fills the state is refused and identified, and others continue", .long)
     func reserve() throws {
         var cluster = ClosedNet(stateBytes: 1 << 20)
         #expect((85...93).contains(cluster.fill("hoard", as: "ann")))
@@ -198,7 +199,7 @@ struct IsolationTests {
     }
 
     @Test(
-        "concurrent requests do not overrun the reserve",
+        "concurrent requests do not overrun the reserve", .long,
         arguments: [10_000, 300_000, 400_000])
     func burst(size: Int) throws {
         var cluster = ClosedNet(stateBytes: 1 << 20)

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyCore
@@ -393,7 +394,7 @@ struct NodeChatTests {
         #expect(net.marks.contains(.slowReaderDropped))
     }
 
-    @Test("a long history is sent in bounded batches, driven only by ticks")
+    @Test("a long history is sent in bounded batches, driven only by ticks", .long)
     func longHistory() {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -508,7 +509,7 @@ struct NodeChatTests {
         #expect(net.marks.contains(.fanOutGapClosed))
     }
 
-    @Test("a node keeps serving while it encodes or restores a snapshot incrementally")
+    @Test("a node keeps serving while it encodes or restores a snapshot incrementally", .long)
     func snapshotInParts() throws {
         var net = NodeNet.ready {
             $0.raft.trailingBytes = 0

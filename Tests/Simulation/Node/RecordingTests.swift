@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyCore
@@ -166,7 +167,7 @@ struct RecordingTests {
         #expect(decode([1, 200]) == .failure(.malformed))
     }
 
-    @Test("mutated bytes decode to an event or an error, and never trap")
+    @Test("mutated bytes decode to an event or an error, and never trap", .long)
     func garbage() {
         var prng = Prng(seed: 8)
         let valid = RecordingTests.events.map { $0.encoded() }.filter { $0.count < 2_000 }
@@ -393,7 +394,7 @@ struct RecordingTests {
         }
     }
 
-    @Test("a flipped bit anywhere is detected")
+    @Test("a flipped bit anywhere is detected", .long)
     func damage() throws {
         let complete = RecordedNet.played.recording(0)
         var prng = Prng(seed: 3)

@@ -1,5 +1,6 @@
 import EdgeCodecs
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyNode
@@ -124,7 +125,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "each limit is reached, with its error and a message of its own",
+        "each limit is reached, with its error and a message of its own", .long,
         arguments: Limit.allCases.filter { !(live + answered.map(\.0)).contains($0) })
     func reached(limit: Limit) throws {
         let fixture = try #require(exceedCapacity(limit) ?? exceedService(limit))

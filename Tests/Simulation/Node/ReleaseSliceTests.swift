@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyChat
@@ -97,7 +98,7 @@ struct ReleaseSliceTests {
         #expect(fixture.driver.state.members(of: roomID(1)).isEmpty)
     }
 
-    @Test("a closed connection loses all of its memberships and waits")
+    @Test("a closed connection loses all of its memberships and waits", .long)
     func disconnect() throws {
         var host = try SingleNode(.open, NodeLimits(), seed: 1)
         let client = try host.connect()

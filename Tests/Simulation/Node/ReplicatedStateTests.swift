@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyChat
@@ -7,7 +8,9 @@ import Testing
 
 @Suite("Replicated state")
 struct ReplicatedStateTests {
-    @Test("replicas that apply the same entries are equal; no payload traps", arguments: 1...20)
+    @Test(
+        "replicas that apply the same entries are equal; no payload traps",
+        arguments: 1...Tier.choose(quick: 1, all: 20))
     func determinism(seed: UInt64) {
         var log = RandomLog(seed: seed)
         var one = ReplicatedState(limits: tightLimits(), checkpointEntries: 16)

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyCore
@@ -6,7 +7,9 @@ import Testing
 
 @Suite("State snapshots")
 struct StateSnapshotTests {
-    @Test("a restored state equals the original, also after further entries", arguments: 1...20)
+    @Test(
+        "a restored state equals the original, also after further entries",
+        arguments: 1...Tier.choose(quick: 1, all: 20))
     func midway(seed: UInt64) throws {
         var log = RandomLog(seed: seed)
         let limits = tightLimits()
@@ -144,7 +147,9 @@ struct StateSnapshotTests {
         }
     }
 
-    @Test("mutated chunks are rejected or decode canonically, and never trap", arguments: 1...4)
+    @Test(
+        "mutated chunks are rejected or decode canonically, and never trap", .long, arguments: 1...4
+    )
     func fuzz(seed: UInt64) {
         var log = RandomLog(seed: seed)
         let limits = tightLimits()

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import SimulationSupport
@@ -65,7 +66,7 @@ struct WatchTests {
         }
     }
 
-    @Test("watches beyond the limit are refused, and other requests are still served")
+    @Test("watches beyond the limit are refused, and other requests are still served", .long)
     func watchLimit() {
         var net = NodeNet.newest()
         let known = net[1].state.fingerprint(of: lock)

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import SimulationSupport
@@ -64,7 +65,9 @@ struct WorkTests {
         #expect(try net.jobs().ready == 20)
     }
 
-    @Test("each operation runs once, wherever the leader fails", arguments: [1, 5, 9, 14, 22, 31])
+    @Test(
+        "each operation runs once, wherever the leader fails", .long,
+        arguments: [1, 5, 9, 14, 22, 31])
     func failover(afterMessages count: Int) throws {
         var net = NodeNet.newest { $0.state.workPerEntry = 1 }
         let id = net.followers[0]
@@ -149,7 +152,8 @@ struct WorkTests {
         #expect(try net.jobs().taken == 50)
     }
 
-    @Test("a caller gets its share of work through all nodes together, and others do not wait")
+    @Test(
+        "a caller gets its share of work through all nodes together, and others do not wait", .long)
     func share() throws {
         var net = NodeNet.closed { $0.limits.callerWork = 1 }
         let nodes: [UInt32] = [1, 2, 3]
@@ -206,7 +210,7 @@ struct WorkTests {
         #expect(net[1].state.lastSequence(in: room) == (watchers == 0 ? 192 : 128))
     }
 
-    @Test("a small inbox costs the same among many rooms")
+    @Test("a small inbox costs the same among many rooms", .long)
     func smallInbox() {
         var net = NodeNet.closed(1) { $0.limits.callerWork = 1 }
         for number in 0..<2_000 {

@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimulationSupport
@@ -82,7 +83,7 @@ extension JobLease {
 
 @Suite("The headroom of a full cluster")
 private struct HeadroomTests {
-    @Test("kept results stop only their own queue", arguments: FullNode.Kind.allCases)
+    @Test("kept results stop only their own queue", .long, arguments: FullNode.Kind.allCases)
     func shares(kind: FullNode.Kind) throws {
         var node = FullNode(kind)
         let (count, refused) = try node.storeResults(in: "a")

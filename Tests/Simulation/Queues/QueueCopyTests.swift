@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyQueues
@@ -176,7 +177,7 @@ struct QueueCopyTests {
 
     @Test(
         "the copy converges after random changes, broken connections and node failures",
-        arguments: 0..<60)
+        arguments: 0..<Tier.choose(quick: 10, all: 60))
     func converges(seed: UInt64) {
         var harness = CopyHarness(seed: seed)
         harness.breaks = seed % 3 == 0 ? 0 : 40

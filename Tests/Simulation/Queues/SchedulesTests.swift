@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import SimulationSupport
@@ -256,6 +257,7 @@ struct SchedulesTests {
 
     @Test(
         "a node that may have missed an upgrade refuses a worker's details instead of dropping them",
+        .long,
         arguments: [10, 13] as [UInt32], [false, true])
     func missedUpgrade(from version: UInt32, restarts: Bool) throws {
         var net = NodeNet.newest {

@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import ParleyQueues
@@ -84,7 +85,9 @@ struct SealedJobsTests {
         #expect(backlog.log.service.payloads.nextBlock == 0)
     }
 
-    @Test("a backlog is delivered intact, and its blocks are freed", arguments: [1_000, 600_000])
+    @Test(
+        "a backlog is delivered intact, and its blocks are freed", .long,
+        arguments: [1_000, 600_000])
     func drain(size: Int) throws {
         var backlog = Backlog()
         let ids = backlog.send(3_000_000 / size, size: size)
@@ -165,7 +168,7 @@ struct SealedJobsTests {
         #expect(backlog.blockCount == 2)
     }
 
-    @Test("seeded runs pass, and answers wait for evicted jobs")
+    @Test("seeded runs pass, and answers wait for evicted jobs", .long)
     func seededRuns() throws {
         var scenario = try Scenario.parse(
             """

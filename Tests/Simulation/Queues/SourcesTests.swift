@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyQueues
@@ -165,7 +166,7 @@ struct SourcesTests {
         #expect(!net.queues.bodies[0].contains("secret"))
     }
 
-    @Test("a source stops before it fills the state, and the leader sends the gap later")
+    @Test("a source stops before it fills the state, and the leader sends the gap later", .long)
     func fullState() {
         var net = NodeNet.newest { $0.limits.stateBytes = 100_000 }
         let client = net.connectClient(1)

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import ParleyLog
@@ -39,7 +40,7 @@ private struct LogModel {
     }
 }
 
-@Suite("Write-ahead log: torture")
+@Suite("Write-ahead log: torture", .long)
 struct LogTortureTests {
     private struct Run {
         var prng: Prng

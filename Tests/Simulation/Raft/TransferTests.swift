@@ -1,5 +1,6 @@
 import SimCodecs
 import SimNet
+import TestTiers
 import Testing
 
 /// Leadership transfers requested by an operator, in the simulated world.
@@ -11,7 +12,7 @@ struct TransferTests {
         return run.unmetExpectations
     }
 
-    @Test("leadership moves to the named node under client load")
+    @Test("leadership moves to the named node under client load", .long)
     func named() throws {
         #expect(
             try unmetExpectations(
@@ -29,7 +30,7 @@ struct TransferTests {
                 """) == [])
     }
 
-    @Test("a transfer to an unreachable node times out, and the leader stays (planted 35)")
+    @Test("a transfer to an unreachable node times out, and the leader stays (planted 35)", .long)
     func timedOut() throws {
         #expect(
             try unmetExpectations(

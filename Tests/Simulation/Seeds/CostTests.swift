@@ -1,8 +1,9 @@
 import Foundation
 import SimNet
+import TestTiers
 import Testing
 
-@Suite struct CostTests {
+@Suite(.long) struct CostTests {
     @Test("latency and costs are within a tenth of the committed table")
     func costsAreUnchanged() throws {
         let file = URL(fileURLWithPath: #filePath).appendingPathComponent("../../Costs.txt")

@@ -2,6 +2,7 @@ import Foundation
 import Protocols
 import SimCodecs
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimWorld
@@ -76,7 +77,14 @@ extension ScenarioRun {
         try Scenario.parse(String(contentsOf: file(name, "scenario"), encoding: .utf8))
     }
 
-    @Test("a scenario meets its expectations and matches its stored story", arguments: names)
+    /// Without those that have a comment `# tier: long`.
+    private static let quickNames = names.filter { name in
+        (try? scenario(name))?.comments.contains("tier: long") != true
+    }
+
+    @Test(
+        "a scenario meets its expectations and matches its stored story",
+        arguments: Tier.choose(quick: quickNames, all: names))
     func storyMatches(name: String) throws {
         var run = ScenarioRun(try Self.scenario(name), codecs: chatCodecs)
         _ = run.run()
@@ -103,7 +111,7 @@ extension ScenarioRun {
             + "\n  actual: \(index < actual.count ? String(actual[index]) : end)"
     }
 
-    @Test("a scenario and its printed form produce the same run", arguments: names)
+    @Test("a scenario and its printed form produce the same run", .long, arguments: names)
     func runsRepeat(name: String) throws {
         let scenario = try Self.scenario(name)
         var first = ScenarioRun(scenario, codecs: chatCodecs)
@@ -134,7 +142,7 @@ extension ScenarioRun {
     }
 
     @Test(
-        "unmet expectations are reported",
+        "unmet expectations are reported", .long,
         arguments: [
             ("expect leader node2 by 2s", "expected leader node2 by 2s"),
             ("expect no leader at 2s", "expected no leader at 2s"),
@@ -201,7 +209,7 @@ extension ScenarioRun {
         #expect(run.unmetExpectations == [expected])
     }
 
-    @Test("a scripted client executes its orders in sequence")
+    @Test("a scripted client executes its orders in sequence", .long)
     func ordersAreExecuted() throws {
         let text = """
             for 20s
@@ -230,7 +238,7 @@ extension ScenarioRun {
     }
 
     @Test(
-        "a seed's scenario reproduces its run", arguments: 0..<16 as Range<UInt64>)
+        "a seed's scenario reproduces its run", .long, arguments: 0..<16 as Range<UInt64>)
     func seedsBecomeScenarios(seed: UInt64) throws {
         var world = World(seed: seed, duration: .seconds(20), codecs: chatCodecs)
         let scenario = Scenario(seed: seed, duration: .seconds(20))

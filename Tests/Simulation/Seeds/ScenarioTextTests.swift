@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 /// The scenario syntax: printing and parsing round-trip, and errors name their line.
@@ -107,7 +108,7 @@ import Testing
         #expect(try Scenario.parse(scenario.text) == scenario)
     }
 
-    @Test("the scenario of a seed round-trips", arguments: Mix.allCases)
+    @Test("the scenario of a seed round-trips", .long, arguments: Mix.allCases)
     func seedsRoundTrip(mix: Mix) throws {
         for seed in UInt64(0)..<100 {
             let scenario = Scenario(seed: seed, mix: mix)
@@ -221,7 +222,7 @@ import Testing
         }
     }
 
-    @Test("mutated input is either rejected or round-trips")
+    @Test("mutated input is either rejected or round-trips", .long)
     func garbage() throws {
         let words =
             Self.faults.flatMap { $0.split(separator: " ").map(String.init) }

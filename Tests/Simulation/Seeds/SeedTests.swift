@@ -1,6 +1,7 @@
 import Protocols
 import SimCodecs
 import SimNet
+import TestTiers
 import Testing
 
 /// Runs the seeds of a range sequentially.
@@ -18,7 +19,8 @@ func run(
 
 /// Seeded runs of the whole cluster pass all checkers and are deterministic.
 @Suite struct SeedTests {
-    @Test("2,000 seeds of up to 60 simulated seconds pass, and reach every fault and checker")
+    @Test(
+        "2,000 seeds of up to 60 simulated seconds pass, and reach every fault and checker", .long)
     func seedsHold() async {
         let progress = SeedProgress(total: 2_000)
         let batches = await withTaskGroup(of: BatchResult.self) { group in
@@ -70,7 +72,7 @@ func run(
     }
 
     /// `swarm` draws the same faults, and `make release-check` runs hundreds of seeds of each mix.
-    @Test("every other mix passes", arguments: Mix.allCases.filter { $0 != .swarm })
+    @Test("every other mix passes", .long, arguments: Mix.allCases.filter { $0 != .swarm })
     func mixesHold(mix: Mix) {
         let isSlow = [.hour, .rare, .clusters].contains(mix)
         let result = run(seeds: isSlow ? 0..<3 : 0..<10, mix: mix, codecs: chatCodecs)
@@ -81,7 +83,8 @@ func run(
     }
 
     @Test(
-        "the same seed gives the same run twice", arguments: [0, 1, 2, 3, 5, 8, 13, 21] as [UInt64])
+        "the same seed gives the same run twice", .long,
+        arguments: [0, 1, 2, 3, 5, 8, 13, 21] as [UInt64])
     func runsRepeat(seed: UInt64) {
         var first = World(seed: seed, codecs: chatCodecs)
         var second = World(seed: seed, codecs: chatCodecs)
@@ -98,12 +101,12 @@ func run(
                 == "Seeds: 1000 of 2000 done, about 10 min left")
     }
 
-    @Test("different seeds give different runs")
+    @Test("different seeds give different runs", .long)
     func seedsDiffer() {
         #expect(run(seeds: 1..<2).digest != run(seeds: 2..<3).digest)
     }
 
-    @Test("a world copied in the middle of a run continues identically")
+    @Test("a world copied in the middle of a run continues identically", .long)
     func copiesAreBranches() {
         var world = World(seed: 4)
         while world.now < 20_000_000_000, world.advance() {}
@@ -111,7 +114,7 @@ func run(
         #expect(world.run() == copy.run())
     }
 
-    @Test("tracing does not change the run")
+    @Test("tracing does not change the run", .long)
     func tracingIsSilent() {
         var plain = World(seed: 6, duration: .seconds(20))
         var traced = World(seed: 6, duration: .seconds(20))
@@ -122,7 +125,7 @@ func run(
         #expect(lines > 1_000)
     }
 
-    @Test("a fault-free cluster keeps its first leader")
+    @Test("a fault-free cluster keeps its first leader", .long)
     func calmIsCalm() {
         let result = run(seeds: 0..<10, mix: .calm)
         #expect(result.failures.isEmpty)

@@ -1,6 +1,7 @@
 import Foundation
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 /// Runs that are scripted step by step.
@@ -32,7 +33,7 @@ import Testing
         #expect(read.count == result.length)
     }
 
-    @Test("without the flaw, the same steps pass and impossible steps are skipped")
+    @Test("without the flaw, the same steps pass and impossible steps are skipped", .long)
     func fixedWorldHolds() throws {
         var steps = try #require(try forgetful(without: [.termAndVote, .durableClaims]).steps)
         #expect(steps.expectation == .violation("election-safety"))

@@ -1,5 +1,6 @@
 import SimCodecs
 import SimNet
+import TestTiers
 import Testing
 
 @Suite("Traces and failures")
@@ -49,7 +50,7 @@ struct TraceTests {
     }
 
     @Test(
-        "no line is a debug dump, a list of bytes, or very long",
+        "no line is a debug dump, a list of bytes, or very long", .long,
         arguments: [
             (Mix.swarm, "tokens"), (.swarm, "focus=image"), (.swarm, "archive"),
             (.swarm, "combined"), (.bytes, "http"), (.members, "changesMembers"), (.clusters, ""),
@@ -110,7 +111,7 @@ struct TraceTests {
         #expect(copies.contains { $0.contains("also applies") && $0.contains("register door") })
     }
 
-    @Test("a filter selects by time and name, and keeps heartbeats only if asked")
+    @Test("a filter selects by time and name, and keeps heartbeats only if asked", .long)
     func filters() throws {
         let lines = try trace(ofScenario: Self.twoWrites)
         #expect(TraceFilter(isVerbose: true).select(from: lines) == lines)
@@ -128,7 +129,7 @@ struct TraceTests {
     }
 
     @Test(
-        "a failure selects events by the most specific thing that it names",
+        "a failure selects events by the most specific thing that it names", .long,
         arguments: [
             ("node2 gave door to client 1", ["register door"]),
             ("client 1 waits on node2", ["client1"]),
@@ -141,7 +142,7 @@ struct TraceTests {
         #expect(subjects.allSatisfy { name in excerpt.lines.contains { $0.contains(name) } })
     }
 
-    @Test("a room that a failure names is found by its ID")
+    @Test("a room that a failure names is found by its ID", .long)
     func roomName() throws {
         let lines = try trace(
             ofScenario: "for 13s\n2.000 client0 join lobby\n2.500 client0 say lobby hi")

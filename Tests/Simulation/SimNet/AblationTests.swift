@@ -1,6 +1,7 @@
 import Protocols
 import SimCodecs
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimWorld
@@ -50,7 +51,7 @@ struct AblationTests {
         }
     }
 
-    @Test("an excluded fault never occurs", arguments: 0..<6 as Range<UInt64>, 0..<7)
+    @Test("an excluded fault never occurs", .long, arguments: 0..<6 as Range<UInt64>, 0..<7)
     func faultIsExcluded(seed: UInt64, group: Int) {
         // A run excludes several faults. One may cause another, so each seed groups them differently.
         let faults = Fault.allCases.filter { !$0.isConsequence }.enumerated()
@@ -82,7 +83,7 @@ struct AblationTests {
         #expect(consequences == [])
     }
 
-    @Test("a run ends even if a muted checker objects to its final state")
+    @Test("a run ends even if a muted checker objects to its final state", .long)
     func mutedAtTheEnd() throws {
         /// Finishes a run again, with a node that has forgotten all images.
         func verdict(seed: UInt64, muted: [String]) -> Verdict? {

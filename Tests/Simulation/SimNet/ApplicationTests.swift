@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimWorld
@@ -27,14 +28,14 @@ struct ApplicationTests {
         return try #require(state.history(of: room)).messages
     }
 
-    @Test("an archive ends with its first author erased")
+    @Test("an archive ends with its first author erased", .long)
     func archive() throws {
         let all = try messages(in: run { $0.load.archiveBytes = 4_096 })
         let erased = all.filter { $0.user == "ann" }
         #expect(erased.count > 3 && erased.allSatisfy { $0.isDeleted })
     }
 
-    @Test("a bot edits its messages")
+    @Test("a bot edits its messages", .long)
     func bot() throws {
         let all = try messages(in: run { $0.load.streamBytes = 2_048 })
         #expect(all.contains { $0.editedAt != nil })

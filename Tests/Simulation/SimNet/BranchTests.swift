@@ -1,5 +1,6 @@
 import Protocols
 import SimCodecs
+import TestTiers
 import Testing
 
 @testable import SimNet
@@ -24,7 +25,7 @@ import Testing
         return try #require(found)
     }
 
-    @Test("a branch depends only on its number, and does not affect the original")
+    @Test("a branch depends only on its number, and does not affect the original", .long)
     func branchesRepeat() throws {
         let trunk = try worldAtLeaderChange()
         var plain = World(seed: trunk.seed, duration: .seconds(40), codecs: chatCodecs)
@@ -41,7 +42,7 @@ import Testing
         #expect(original.run() == plain.run())
     }
 
-    @Test("a branch shares the history of its run up to the exact step")
+    @Test("a branch shares the history of its run up to the exact step", .long)
     func pastIsShared() throws {
         let trunk = try worldAtLeaderChange()
         var branch = trunk
@@ -54,7 +55,7 @@ import Testing
     }
 
     @Test(
-        "a branch, and a branch of a branch, can be replayed exactly from a scenario",
+        "a branch, and a branch of a branch, can be replayed exactly from a scenario", .long,
         arguments: [
             BranchPoint.leaderChange, .twoLeaders, .suffixLeft, .snapshotInFlight,
             .crashBeforeSync, .mark(.snapshotInstalled), .time(.seconds(9)),
@@ -79,7 +80,7 @@ import Testing
         #expect(repeated > 0)
     }
 
-    @Test("successive branch points multiply the futures, and shared history runs only once")
+    @Test("successive branch points multiply the futures, and shared history runs only once", .long)
     func levelsMultiply() {
         let brancher = Brancher(points: [.time(.seconds(5)), .time(.seconds(9))], futures: [2, 3])
         let outcome = brancher.run(World(seed: 5, duration: .seconds(20)))
@@ -95,7 +96,7 @@ import Testing
         #expect(outcome.digest == brancher.run(World(seed: 5, duration: .seconds(20))).digest)
     }
 
-    @Test("a future that does not reach the next branch point in time is abandoned")
+    @Test("a future that does not reach the next branch point in time is abandoned", .long)
     func timeLimit() {
         let points: [BranchPoint] = [.time(.seconds(5)), .time(.seconds(15))]
         let world = World(seed: 5, duration: .seconds(30))
@@ -124,7 +125,7 @@ import Testing
         #expect(first == Plan.future(0, of: options, seed: 1, after: at, at: 0))
     }
 
-    @Test("each future is reported before it runs, so that one that traps can be identified")
+    @Test("each future is reported before it runs, so that one that traps can be identified", .long)
     func futuresAreReported() {
         var reported: [Scenario] = []
         let brancher = Brancher(points: [.time(.seconds(5))], futures: [3])
@@ -151,7 +152,7 @@ import Testing
         #expect(BranchPoint("nowhere") == nil)
     }
 
-    @Test("some seed reaches every named branch point, except the two rarest")
+    @Test("some seed reaches every named branch point, except the two rarest", .long)
     func momentsHappen() {
         var missing = BranchPoint.named.filter {
             $0.point != .snapshotOverSuffix && $0.point != .crashOverSnapshot
@@ -164,7 +165,7 @@ import Testing
         #expect(missing.map(\.name) == [])
     }
 
-    @Test("a crash during a snapshot write is counted, but one during a log write is not")
+    @Test("a crash during a snapshot write is counted, but one during a log write is not", .long)
     func crashOverSnapshot() throws {
         for (kind, count) in [("snapshot", UInt64(1)), ("hardState", 0)] {
             let scenario = try Scenario.parse(

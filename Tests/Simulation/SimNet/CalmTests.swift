@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimCore
@@ -14,7 +15,7 @@ struct CalmTests {
         return world
     }
 
-    @Test("an election before the first fault is a violation")
+    @Test("an election before the first fault is a violation", .long)
     func election() throws {
         var world = calmWorld()
         #expect(world.verdict == nil)
@@ -31,7 +32,7 @@ struct CalmTests {
         #expect(violation.checker == "calm")
     }
 
-    @Test("an election after a crash is not a violation")
+    @Test("an election after a crash is not a violation", .long)
     func crash() throws {
         var world = calmWorld()
         let leader = try #require(world.nodes.firstIndex { $0.raft.role == .leader })
@@ -40,7 +41,7 @@ struct CalmTests {
         #expect(world.run().verdict == .held)
     }
 
-    @Test("a bootstrap that waits for a member is not a violation")
+    @Test("a bootstrap that waits for a member is not a violation", .long)
     func firstStart() throws {
         var world = World(seed: 5, mix: .calm, duration: .seconds(40))
         while world.hosts.contains(where: { $0.boot == Boot(0) }), world.advance() {}

@@ -1,6 +1,7 @@
 import Protocols
 import SimCodecs
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimClients
@@ -85,7 +86,7 @@ struct ChatClientTests {
         #expect(unavailable.here > 0, "a join that was never proposed has no effect")
     }
 
-    @Test("a run in which a client wrongly expected a refusal passes (seed 4908, shrunk)")
+    @Test("a run in which a client wrongly expected a refusal passes (seed 4908, shrunk)", .long)
     func seed4908() throws {
         let scenario = try Scenario.parse(
             """

@@ -1,4 +1,5 @@
 import Protocols
+import TestTiers
 import Testing
 
 @testable import SimNet
@@ -6,7 +7,7 @@ import Testing
 
 /// Runs of federated clusters pass, and the federation checkers detect violations.
 @Suite struct ClustersTests {
-    @Test("at least 20 seeds of federated clusters pass and reach the rare paths")
+    @Test("at least 20 seeds of federated clusters pass and reach the rare paths", .long)
     func seedsHold() {
         var missing: [Mark] = [
             .clusterFailed, .clusterReturned, .federationEcho, .federationGap, .mirrorJumped,
@@ -28,7 +29,7 @@ import Testing
         }
     }
 
-    @Test("the same seed gives the same run twice, traced or not")
+    @Test("the same seed gives the same run twice, traced or not", .long)
     func runsRepeat() {
         var plain = Clusters(seed: 30, duration: .seconds(30))
         var traced = Clusters(seed: 30, duration: .seconds(30))

@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimExplore
@@ -50,7 +51,7 @@ import Testing
         #expect(fewResult.counts.depth == allResult.counts.depth)
     }
 
-    @Test("the named searches pass for their first 20,000 states", arguments: 0..<4)
+    @Test("the named searches pass for their first 20,000 states", .long, arguments: 0..<4)
     func namedSearchesBegin(number: Int) {
         let configuration = ExploreConfiguration.named[number]
         var search = Explorer(configuration)
@@ -88,7 +89,7 @@ import Testing
             ])
     }
 
-    @Test("a search stops at its memory bound and reports it")
+    @Test("a search stops at its memory bound and reports it", .long)
     func memoryIsBounded() {
         var configuration = election(timeouts: 2)
         configuration.maxMemoryBytes = 1 << 20
@@ -99,7 +100,7 @@ import Testing
     // MARK: Deduplication
 
     @Test(
-        "a search without deduplication or pruning reaches the same states",
+        "a search without deduplication or pruning reaches the same states", .long,
         arguments: [(0, 0, 8), (1, 0, 5), (0, 1, 6), (1, 1, 5)])
     func deduplicationIsSound(crashes: Int, duplicates: Int, depth: Int) {
         var configuration = election(
@@ -135,7 +136,7 @@ import Testing
         #expect(result.story.contains { $0.hasPrefix("crash node1") })
     }
 
-    @Test("without the vote checker, that disk leads to two leaders in one term")
+    @Test("without the vote checker, that disk leads to two leaders in one term", .long)
     func forgottenVoteElectsTwo() throws {
         var configuration = election(timeouts: 2, crashes: 1)
         configuration.forgetsVotes = true

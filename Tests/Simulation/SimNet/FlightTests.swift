@@ -1,5 +1,6 @@
 import Protocols
 import SimCodecs
+import TestTiers
 import Testing
 
 @testable import SimNet
@@ -46,7 +47,7 @@ struct FlightTests {
     }
 
     @Test(
-        "a node's directory contains exactly what was durable at that moment",
+        "a node's directory contains exactly what was durable at that moment", .long,
         arguments: stride(from: 100, through: 1_000, by: 100).map { Int64($0) })
     func directory(thousandths: Int64) throws {
         for flight in try flights(at: thousandths) {
@@ -68,7 +69,7 @@ struct FlightTests {
     }
 
     @Test(
-        "futures from any moment of a recorded cluster pass",
+        "futures from any moment of a recorded cluster pass", .long,
         arguments: stride(from: 100, through: 1_000, by: 150).map { Int64($0) })
     func futures(thousandths: Int64) throws {
         let flights = try flights(at: thousandths)

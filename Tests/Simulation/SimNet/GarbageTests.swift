@@ -1,12 +1,13 @@
 import Protocols
 import SimCodecs
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimWorld
 
 /// Invalid input in the simulated world is rejected without disrupting anything else.
-@Suite("Junk and forged messages")
+@Suite("Junk and forged messages", .long)
 struct GarbageTests {
     private func statistics(_ change: (inout Options) -> Void) -> Statistics {
         var all = Statistics()

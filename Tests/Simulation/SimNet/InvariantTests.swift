@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import ParleyRaft
@@ -7,7 +8,7 @@ import Testing
 
 @Suite("Invariants and tiny blocks")
 struct InvariantTests {
-    @Test("the length of blocks does not change a run", arguments: [2, 3, 5])
+    @Test("the length of blocks does not change a run", .long, arguments: [2, 3, 5])
     func sameRun(length: Int) {
         let seed = UInt64(length)
         var options = Options.draw(mix: .swarm, seed: seed, duration: .seconds(10))

@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import ParleyImageAgent
@@ -124,7 +125,8 @@ struct OptionsTests {
         }
     }
 
-    @Test("each fallible step fails, and the cluster copes", arguments: FallibleStep.allCases)
+    @Test(
+        "each fallible step fails, and the cluster copes", .long, arguments: FallibleStep.allCases)
     func failingSteps(step: FallibleStep) throws {
         let packs = "archive 8192\nlog-tail 4096\nblock-cache 1\nhistory-block 256"
         let (settings, fault) =

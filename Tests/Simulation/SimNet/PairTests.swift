@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimWorld
@@ -35,7 +36,7 @@ struct PairTests {
         #expect(found.map(\.packaging) == expected)
     }
 
-    @Test("queue clients that combine requests send bulks, and recording changes nothing")
+    @Test("queue clients that combine requests send bulks, and recording changes nothing", .long)
     func packing() throws {
         let result = try run("combined yes")
         #expect(rows(result, .inBulk).contains { $0.hasPrefix("queue.") })
@@ -43,7 +44,7 @@ struct PairTests {
         #expect(try run("combined yes", recordsPairs: false).digest == result.digest)
     }
 
-    @Test("a lagging node with clients learns of changes from snapshots")
+    @Test("a lagging node with clients learns of changes from snapshots", .long)
     func lag() throws {
         let result = try run("lag 2s\ntrailing 0\nsnapshot-log 8192")
         #expect(rows(result, .inSnapshot).contains("queue.send"))

@@ -3,6 +3,7 @@ import EdgeCodecs
 import Protocols
 import SimCodecs
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimWorld
@@ -28,7 +29,7 @@ import Testing
     }
 
     @Test(
-        "recording does not change the run, and its counts equal the statistics",
+        "recording does not change the run, and its counts equal the statistics", .long,
         arguments: 0..<4 as Range<UInt64>)
     func countsAgree(seed: UInt64) throws {
         for mix in [Mix.swarm, .bytes] {
@@ -61,7 +62,8 @@ import Testing
     }
 
     @Test(
-        "every message that arrived at a node is a traced step", arguments: [1, 2, 7] as [UInt64])
+        "every message that arrived at a node is a traced step", .long,
+        arguments: [1, 2, 7] as [UInt64])
     func arrivalsAreSteps(seed: UInt64) throws {
         for mix in [Mix.calm, .swarm, .bytes] {
             var world = World(seed: seed, mix: mix, duration: .seconds(15), codecs: chatCodecs)
@@ -88,7 +90,7 @@ import Testing
         }
     }
 
-    @Test("the history has every operation that the clients recorded")
+    @Test("the history has every operation that the clients recorded", .long)
     func historyIsComplete() throws {
         let world = recorded(3, mix: .calm)
         let operations = try #require(world.recorder).operations.all
@@ -99,7 +101,7 @@ import Testing
         #expect(Set(operations.map(\.client)).count == world.clients.count)
     }
 
-    @Test("the last spans of a calm run match the final roles, terms and commit indexes")
+    @Test("the last spans of a calm run match the final roles, terms and commit indexes", .long)
     func finalSpans() throws {
         let world = recorded(3, mix: .calm)
         let recorder = try #require(world.recorder)
@@ -114,7 +116,7 @@ import Testing
         #expect(recorder.bars == [])
     }
 
-    @Test("the report data is valid and complete JSON", arguments: [0, 1, 4] as [UInt64])
+    @Test("the report data is valid and complete JSON", .long, arguments: [0, 1, 4] as [UInt64])
     func dataIsJSON(seed: UInt64) throws {
         let world = recorded(seed)
         let recorder = try #require(world.recorder)
@@ -143,7 +145,7 @@ import Testing
         #expect(!json.contains(UInt8(ascii: "<")))
     }
 
-    @Test("the page loads nothing and contains no external address")
+    @Test("the page loads nothing and contains no external address", .long)
     func pageIsSelfContained() throws {
         // The run's data is inert JSON, and may quote messages such as `fetch(id:offset:count:)`.
         let lines = String(decoding: page(2), as: UTF8.self)
@@ -160,7 +162,7 @@ import Testing
         #expect(page.hasSuffix("</html>\n"))
     }
 
-    @Test("the same seed gives the same page, byte for byte")
+    @Test("the same seed gives the same page, byte for byte", .long)
     func pagesRepeat() {
         let pages = (0..<2).map { _ in page(5) }
         #expect(pages[0] == pages[1])

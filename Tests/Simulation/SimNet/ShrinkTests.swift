@@ -1,5 +1,6 @@
 import Protocols
 import SimCodecs
+import TestTiers
 import Testing
 
 @testable import SimNet
@@ -61,7 +62,7 @@ import Testing
     }
 
     @Test(
-        "a run that takes a rare path is shrunk to under 20 lines that still take it",
+        "a run that takes a rare path is shrunk to under 20 lines that still take it", .long,
         arguments: [
             (UInt64(2), Mark.electedLeader), (3, .truncatedConflictingSuffix),
             (6, .steppedDownWithoutQuorum),
@@ -85,7 +86,7 @@ import Testing
         #expect(run.unmetExpectations == [])
     }
 
-    @Test("shrinking twice gives the same bytes")
+    @Test("shrinking twice gives the same bytes", .long)
     func shrinkingRepeats() throws {
         let scenario = seed(2, keeping: .mark(.electedLeader))
         var first = try shrinker(scenario)
@@ -95,7 +96,7 @@ import Testing
         #expect(first.events == second.events)
     }
 
-    @Test("a stuck run stays stuck and loses all its faults")
+    @Test("a stuck run stays stuck and loses all its faults", .long)
     func stuckIsKept() throws {
         var scenario = Scenario(seed: 12, mix: .calm, duration: .seconds(20))
         scenario.plan.faults = [
@@ -173,7 +174,7 @@ import Testing
         #expect(small.plan.faults.count > count - 5)
     }
 
-    @Test("a passing run is not shrunk unless it meets an expectation")
+    @Test("a passing run is not shrunk unless it meets an expectation", .long)
     func nothingToKeep() {
         let calm = Scenario(seed: 1, mix: .calm, duration: .seconds(15))
         #expect(Shrinker(calm, trying: ShrinkTests.simulated) == nil)

@@ -1,8 +1,9 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
-@Suite("Simulated nodes that keep old entries and snapshots on disk")
+@Suite("Simulated nodes that keep old entries and snapshots on disk", .long)
 struct StorageScenarioTests {
     /// Runs a scenario that must meet its expectations, and returns its trace.
     private func trace(of text: String) throws -> [String] {

@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import ParleyCore
@@ -319,7 +320,7 @@ private struct WorkloadHarness {
 
 @Suite("Simulated clients")
 struct WorkloadTests {
-    @Test("clients of a correct server see no violation and finish their work")
+    @Test("clients of a correct server see no violation and finish their work", .long)
     func honestServer() throws {
         var kinds: [String: Int] = [:]
         for seed in 0..<30 as Range<UInt64> {

@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimWorld
@@ -51,7 +52,7 @@ struct WorldStorageTests {
     }
 
     @Test(
-        "a full cluster refuses growth, restarts, deletes, and accepts writes again",
+        "a full cluster refuses growth, restarts, deletes, and accepts writes again", .long,
         arguments: ["fill", "archive", "backlog-jobs"],
         ["large-disk yes", "ends-full yes", "9.000 fill disk node2 for 5s"])
     func fullDisks(client: String, condition: String) throws {
@@ -59,7 +60,9 @@ struct WorldStorageTests {
         #expect(runs.contains { $0.marks[Int(Mark.diskLimitHit.rawValue)] > 0 })
     }
 
-    @Test("the cluster copes with each kind of damage to packs", arguments: PackDamage.allCases)
+    @Test(
+        "the cluster copes with each kind of damage to packs", .long, arguments: PackDamage.allCases
+    )
     func damage(kind: PackDamage) throws {
         let runs = try run("archive 50000\nbackups 3s\n12.000 damage node2 \(kind.rawValue)")
         let fault: Fault = kind == .everywhere ? .blockDestroyed : .packDamaged
