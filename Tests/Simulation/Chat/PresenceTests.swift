@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import ParleyChatAgent
@@ -106,6 +107,24 @@ struct PresenceTests {
         net.run(3_000)
         let received = Self.chatReplies(Array(net.received(id, client)[before...]))
         #expect(received.filter(Self.left(room, "ann", 0, .inactive)).count == 1)
+        #expect(net[id].state.members(of: room) == [])
+    }
+
+    @Test(
+        "a client that disconnects while its join is pending does not stay a member",
+        arguments: [false, true])
+    func disconnectDuringJoin(isJoinLost: Bool) {
+        var net = NodeNet.newest()
+        let id = net.followers[0]
+        let client = net.connectClient(id)
+        let room = net.createRoom(id, client, "tea")
+        // The node then proposes the join again, after the client has gone.
+        if isJoinLost { net.cuts.append((id, net.leader)) }
+        net.step(id, .request(client, .chat(.joinRoom(room: room, user: "ann", since: nil))))
+        net.tickDue()
+        net.heal()
+        net.step(id, .disconnected(client))
+        net.run(2_000)
         #expect(net[id].state.members(of: room) == [])
     }
 
@@ -290,7 +309,7 @@ struct PresenceTests {
 
 @Suite("Presence: room members at the end of a run")
 struct PresenceEndTests {
-    @Test("a run ends with every user in their room; an extra or missing one is detected")
+    @Test("a run ends with every user in their room; an extra or missing one is detected", .long)
     func hour() throws {
         // An isolated node could still list former clients.
         var scenario = Scenario(seed: 1, mix: .hour, duration: .seconds(30))
