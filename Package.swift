@@ -101,7 +101,9 @@ func program(_ name: String, uses: String, exclude: [String] = []) -> Target {
 ///
 /// The time to expand the macros of Swift Testing grows faster than their number, so test modules
 /// are small. Each is compiled by one process, which expands them once. Debug information for the
-/// expansions would take a fifth of the time.
+/// expansions would take a fifth of the time. No test imports a program, because SwiftPM would
+/// recompile it whenever the program is linked.
+///
 /// - Parameter isHot: It instantiates generic code that must be specialized, so it is optimized.
 func tests(_ folder: String, uses: String, name: String? = nil, isHot: Bool = false) -> Target {
     var flags = wholeModule + ["-no-emit-module-separately-wmo", "-Xfrontend", "-gnone"]
@@ -220,7 +222,9 @@ var modules: [Target] = [
     program("parley", uses: "LiveNet TerminalClient Console CBuild CNcurses COpenSSL", exclude: ["Terminal"]),
     program("parley-node", uses: "LiveNet Console"),
     program("parley-sim", uses: "SimCodecs SimFuzzers Console CReport"),
-    program("parley-bench", uses: "SimNet LiveNet Console"),
+    // The commands of `parley-bench`.
+    live("Benchmarks", "bins/parley-bench/Benchmarks", uses: "SimNet LiveNet Console"),
+    program("parley-bench", uses: "Benchmarks", exclude: ["Benchmarks"]),
 
     .testTarget(name: "TestTiers", path: "Tests/Tiers"),
     tests("Simulation/Support", uses: "SimNet", name: "SimulationSupport"),
@@ -246,12 +250,12 @@ var modules: [Target] = [
     tests("Integration/Support", uses: "LiveNet Console", name: "IntegrationSupport"),
     tests("Integration/Access", uses: "IntegrationSupport COpenSSL"),
     tests("Integration/Chat", uses: "IntegrationSupport"),
-    tests("Integration/Cluster", uses: "IntegrationSupport parley-bench"),
-    tests("Integration/Conformance", uses: "IntegrationSupport parley-bench"),
+    tests("Integration/Cluster", uses: "IntegrationSupport Benchmarks"),
+    tests("Integration/Conformance", uses: "IntegrationSupport Benchmarks"),
     tests("Integration/Driver", uses: "IntegrationSupport COpenSSL"),
     tests("Integration/Federation", uses: "IntegrationSupport"),
     tests("Integration/Host", uses: "IntegrationSupport ParleySimulation ParleyLiveHost"),
-    tests("Integration/Programs", uses: "IntegrationSupport parley-bench"),
+    tests("Integration/Programs", uses: "IntegrationSupport Benchmarks"),
     tests("Integration/Services", uses: "IntegrationSupport"),
 
     // Each example is a package of its own, and also part of this one, so that `swift test` runs it.

@@ -1,3 +1,4 @@
+import Benchmarks
 import Glibc
 
 exit(bench.run(CommandLine.arguments.dropFirst()))

@@ -5,7 +5,7 @@ import TestTiers
 import Testing
 
 @testable import IntegrationSupport
-@testable import parley_bench
+@testable import Benchmarks
 
 extension Live {
     @Suite("three nodes under load and faults", .long)
@@ -120,7 +120,7 @@ struct LedgerTests {
 
     @Test("inconsistent joins and leaves are counted as faults")
     func roster() {
-        var roster = parley_bench.Roster(of: "ann")
+        var roster = Benchmarks.Roster(of: "ann")
         roster.joined(["ann", "bob"], count: 2)
         roster.memberJoined("eve", count: 3)
         roster.memberLeft("bob", count: 2)
@@ -132,7 +132,7 @@ struct LedgerTests {
         #expect(again.faults == 2, "a user who is absent cannot leave")
         again.memberJoined("pia", count: 4)
         #expect(again.faults == 3, "the count is wrong")
-        var withoutSelf = parley_bench.Roster(of: "ann")
+        var withoutSelf = Benchmarks.Roster(of: "ann")
         withoutSelf.joined(["bob"], count: 1)
         #expect(withoutSelf.faults == 1, "the joining user is not in the list")
     }

@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
-@testable import parley_bench
+@testable import Benchmarks
 
 /// The contracts reject impossible behavior. Each test injects one error into a valid trace.
 @Suite("Conformance contracts")

@@ -7,7 +7,7 @@ import TestTiers
 import Testing
 
 @testable import IntegrationSupport
-@testable import parley_bench
+@testable import Benchmarks
 
 extension Live {
     /// Real data directories satisfy the disk contract, and the simulated disk can reproduce

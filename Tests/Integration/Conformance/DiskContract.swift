@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 
 @testable import SimExplore
-@testable import parley_bench
+@testable import Benchmarks
 
 /// The guarantees that every data directory, real or simulated, gives its node. A trace that
 /// violates one is rejected.

@@ -4,7 +4,7 @@ import TestTiers
 import Testing
 
 @testable import IntegrationSupport
-@testable import parley_bench
+@testable import Benchmarks
 
 @Suite("Conformance of the simulated disk")
 struct DiskConformanceTests {

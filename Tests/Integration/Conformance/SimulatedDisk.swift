@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 
 @testable import SimWorld
-@testable import parley_bench
+@testable import Benchmarks
 
 /// Runs disk scripts on the simulated disk of one host.
 struct SimulatedDisk: TraceFollower {

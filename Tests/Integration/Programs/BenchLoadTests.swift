@@ -3,7 +3,7 @@ import TestTiers
 import Testing
 
 @testable import IntegrationSupport
-@testable import parley_bench
+@testable import Benchmarks
 
 @Suite("The loads of parley-bench", .long)
 struct BenchLoadTests {

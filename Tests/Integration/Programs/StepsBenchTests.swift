@@ -1,7 +1,7 @@
 import TestTiers
 import Testing
 
-@testable import parley_bench
+@testable import Benchmarks
 
 @Suite("The benchmark of steps", .long)
 struct StepsBenchTests {

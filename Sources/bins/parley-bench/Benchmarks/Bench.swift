@@ -1,6 +1,6 @@
 import Glibc
 
-let bench = Program(
+package let bench = Program(
     "parley-bench",
     """
     Usage: parley-bench <command> [options]
