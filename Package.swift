@@ -104,7 +104,7 @@ func program(_ name: String, uses: String, exclude: [String] = []) -> Target {
 /// expansions would take a fifth of the time. No test imports a program, because SwiftPM would
 /// recompile it whenever the program is linked.
 ///
-/// - Parameter isHot: It instantiates generic code that must be specialized, so it is optimized.
+/// - Parameter isHot: Its seeds run its code after every step, so it is optimized.
 func tests(_ folder: String, uses: String, name: String? = nil, isHot: Bool = false) -> Target {
     var flags = wholeModule + ["-no-emit-module-separately-wmo", "-Xfrontend", "-gnone"]
     if isHot { flags.append("-O") }
@@ -299,7 +299,7 @@ if debugBuild == .quick {
             path: "clients/tests/swift"))
     // One compiler process for each module needs less CPU time than batches of files. SwiftPM needs
     // an index to link the tests, but none of the system's modules.
-    let flags = wholeModule + ["-index-ignore-system-modules"]
+    let flags = wholeModule + ["-no-emit-module-separately-wmo", "-index-ignore-system-modules"]
     for module in modules where module.type != .system && module.type != .plugin {
         guard !isCModule(module.name) else { continue }
         module.swiftSettings = (module.swiftSettings ?? []) + [.unsafeFlags(flags)]

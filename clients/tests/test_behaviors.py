@@ -21,6 +21,8 @@ from driving import TIMEOUT, Start, hosts
 from gateway import Gateway, Request, page, problem
 from parley import Parley
 
+pytestmark = pytest.mark.long
+
 #: What proxies, load balancers and captive portals send in place of a node's response.
 FOREIGN = [
     page(404, "404 page not found", "text/plain"),
@@ -81,7 +83,6 @@ def test_a_call_fails_over_after_a_foreign_response(
     assert stats(cluster, name)["depth"] == 1
 
 
-@pytest.mark.long
 def test_the_error_after_foreign_responses_shows_whether_the_outcome_is_unknown(
     start: Start, gateway: Gateway, name: str
 ) -> None:
@@ -97,7 +98,6 @@ def test_the_error_after_foreign_responses_shows_whether_the_outcome_is_unknown(
         until(is_reported, f"{kind} with the status {status}")
 
 
-@pytest.mark.long
 def test_a_worker_survives_foreign_responses(
     start: Start, cluster: Cluster, gateway: Gateway, name: str
 ) -> None:
@@ -111,7 +111,6 @@ def test_a_worker_survives_foreign_responses(
     assert driver.read()["job"] == {"n": 1}
 
 
-@pytest.mark.long
 def test_timeout_pages_do_not_end_a_wait(
     start: Start, cluster: Cluster, gateway: Gateway, name: str
 ) -> None:
@@ -168,7 +167,6 @@ def test_every_request_has_the_path_prefix(start: Start, cluster: Cluster, name:
     assert all(request.path.startswith("/team/parley/") for request in gateway.requests)
 
 
-@pytest.mark.long
 def test_each_address_of_a_name_is_a_node(
     start: Start, cluster: Cluster, name: str, tmp_path: Path
 ) -> None:
@@ -189,7 +187,6 @@ def test_each_address_of_a_name_is_a_node(
         assert (driver.call("get", key=name), bool(later.requests)) == (7, True)
 
 
-@pytest.mark.long
 def test_a_room_leaves_a_frozen_node(start: Start, cluster: Cluster, name: str) -> None:
     with Gateway(cluster.url(1)) as one, Gateway(cluster.url(2)) as two:
         listener, speaker = start(f"{one.url},{two.url}"), start(cluster.url(3))
@@ -203,7 +200,6 @@ def test_a_room_leaves_a_frozen_node(start: Start, cluster: Cluster, name: str) 
 # Tokens and certificates
 
 
-@pytest.mark.long
 def test_a_token_file_is_read_again(
     start: Start, closed: Cluster, name: str, tmp_path: Path
 ) -> None:
@@ -253,7 +249,6 @@ def test_a_file_without_a_token_is_refused_with_the_reason(
         assert closed.access not in error["detail"]
 
 
-@pytest.mark.long
 def test_a_certificate_may_be_pasted_and_is_checked_against_the_name(
     start: Start, closed: Cluster, name: str, tmp_path: Path
 ) -> None:
@@ -402,7 +397,6 @@ def many_rooms(closed: Cluster) -> list[str]:
     return names
 
 
-@pytest.mark.long
 def test_many_rooms_are_all_listed_and_found(
     start: Start, closed: Cluster, many_rooms: list[str]
 ) -> None:

@@ -1,7 +1,11 @@
 """Resuming a room after a restart. Each test runs once for each library."""
 
+import pytest
+
 from cluster import Cluster
 from driving import Start
+
+pytestmark = pytest.mark.long
 
 
 def create_room(cluster: Cluster, name: str, messages: int) -> str:

@@ -25,6 +25,8 @@ from cluster import NODES, PROGRAMS, ROOT, Cluster, Proxy, until
 from parley import AsyncJob, AsyncParley, Job, Parley, ParleyError, _rooms
 from ports import free_ports
 
+pytestmark = pytest.mark.long
+
 LIBRARY = str(ROOT / "clients/python")
 
 TIMEOUT = 60
@@ -156,7 +158,6 @@ def test_load_runs_one_loader_and_keeps_what_another_wrote(
     until(lambda: parley.cache.entry("py-brief") is None, "the value to expire")
 
 
-@pytest.mark.long
 def test_callers_of_load_share_an_outage(proxy: Proxy) -> None:
     async def main() -> None:
         async with AsyncParley(proxy.url, timeout=2) as client:
@@ -217,7 +218,6 @@ def test_a_wrong_address_does_not_hang() -> None:
                 use()
 
 
-@pytest.mark.long
 def test_a_lost_response_does_not_duplicate_a_write(proxy: Proxy, proxied: Parley) -> None:
     for marker in [b"produced", b'"version":1', b"all done", b"produced", b"acquired", b"released"]:
         proxy.lose(marker)
@@ -271,7 +271,6 @@ def test_a_lease_that_cannot_be_renewed_expires_locally(cluster: Cluster) -> Non
             assert lock.lost.wait(TIMEOUT)
 
 
-@pytest.mark.long
 def test_a_blocked_loop_keeps_its_lock_and_a_lost_lock_cancels(cluster: Cluster) -> None:
     async def main() -> None:
         async with AsyncParley(cluster.nodes) as parley:
@@ -374,7 +373,6 @@ def test_a_job_returns_after_a_failure_and_ends_with_its_commit(parley: Parley) 
     assert (stats(parley, "py-work"), stats(parley, "py-work-done")) == ((1, 0), (1, 0))
 
 
-@pytest.mark.long
 def test_a_job_is_not_acknowledged_after_its_lease_is_lost(
     proxy: Proxy, proxied: Parley, parley: Parley
 ) -> None:
@@ -404,7 +402,6 @@ def test_a_number_with_thousands_of_digits_does_not_stop_a_worker(parley: Parley
     assert seen == ["7" * 5000]
 
 
-@pytest.mark.long
 def test_after_sigterm_a_job_is_kept_until_it_is_done(cluster: Cluster, parley: Parley) -> None:
     code = """
         def handle(job):
@@ -533,7 +530,6 @@ def test_the_other_methods_can_be_awaited(cluster: Cluster) -> None:
 # Tests with their own cluster
 
 
-@pytest.mark.long
 def test_locks_workers_and_rooms_fail_over_from_a_paused_node(own_cluster: Cluster) -> None:
     stop = threading.Event()
     with Parley(own_cluster.nodes, timeout=10) as parley, ThreadPoolExecutor() as pool:

@@ -87,7 +87,7 @@ extension Live {
             #expect(entries.contains { $0.kind == .checkpoint })
         }
 
-        @Test("a new directory has all its data after a restart")
+        @Test("a new directory has all its data after a restart", .long)
         func write() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

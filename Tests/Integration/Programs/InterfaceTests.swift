@@ -74,7 +74,7 @@ struct PublishedSettings {
 extension Live {
     @Suite("published interface")
     struct PublishedInterface {
-        @Test("each command still accepts its published options")
+        @Test("each command still accepts its published options", .long)
         func options() throws {
             for entry in try Interface.section("options") {
                 let words = entry.text.split(separator: " ").map(String.init)

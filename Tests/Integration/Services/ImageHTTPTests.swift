@@ -141,7 +141,8 @@ extension Live {
         }
 
         @Test(
-            "the creation request may carry the first bytes, and is validated as tus requires"
+            "the creation request may carry the first bytes, and is validated as tus requires",
+            .long
         )
         func withCreation() throws {
             let cluster = try Cluster()
@@ -207,7 +208,7 @@ extension Live {
             }
         }
 
-        @Test("a running node restores the readable name of an image")
+        @Test("a running node restores the readable name of an image", .long)
         func restoredLink() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

@@ -9,6 +9,8 @@ from documents import blocks
 
 from cluster import PROGRAMS
 
+pytestmark = pytest.mark.long
+
 INIT = "parley cluster init 10.0.0.1 10.0.0.2 10.0.0.3"
 DIRECTORY = Path("parley-cluster")
 CURVE = "ec -pkeyopt ec_paramgen_curve:P-384"

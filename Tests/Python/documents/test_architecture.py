@@ -8,6 +8,8 @@ import pytest
 
 from cluster import ROOT
 
+pytestmark = pytest.mark.long
+
 FILES = sorted([*(ROOT / "Sources").rglob("*.swift"), *(ROOT / "Tests").rglob("*.swift")])
 TYPE = r"\b(?:struct|class|enum|protocol|extension|typealias) ([\w.]+)"
 

@@ -10,6 +10,8 @@ import pytest
 
 from cluster import NODES, Cluster, served, until
 
+pytestmark = pytest.mark.long
+
 BYTES = "application/offset+octet-stream"
 
 

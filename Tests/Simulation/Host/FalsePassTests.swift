@@ -1,3 +1,4 @@
+import TestTiers
 import Testing
 
 @testable import SimHost
@@ -263,7 +264,7 @@ private struct Asker: HostMachine {
 
     // MARK: Messages
 
-    @Test("a message that a live host would drop fails the run")
+    @Test("a message that a live host would drop fails the run", .long)
     func droppedMessages() throws {
         let undecodable = try failure(Greeter.simulation("secret"))
         #expect(undecodable.property == "message encoding")

@@ -1,4 +1,5 @@
 import SimHost
+import TestTiers
 import Testing
 
 private func paxos(_ bug: Paxos.Bug?) -> Simulation<Paxos> {
@@ -13,7 +14,7 @@ private func paxos(_ bug: Paxos.Bug?) -> Simulation<Paxos> {
 
 /// Measures the search: the default settings must find the classic mistakes soon.
 @Suite struct PaxosTests {
-    @Test("a bug breaks agreement within 2,000 seeds", arguments: Paxos.Bug.allCases)
+    @Test("a bug breaks agreement within 2,000 seeds", .long, arguments: Paxos.Bug.allCases)
     func bugIsFound(bug: Paxos.Bug) throws {
         let failure = try #require(throws: SimulationFailure.self) {
             try paxos(bug).check(seeds: 0..<2_000)

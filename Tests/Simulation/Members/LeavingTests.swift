@@ -66,7 +66,7 @@ struct LeavingTests {
         return new
     }
 
-    @Test("paused uploads keep their bytes when a node leaves")
+    @Test("paused uploads keep their bytes when a node leaves", .long)
     func pausedUploads() {
         for leaver in UInt32(1)...3 {
             var net = NodeNet.newest()

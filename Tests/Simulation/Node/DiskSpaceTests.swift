@@ -1,4 +1,5 @@
 import SimNet
+import TestTiers
 import Testing
 
 @testable import SimulationSupport
@@ -50,7 +51,7 @@ struct DiskSpaceTests {
         return leaders
     }
 
-    @Test("a full leader hands over to a member that is not full", arguments: [0, 3])
+    @Test("a full leader hands over to a member that is not full", .long, arguments: [0, 3])
     func fullSuccessor(position: Int) {
         var net = NodeNet.newest(5)
         let full = [net.leader, net.followers[position]]

@@ -266,7 +266,7 @@ struct IsolationTests {
         #expect(cluster.net[1].core.clients.listLoads == CallerLoads())
     }
 
-    @Test("the stored answers to waits stay small, however many there are")
+    @Test("the stored answers to waits stay small, however many there are", .long)
     func lateAnswers() throws {
         var cluster = ClosedNet()
         var options = ReceiveOptions()

@@ -380,7 +380,7 @@ struct RecordingTests {
         }
     }
 
-    @Test("a recording truncated by a crash replays up to that point")
+    @Test("a recording truncated by a crash replays up to that point", .long)
     func tornTail() throws {
         let net = RecordedNet.played
         let complete = net.recording(0)
@@ -407,7 +407,7 @@ struct RecordingTests {
         }
     }
 
-    @Test("a modified event with a valid checksum is detected by its effects")
+    @Test("a modified event with a valid checksum is detected by its effects", .long)
     func divergence() throws {
         let net = RecordedNet.played
         let text = Array("content 3 4".utf8)

@@ -41,7 +41,7 @@ struct ApplicationTests {
         #expect(all.contains { $0.editedAt != nil })
     }
 
-    @Test("a rollout upgrades the cluster before the faults stop")
+    @Test("a rollout upgrades the cluster before the faults stop", .long)
     func rollout() {
         let newest = NodeConfiguration.newestVersion
         let world = run {
@@ -53,7 +53,7 @@ struct ApplicationTests {
         #expect(world.phase == .chaos && world.verdict == nil)
     }
 
-    @Test("a replaced node has clients while it is a learner")
+    @Test("a replaced node has clients while it is a learner", .long)
     func replacement() {
         let world = run {
             $0.load.replacementAt = .seconds(4)

@@ -100,7 +100,7 @@ import Testing
         #expect(violation { try checkers.applied(1, mirror) } == nil)
     }
 
-    @Test("a room that is deleted before its host has decided is detected")
+    @Test("a room that is deleted before its host has decided is detected", .long)
     func deletions() throws {
         var (net, checkers, tea) = try fixture()
         let transaction = UniqueID(high: 1, low: 2)

@@ -38,7 +38,7 @@ import Testing
     ]
     private static let electionTransitions = 5_349
 
-    @Test("symmetry reduction merges only states that differ in member IDs")
+    @Test("symmetry reduction merges only states that differ in member IDs", .long)
     func symmetryIsExact() {
         var plain = election()
         plain.isSymmetric = false

@@ -88,7 +88,7 @@ struct FlightTests {
         #expect(again.run().digest == digests[0])
     }
 
-    @Test("node states that cannot have existed at the same time are refused")
+    @Test("node states that cannot have existed at the same time are refused", .long)
     func contradiction() throws {
         // The leader has committed entries that the others have not received yet.
         let late = try flights(at: 1_000)
