@@ -149,6 +149,7 @@ extension CacheTable {
         }
         check("a removed value leaves no timer", largeExpiries.count == timers)
         check("the cache knows its next expiry", nextExpiry == firstEnd)
+        small.checkInvariants(&check)
         check(
             "the sizes of the cached values add up",
             count == items && byteCount == sums.byteCount

@@ -76,3 +76,15 @@ struct DeletionIndex: Equatable, Sendable {
         }
     }
 }
+
+extension DeletionIndex {
+    func checkInvariants(_ check: inout Invariants) {
+        var total = 0
+        for page in pages {
+            check("a page without deletions is removed", !page.offsets.isEmpty)
+            check("a page counts the deletions before it", page.countBefore == total)
+            total += page.offsets.count
+        }
+        check("the deletions add up", count == total)
+    }
+}

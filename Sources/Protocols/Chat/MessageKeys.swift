@@ -136,6 +136,7 @@ extension MessageKeys {
         }
         check("each key belongs to a message that was sent", sequence <= lastSequence)
         check("a removed key leaves nothing behind", count == total && byteCount == bytes)
+        check("the fingerprints are counted", index.count == index.reduce(0) { sum, _ in sum + 1 })
     }
 
     mutating func shrinkBlocks(to length: Int) {

@@ -109,3 +109,19 @@ struct RevisionIndex: Equatable, Sendable {
         return items
     }
 }
+
+extension RevisionIndex {
+    func checkInvariants(_ check: inout Invariants) {
+        var total = 0
+        for (key, page) in pages {
+            let items = Self.items(in: page)
+            check("a page is found by its first revision", items.first?.revision == key)
+            check(
+                "trimming finds a page by its lowest number",
+                lowestNumbers.contains(Pair(items.map(\.number).min() ?? 0, key)))
+            total += items.count
+        }
+        check("a removed page is not indexed", lowestNumbers.count == pages.count)
+        check("the revisions add up", count == total)
+    }
+}

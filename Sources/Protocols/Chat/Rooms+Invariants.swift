@@ -55,6 +55,29 @@ extension Rooms {
         }
         check("a connection that left is not indexed", connections.count == usersByKey.count)
         check("the sizes of the rooms add up", byteCount == bytes && membershipCount == memberships)
+        checkUsers(&check, listed: listed)
+    }
+
+    /// `listed` is the number of users on the lists of existing rooms.
+    private func checkUsers(_ check: inout Invariants, listed: Int) {
+        var owners = OwnerTotals()
+        for (_, room) in table {
+            owners.add(1, to: room.owner)
+            var bytes = 0
+            for (user, _) in room.inboxUsers { bytes += Room.bytes(ofListed: user) }
+            for (user, _) in room.readPositions { bytes += Room.bytes(ofReader: user) }
+            for (user, _) in room.roles { bytes += Room.bytes(ofRestricted: user) }
+            for (user, _) in room.restrictions { bytes += Room.bytes(ofRestricted: user) }
+            check("the sizes of a room's users add up", room.userBytes == bytes)
+        }
+        check("owners are charged for their rooms", countByOwner == owners)
+        var unswept = 0
+        for (room, users) in deletedLists {
+            for (user, _) in users where roomsByUser.contains(Pair(user, room)) { unswept += 1 }
+        }
+        check(
+            "the sweep reaches all former users in the index", roomsByUser.count == listed + unswept
+        )
     }
 
     /// The room whose message keys are swept next, if that is due.
@@ -97,6 +120,7 @@ extension History {
             next = block.endSequence
             bytes += block.byteCount
             changeBytes += block.changeBytes
+            checkBlock(block, &check)
         }
         check("a history knows where its messages are", sizes == BlockSizes())
         check("a history ends with the newest message", next == lastSequence + 1)
@@ -123,5 +147,20 @@ extension History {
         check(
             "the sizes of a history add up",
             count == next &- firstSequence && byteCount == bytes && changeBytes == 0)
+        revisions.checkInvariants(&check)
+        deletions.checkInvariants(&check)
+    }
+
+    private func checkBlock(_ block: HistoryBlock, _ check: inout Invariants) {
+        check(
+            "a block counts the messages of its copy",
+            (block.stored == nil) == (block.storedCount == 0) && block.storedCount <= block.count)
+        check(
+            "a copy is evicted whole",
+            block.evictedCount == 0 || block.evictedCount == block.storedCount)
+        let first = History.numberInEpoch(of: block.firstSequence)
+        check(
+            "a block is charged for the changes of its messages",
+            block.changeBytes == changes.byteCount(of: first..<first + UInt64(block.count)))
     }
 }

@@ -294,3 +294,53 @@ struct FanOut: Equatable, Sendable {
         for (_, member) in members { digest.combine(member.expiring.count) }
     }
 }
+
+extension FanOut {
+    func checkInvariants(_ check: inout Invariants, clients: Clients) {
+        var (subscriptions, idle) = (0, ConnectionSets<Pair<UniqueID, TextKey>>())
+        for (connection, member) in members {
+            check("a member's state ends with its connection", clients.isOpen(connection))
+            for room in member.rooms {
+                let isLive = rooms.read(room) { $0.live.containsSorted(connection) } == true
+                check(
+                    "a subscriber is either live or behind",
+                    isLive != behind.contains(Pair(room, connection)))
+                check(
+                    "a subscriber has joined or watches",
+                    member.joinedRooms.containsSorted(room) || isWatching(connection, room))
+            }
+            check(
+                "a joined room is delivered",
+                member.joinedRooms.allSatisfy(member.rooms.containsSorted))
+            for item in member.expiring {
+                idle.set(connection, in: Pair(item.room, TextKey(item.user)), isIncluded: true)
+            }
+            subscriptions += member.rooms.count
+        }
+        var live = 0
+        for (_, room) in rooms {
+            check("a room without live connections is forgotten", !room.live.isEmpty)
+            live += room.live.count
+        }
+        check("an ended subscription is in no room", live + behind.count == subscriptions)
+        check("exactly the expiring memberships are indexed", expiring == idle)
+        checkCursors(&check)
+        followers.checkInvariants(&check, members: members, clients: clients)
+    }
+
+    /// A cursor that waits for its client, for blocks or for a message is not in `due`.
+    private func checkCursors(_ check: inout Invariants) {
+        var (byRoom, byNext) = (
+            ConnectionSets<UniqueID>(), ConnectionSets<Pair<UniqueID, UInt64>>()
+        )
+        for (id, cursor) in behind {
+            check("a cursor is found by its room and connection", cursor.id == id)
+            byRoom.set(cursor.connection, in: cursor.room, isIncluded: true)
+            byNext.set(cursor.connection, in: Pair(cursor.room, cursor.next), isIncluded: true)
+        }
+        check("exactly the cursors are indexed", behindByRoom == byRoom && behindByNext == byNext)
+        for id in due.ids {
+            check("a batch is due when its cursor says", due.time(of: id) == behind[id]?.notBefore)
+        }
+    }
+}

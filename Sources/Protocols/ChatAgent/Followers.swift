@@ -139,3 +139,42 @@ struct Followers: Equatable, Sendable {
         if count <= 1 { byInbox.set(connection, in: user, isIncluded: count == 1) }
     }
 }
+
+extension Followers {
+    func checkInvariants(
+        _ check: inout Invariants, members: OrderedMap<ConnectionID, FanOut.Member>,
+        clients: Clients
+    ) {
+        var expected = Followers()
+        for (key, follower) in table {
+            let (room, connection) = (key.first, key.second)
+            let member = members[connection] ?? FanOut.Member()
+            check("a follower has joined with updates or watches", follower != Follower())
+            check("a follower is subscribed", member.rooms.containsSorted(room))
+            check(
+                "updates end with the membership",
+                follower.users.isEmpty || member.joinedRooms.containsSorted(room))
+            expected.byRoom.set(connection, in: room, isIncluded: true)
+            if let user = follower.watcher?.user {
+                expected.byWatcher.set(connection, in: Pair(room, TextKey(user)), isIncluded: true)
+            }
+            for user in follower.users { expected.adjustInbox(of: user, at: connection, by: 1) }
+        }
+        for (key, _) in listeners {
+            let (connection, user) = (key.first, key.second)
+            check("listening ends with its connection", clients.isOpen(connection))
+            expected.setListening(
+                true, as: user, connection,
+                withPositions: positionListeners[user].containsSorted(connection))
+        }
+        check(
+            "exactly the followers are indexed",
+            byRoom == expected.byRoom && byWatcher == expected.byWatcher)
+        check(
+            "a user's signals reach exactly its listeners and followers",
+            inboxes == expected.inboxes && byInbox == expected.byInbox)
+        check(
+            "only listeners receive read positions",
+            positionListeners == expected.positionListeners)
+    }
+}

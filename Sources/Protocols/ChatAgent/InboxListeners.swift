@@ -151,3 +151,24 @@ struct InboxListeners: Equatable, Sendable {
         return (user, listener)
     }
 }
+
+extension InboxListeners {
+    func checkInvariants(_ check: inout Invariants, followers: Followers) {
+        var turns = 0
+        for (user, listener) in listeners {
+            check("an unused listener is removed", listener != Listener())
+            check(
+                "exactly the listeners with changes have a turn",
+                (listener.turn != nil) == (listener.needsReload || !listener.rooms.isEmpty))
+            for connection in listener.connections {
+                check(
+                    "notices end when the connection stops listening",
+                    followers.listenedUsers(of: connection).containsSorted(user))
+            }
+            guard let turn = listener.turn else { continue }
+            check("a listener's turn is queued", due[turn] == user)
+            turns += 1
+        }
+        check("a turn that is taken or replaced is not queued", due.count == turns)
+    }
+}

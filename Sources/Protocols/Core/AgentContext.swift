@@ -69,6 +69,7 @@ public struct AgentContext {
         loading query: ServiceMessage? = nil, by caller: TextKey? = nil
     ) -> UInt64 { core.submitRead(.notifyAgent(loading: query), by: caller) }
     package func isPending(_ command: UInt64) -> Bool { core.requests.commands.contains(command) }
+    package func isPending(read: UInt64) -> Bool { core.requests.reads.contains(read) }
     package func isAnswering(_ client: ConnectionID) -> Bool { core.requests.isWaiting(client) }
 
     // MARK: Cold data

@@ -22,6 +22,11 @@ extension NodeCore {
         checkClients(&check, wakeAt: wakeAt)
         admission.checkInvariants(&check, clients: clients)
         peering.checkInvariants(&check, state, latestMembers: raft.latestMembers)
+        requests.checkQueues(&check) { storage.isWaiting(.read($0)) }
+        rewrites.checkInvariants(&check)
+        storage.checkTableInvariants(&check, state: state)
+        check("Raft knows whether the state is stalled", raft.condition == storage.condition)
+        check("admission knows what the disks allow", admission.disks == storage.disk.limits)
     }
 
     /// Any message may be lost, so a request that nothing repeats would wait for its timeout.
@@ -73,6 +78,9 @@ extension NodeCore {
         check(
             "a token's deadline ends with its connection",
             (tokens.longLived + tokens.shortLived).allSatisfy(clients.isOpen))
+        check(
+            "a job's lease ends with its connection",
+            clients.jobs.allSatisfy { clients.isOpen($0.key) })
     }
 }
 
@@ -145,5 +153,9 @@ extension Peering {
         check(
             "no peer is accepted under the ID of another data directory",
             misidentifiedPeers(state, latestMembers: latestMembers).isEmpty)
+        check(
+            "exactly the linked peers have a version",
+            linkedVersions.keys == hellos.keys
+                && linkedVersions.values == hellos.values.map(\.newestVersion))
     }
 }

@@ -115,3 +115,19 @@ package struct PendingCommands: Sequence, Equatable, Sendable {
 
     package static func == (a: Self, b: Self) -> Bool { a.elementsEqual(b, by: ==) }
 }
+
+extension PendingCommands {
+    func checkInvariants(_ check: inout Invariants) {
+        var (previous, linked) = (0 as UInt64, 0)
+        for (position, link) in links.enumerated() {
+            check("commands are in the order of their numbers", previous < link.number)
+            previous = link.number
+            guard let slot = link.slot else { continue }
+            check(
+                "a command is found by its number",
+                position >= head && slot < numbers.count && numbers[slot] == link.number)
+            linked += 1
+        }
+        check("a removed command leaves no slot", values.count == linked && numbers.count == linked)
+    }
+}

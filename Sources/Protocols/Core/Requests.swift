@@ -423,3 +423,27 @@ package struct WaitingCommands: Equatable, Sendable {
         a.commands == b.commands
     }
 }
+
+extension Requests {
+    /// The invariants of what schedules the requests. `isLoading` is true for a read that waits
+    /// for blocks.
+    func checkQueues(_ check: inout Invariants, isLoading: (UInt64) -> Bool) {
+        commands.checkInvariants(&check)
+        check(
+            "an ended command is not held back", heldBack.allSatisfy { commands.contains($0.key) })
+        proposalRetries.checkInvariants(&check, isPending: commands.contains)
+        readRetries.checkInvariants(&check, isPending: reads.contains)
+        var scheduled = 0
+        for (number, read) in reads {
+            guard let index = confirmed.time(of: number) else {
+                check(
+                    "a confirmed read waits for its index or for blocks",
+                    read.index == nil || isLoading(number))
+                continue
+            }
+            check("a read is answered at its read index", read.index == index)
+            scheduled += 1
+        }
+        check("an ended read waits for no index", confirmed.count == scheduled)
+    }
+}

@@ -50,3 +50,10 @@ struct RetryQueue: Equatable, Sendable {
         return due.map(\.key)
     }
 }
+
+extension RetryQueue {
+    /// `attempts` may still have requests that have ended.
+    func checkInvariants(_ check: inout Invariants, isPending: (UInt64) -> Bool) {
+        for (number, _) in due { check("an ended request is not due", isPending(number)) }
+    }
+}

@@ -161,5 +161,6 @@ extension FileIndex {
             position = LogPosition(segment: extent.segment, offset: extent.end)
         }
         check("extents cover only written bytes", position <= end)
+        packs.checkInvariants(&check)
     }
 }

@@ -190,3 +190,32 @@ public struct PackIndex: Equatable, Sendable {
         return (operations.isEmpty ? [] : operations + [.syncDirectory], next)
     }
 }
+
+extension PackIndex {
+    func checkInvariants(_ check: inout Invariants) {
+        var (current, deadBytes) = (0, 0)
+        for (number, pack) in packs {
+            check("a pack without blocks is deleted", !pack.entries.isEmpty)
+            var (end, bytes) = (0, 0)
+            for entry in pack.entries {
+                check("the blocks of a pack are in order and do not overlap", end <= entry.offset)
+                end = entry.range.upperBound
+                bytes += entry.name.length
+                guard !entry.isReplaced else { continue }
+                check(
+                    "a block is found at its current copy",
+                    locations[entry.name] == Location(pack: number, offset: entry.offset))
+                current += 1
+            }
+            check("the sizes of a pack's blocks add up", pack.bytes == bytes)
+            check("new blocks follow all others", number != open || end <= openLength)
+            deadBytes += pack.deadBytes
+        }
+        check("a freed block has no location", locations.count == current)
+        check("the dead space of the packs adds up", survey.deadBytes == deadBytes)
+        check("a freed block is not being moved", survey.moving.allSatisfy { contains($0.key) })
+        check(
+            "no pack is newer than the open one",
+            packs.lastKey ?? 0 <= lastPack && open ?? lastPack == lastPack)
+    }
+}

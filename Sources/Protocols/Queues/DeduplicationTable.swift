@@ -41,3 +41,15 @@ struct DeduplicationTable: Equatable, Sendable {
         return true
     }
 }
+
+extension DeduplicationTable {
+    func checkInvariants(_ check: inout Invariants) {
+        guard let tables = tables?.value else { return }
+        for (id, sent) in tables.records {
+            check(
+                "a deduplication ID expires",
+                tables.expiries[.init(time: sent.expiresAt, number: sent.message)] == id)
+        }
+        check("a removed ID leaves no expiry", tables.expiries.count == tables.records.count)
+    }
+}

@@ -130,3 +130,11 @@ extension MessageTable: Equatable {
         return a.packed?.value == b.packed?.value
     }
 }
+
+extension MessageTable {
+    func checkInvariants(_ check: inout Invariants) {
+        guard let packed = packed?.value else { return }
+        packed.checkInvariants(&check)
+        check("a message is either loose or packed", loose.allSatisfy { packed[$0.key] == nil })
+    }
+}

@@ -30,6 +30,57 @@ extension Queues {
         }
         check("the leader knows each queue's earliest absolute time", byWallTime == wallTimes)
         check("the sizes of the queues add up", tableSize == size && deadCount == dead)
+        checkCounts(&check)
+        payloads.checkInvariants(&check)
+        schedules.checkInvariants(&check)
+        sources.checkInvariants(&check)
+    }
+
+    private func checkCounts(_ check: inout Invariants) {
+        var (scheduleCounts, sourceCounts) = (OwnerTotals(), OwnerTotals())
+        for (key, _) in schedules.all { scheduleCounts.add(1, to: key.first.text) }
+        for (key, _) in sources.all { sourceCounts.add(1, to: key.first.text) }
+        var (sealed, excess) = (0, 0)
+        for (name, queue) in table {
+            check(
+                "a queue counts its schedules and sources",
+                queue.scheduleCount == scheduleCounts[name.text]
+                    && queue.sourceCount == sourceCounts[name.text])
+            let isSealed = queue.blocks?.value.uses.isEmpty == false
+            check(
+                "exactly the queues with blocks are indexed",
+                sealedQueues.contains(name) == isSealed)
+            if isSealed { sealed += 1 }
+            excess += queue.itemCount * (name.text.utf8.count + 96)
+        }
+        check("a removed queue has no blocks", sealedQueues.count == sealed)
+        check("the snapshot excess of the queues adds up", snapshotExcess == excess)
+    }
+}
+
+extension ScheduleTable {
+    fileprivate func checkInvariants(_ check: inout Invariants) {
+        var expected = ScheduleTable()
+        for (key, schedule) in all { expected.set(key, schedule) }
+        check(
+            "schedules are indexed by their next run, suspension and zone",
+            byNextRun == expected.byNextRun && suspended == expected.suspended
+                && zoneCounts == expected.zoneCounts)
+        check("the sizes of the schedules add up", byteCount == expected.byteCount)
+        check("creators are charged for their schedules and runs", self == expected)
+    }
+}
+
+extension SourceTable {
+    fileprivate func checkInvariants(_ check: inout Invariants) {
+        var expected = SourceTable()
+        expected.allowance = allowance
+        for (key, source) in all {
+            expected.set(key, source)
+            for (room, gap) in gaps(of: key) { _ = expected.setGap(gap, in: room, of: key) }
+        }
+        check("the sizes of the sources and their gaps add up", byteCount == expected.byteCount)
+        check("exactly the sources have prefixes, gaps and creators", self == expected)
     }
 }
 
@@ -50,6 +101,25 @@ extension Queue {
             index.expiries.count == timed + waiters + finished.count + holds.count)
         check("no ticket outlasts its item", index.byTicket.count == index.active.count + waiters)
         check("a removed watcher is not indexed", index.watchers.count == watchers.count)
+        checkSizes(&check)
+        messages.checkInvariants(&check)
+        finished.checkInvariants(&check)
+        deduplications.checkInvariants(&check)
+    }
+
+    private func checkSizes(_ check: inout Invariants) {
+        var size = QueueSize(consumers.count * Consumer.overheadBytes)
+        let kept = remainder?.value ?? PurgeRemainder()
+        check(
+            "the sizes of what a purge keeps add up",
+            kept.size == kept.holds.reduce(size) { $0 + $1.value.size })
+        size += QueueSize(watchers.count * JobWatcher.overheadBytes)
+        for (_, message) in [messages, finished].joined() { size += message.size }
+        for (_, hold) in holds { size += hold.size }
+        for (id, _) in deduplications.records {
+            size += QueueSize(DeduplicationRecord.overheadBytes + 2 * id.text.utf8.count)
+        }
+        check("the sizes of a queue's items add up", tableSize == size)
     }
 
     /// Returns the number of blocks that the queue uses.
@@ -60,6 +130,9 @@ extension Queue {
             if let span = message.result?.span { used.count(span, of: number, isResult: true, 1) }
             count += min(message.unsealedBytes, 1)
             bytes += message.unsealedBytes
+            check(
+                "sealing finds a message with inline payloads",
+                message.unsealedBytes == 0 || unsealed.contains(number))
         }
         check("inline payloads can be sealed", unsealed.count == count && unsealedBytes == bytes)
         let uses = blocks?.value.uses ?? OrderedMap()
@@ -67,6 +140,12 @@ extension Queue {
             "a block's payloads are counted",
             uses.elementsEqual(used.uses) { $0.key == $1.key && $0.value.count == $1.value.count })
         check("a payload keeps its block", used.uses.allSatisfy { store.blocks.contains($0.key) })
+        for ((_, actual), (_, narrowest)) in zip(uses, used.uses) {
+            check(
+                "a lost block finds its jobs",
+                narrowest.bodies?.clamped(to: actual.bodies ?? 0...0) == narrowest.bodies
+                    && narrowest.results?.clamped(to: actual.results ?? 0...0) == narrowest.results)
+        }
         return used.uses.count
     }
 

@@ -119,3 +119,12 @@ public struct SnapshotTransfer: Equatable, Sendable {
     /// When chunk `number` was sent.
     public var sentAt: Instant
 }
+
+extension Inflight {
+    func checkInvariants(_ check: inout Invariants) {
+        check(
+            "the sizes of the appends in flight add up",
+            bytes == appends.reduce(0) { $0 + $1.bytes }
+        )
+    }
+}

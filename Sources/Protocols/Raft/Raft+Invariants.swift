@@ -112,5 +112,36 @@ extension Raft {
             }
         }
         check("only a leader's own entries count as uncommitted", uncommittedBytes == uncommitted)
+        checkMemberships(&check)
+        for follower in progress.values {
+            if case .replicate(let inflight) = follower.state { inflight.checkInvariants(&check) }
+        }
+        if let incoming, !incoming.isEvicted, !incoming.isSaving {
+            check(
+                "the sizes of the received chunks add up",
+                incoming.size == incoming.chunks.reduce(0) { $0 + $1.count })
+        }
+    }
+
+    /// The list may have forgotten committed memberships that the log still has, and the log may
+    /// have compacted some that the list still has. From the later start on, they agree.
+    private func checkMemberships(_ check: inout Invariants) {
+        check(
+            "memberships are in the order of their entries",
+            zip(memberships, memberships.dropFirst()).allSatisfy { $0.index < $1.index })
+        check(
+            "peers are validated against the latest membership",
+            latestMembers == memberships[memberships.count - 1].allMembers)
+        let first = max(memberships[0].index, log.firstIndex)
+        var rest = memberships.drop { $0.index < first }
+        for entry in log.slice(from: first, maximumBytes: .max) where entry.kind == .membership {
+            guard let payload = try? MembershipPayload(decoding: entry.payload) else { continue }
+            var logged = LoggedMembership(entry.index, payload.members, payload.learners)
+            let listed = rest.popFirst()
+            // `bootstrap` gets no incarnations.
+            if listed?.allMembers.isEmpty == true { logged.allMembers = [] }
+            check("each membership in the log is listed", listed == logged)
+        }
+        check("each listed membership is in the log", rest.isEmpty)
     }
 }

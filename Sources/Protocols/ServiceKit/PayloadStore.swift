@@ -233,3 +233,25 @@ public struct PayloadStore: Equatable, Sendable {
         set(number, block)
     }
 }
+
+extension PayloadStore {
+    package func checkInvariants(_ check: inout Invariants) {
+        var (sums, inMemory, released) = (BlockSizes(), 0, 0)
+        for (number, block) in blocks {
+            check("block numbers are not reused", number < nextBlock)
+            check(
+                "the sweep visits exactly the blocks in memory",
+                resident.contains(number) != block.bytes.isEmpty)
+            check(
+                "exactly the released blocks expire",
+                expiries.contains(Pair(block.keptUntil, number)) == block.isReleased)
+            sums.replace(with: block.sizes)
+            if !block.bytes.isEmpty { inMemory += 1 }
+            if block.isReleased { released += 1 }
+        }
+        check(
+            "a removed block is in no index",
+            resident.count == inMemory && expiries.count == released)
+        check("the sizes of the payloads add up", sizes == sums)
+    }
+}

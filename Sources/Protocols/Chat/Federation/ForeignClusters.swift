@@ -107,3 +107,9 @@ public struct ForeignClusters: Equatable, Sendable {
         }
     }
 }
+
+extension ForeignClusters {
+    package func checkInvariants(_ check: inout Invariants) {
+        for cluster in table.values { cluster.outbox.checkInvariants(&check) }
+    }
+}

@@ -144,3 +144,15 @@ extension OutboxItem: Wire {
         }
     }
 }
+
+extension ForeignOutbox {
+    func checkInvariants(_ check: inout Invariants) {
+        var expected = ForeignOutbox()
+        for (number, item) in items {
+            check("the numbers of an outbox are not reused", number <= lastNumber)
+            expected.insert(item, at: number)
+        }
+        check("exactly the queued joins are counted", joins == expected.joins)
+        check("the sizes of an outbox add up", byteCount == expected.byteCount)
+    }
+}

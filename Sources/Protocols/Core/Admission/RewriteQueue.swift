@@ -75,3 +75,15 @@ extension NodeCore {
         return next.item
     }
 }
+
+extension RewriteQueue {
+    func checkInvariants(_ check: inout Invariants) {
+        var sums = RewriteQueue()
+        for (_, delayed) in queue { sums.count(delayed, 1) }
+        check(
+            "a connection's delayed rewrites are counted",
+            countByConnection == sums.countByConnection)
+        check(
+            "the sizes of the delayed rewrites add up", loads == sums.loads && bytes == sums.bytes)
+    }
+}

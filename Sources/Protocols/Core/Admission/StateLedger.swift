@@ -116,5 +116,6 @@ extension StateLedger {
             sums.update(charge.second, default: Holdings()) { $0.add(held) }
         }
         check("an account is the sum of its charges", accounts == sums)
+        check("the accounts add up", total == accounts.reduce(0) { $0 + $1.value.bytes })
     }
 }

@@ -7,6 +7,10 @@ extension ReplicatedState {
         services.checkInvariants(&check)
         services.chat.rooms.checkInvariants(&check)
         services.state(of: Images.self)?.checkInvariants(&check)
+        services.chat.clusters.checkInvariants(&check)
+        services.state(of: Registers.self)?.checkInvariants(&check)
+        services.state(of: Members.self)?.table.checkInvariants(&check)
+        services.state(of: Revocations.self)?.table.checkInvariants(&check)
         checkIdempotencyKeys(&check, log: log)
         checkSweeps(&check)
     }

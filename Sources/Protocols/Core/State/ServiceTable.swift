@@ -305,6 +305,25 @@ extension ServiceTable {
             "the sizes of the services add up",
             otherByteCount == bytes && otherNominalByteCount == nominalBytes)
         check("the leader knows the next expiry of any service", nextExpiry == expiry)
+        checkSummaries(&check)
+    }
+
+    private func checkSummaries(_ check: inout Invariants) {
+        var (excess, sizes, owner, follows) = (0, BlockSizes(), nil as Int?, false)
+        for (index, service) in others.enumerated() {
+            let (actual, cached) = (service.summary, summaries[index].values)
+            check(
+                "a service is summarized after each change",
+                cached.byteCount == actual.byteCount && cached.nextExpiry == actual.nextExpiry
+                    && cached.followsRooms == actual.followsRooms)
+            excess += actual.snapshotExcess
+            sizes.replace(with: actual.payloadSizes)
+            if actual.payloadSizes != BlockSizes() { owner = index }
+            if actual.followsRooms { follows = true }
+        }
+        check("the snapshot excess of the services adds up", snapshotExcess == excess)
+        check("the payloads are found", payloadSizes == sizes && payloadOwner == owner)
+        check("room changes are reported while a service follows them", followsRooms == follows)
     }
 }
 

@@ -128,3 +128,11 @@ struct QueueReviewAgent: ServiceAgent {
             key
     }
 }
+
+extension QueueReviewAgent {
+    func checkInvariants(_ check: inout Invariants, _ node: AgentContext) {
+        for number in pending.keys {
+            check("the agent learns how a review ends", node.isPending(number))
+        }
+    }
+}

@@ -163,3 +163,16 @@ extension ScheduleAgent: ServiceAgent {
         return node.state.isRevoked(access)
     }
 }
+
+extension ScheduleAgent {
+    func checkInvariants(_ check: inout Invariants, _ node: AgentContext) {
+        for (number, key) in pending {
+            check("the agent learns how a run ends", node.isPending(number))
+            check("a run in flight is not repeated", pendingSizes.contains(key))
+        }
+        check("an ended run does not block its schedule", pendingSizes.count == pending.count)
+        check(
+            "the sizes of the runs in flight add up",
+            pendingBytes == pendingSizes.reduce(0) { $0 + $1.value })
+    }
+}

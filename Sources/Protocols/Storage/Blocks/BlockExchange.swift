@@ -279,3 +279,14 @@ extension NodeStorage {
         reportDamage(fetch.skipped, state)
     }
 }
+
+extension BlockExchange {
+    func checkInvariants(_ check: inout Invariants) {
+        check(
+            "a held chunk has a fetch for its snapshot",
+            held.allSatisfy { $0.chunk.point.index == fetch.first?.index })
+        check(
+            "a fetch waits only for the newest lookup",
+            fetch.allSatisfy { $0.ticket == nil || $0.ticket == ticket })
+    }
+}

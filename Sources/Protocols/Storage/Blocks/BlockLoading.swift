@@ -153,3 +153,14 @@ extension NodeStorage {
         }
     }
 }
+
+extension BlockLoads {
+    func checkInvariants(_ check: inout Invariants) {
+        var expected = OrderedMap<BlockWaiter, [BlockReference]>()
+        for wait in queue.map(\.value) + reading + stalled {
+            check("a waiter is woken once", !expected.contains(wait.waiter))
+            expected[wait.waiter] = wait.blocks
+        }
+        check("exactly the waiters are indexed, with their blocks", waiters == expected)
+    }
+}

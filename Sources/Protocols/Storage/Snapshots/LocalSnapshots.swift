@@ -248,3 +248,12 @@ extension NodeStorage {
         if chunkCount ?? 0 > 0 { emit(.disk(.discardSnapshot(.local))) }
     }
 }
+
+extension LocalSnapshots {
+    func checkInvariants(_ check: inout Invariants) {
+        let limit = draft.first.map {
+            $0.initialLimit + $0.written.size / SnapshotDraft.minimumPace
+        }
+        check("applying keeps pace with the draft", applyLimit == limit ?? .max)
+    }
+}
