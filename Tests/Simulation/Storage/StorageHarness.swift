@@ -28,6 +28,8 @@ struct FakeState: StoredState {
     var point = SnapshotPoint(index: applied, term: Term(1))
     /// The size of the rest of the state in memory, and in a snapshot.
     var otherBytes = 0, encodedBytes = 0
+    /// The sizes of further blocks, which only count.
+    var otherBlocks = BlockSizes()
     var erasures = (count: UInt64(0), last: LogIndex.zero)
     let imageBytes = (stored: 0, declared: 0)
 
@@ -38,6 +40,7 @@ struct FakeState: StoredState {
             evicted: location == .pack ? block.name.length : 0,
             stored: storedBlocks.count * block.name.length)
         (summary.applied, summary.version, summary.history) = (point, .max, summary.blocks)
+        summary.blocks.replace(with: otherBlocks)
         summary.byteCount = otherBytes + summary.blocks.resident
         return summary
     }

@@ -45,6 +45,34 @@ struct StorageSpaceTests {
         #expect(node.storage.disk.limits == own)
     }
 
+    /// Whether a node with these blocks reports a full disk after the last measurement. Sizes are in MiB.
+    private func isFull(
+        resident: Int, stored: Int = 0, after measurements: [(free: Int, ballast: Int)]
+    ) -> Bool {
+        var (node, out) = (StorageHarness(), Outbox<NodeStorage.Effect>())
+        node.state.otherBlocks = BlockSizes(resident: resident << 20, stored: stored << 20)
+        for (free, ballast) in measurements {
+            var usage = DiskUsage(capacity: 1 << 30, free: free << 20)
+            (usage.ballast, usage.files) = (ballast << 20, stored << 20)
+            node.storage.step(.diskUsage(usage), &node.state, at: node.now, into: &out)
+        }
+        return node.storage.disk.isFull
+    }
+
+    @Test("a disk is full if another program has taken the free space, but not if the ballast has")
+    func ownBallast() {
+        #expect(!isFull(resident: 400, after: [(496, 4), (0, 500)]))
+        #expect(isFull(resident: 400, after: [(496, 4), (0, 430)]))
+        // A node that starts without free space cannot tell.
+        #expect(isFull(resident: 400, after: [(0, 500)]))
+    }
+
+    @Test("blocks that were loaded from the packs need no further space")
+    func loadedBlocks() {
+        #expect(!isFull(resident: 500, stored: 500, after: [(2, 298)]))
+        #expect(isFull(resident: 500, after: [(2, 298)]))
+    }
+
     @Test("a full leader hands over once a majority is healthy, and then tries the next member")
     func handover() {
         var node = StorageHarness()

@@ -19,6 +19,8 @@ package struct DiskSpace: Equatable, Sendable {
     package fileprivate(set) var blockedAt: Instant?
     /// Since when the log has had no room for growth, although no compaction is under way.
     fileprivate var crampedAt: Instant?
+    /// This node's `DiskBudget.bytes` when it last had the whole margin free.
+    fileprivate var roomyBudget: Int?
     /// The latest budget of each member, including this node.
     fileprivate var reports = SortedMap<NodeID, Report>()
     /// The size of the entries and of the leader's snapshots that were written since the last
@@ -69,7 +71,11 @@ extension NodeStorage {
         updateDeadBlocks(usage, budget)
         let isCramped = budget.isLogShort && !isCompacting
         disk.crampedAt = isCramped ? disk.crampedAt ?? now : nil
-        let needed = footprint(besides: usage.free >= usage.logBallast / 4 ? evictableBytes : 0)
+        let hasFreeSpace = usage.free >= usage.logBallast / 4
+        if usage.free >= budget.margin { disk.roomyBudget = budget.bytes }
+        // The node's own ballast may have taken the free space, for blocks that it is about to evict.
+        let hasKeptBudget = budget.bytes + budget.margin / 2 >= disk.roomyBudget ?? .max
+        let needed = footprint(besides: hasFreeSpace || hasKeptBudget ? evictableBytes : 0)
         budget.isOverrun =
             usage.isBlocked || room <= 0 || needed > room + max(room, 0) / 4 + budget.margin / 4
             || now - (disk.crampedAt ?? now) >= DiskSpace.crampedLimit && hasHealthyPeers
@@ -193,9 +199,11 @@ extension NodeStorage {
         max(nextSnapshotBytes, isWritingSnapshot ? disk.startedSnapshotBytes : 0)
     }
     private var footprint: Int { DiskBudget.footprint(stateBytes: stateBytes) }
-    /// A node that only lags in evicting is not overrun: the others must keep waiting for it.
+    /// A node that only lags in evicting is not overrun: the others must keep waiting for it. Blocks
+    /// that it has loaded from its packs need no further space.
     private func footprint(besides evictable: Int) -> Int {
-        DiskBudget.footprint(stateBytes: stateBytes - evictable) + evictable
+        let loaded = max(summary.blocks.stored - summary.blocks.evicted, 0)
+        return DiskBudget.footprint(stateBytes: stateBytes - evictable) + max(evictable - loaded, 0)
     }
     private var evictableBytes: Int {
         configuration.blockCacheBytes > 0 && summary.version.supports(.packs)
