@@ -64,7 +64,7 @@ recording: ### record a chat during which the leader is killed: docs/pictures/ch
 
 ##@ Simulation
 
-sim: ## simulate many seeds: SEEDS=10000 or SEEDS='100..<200', FOR=60s, MIX=swarm, JOBS=2
+sim: ## simulate many seeds: SEEDS=10000 or SEEDS='100..<200', SUBJECT=locks, FOR=60s, MIX=swarm, JOBS=2
 	@scripts/simulation/sim run
 
 replay: ## replay one seed: SEED=7, TRACE=-, FROM=2s UNTIL=3s ONLY=client3

@@ -30,7 +30,7 @@ COPIED = ["Sources", "Plugins"]
 # The build needs these too, but no bug is planted in them.
 LINKED = ["Tests", "clients", "deployment", "examples", "scripts"]
 # The fields that the simulator gets, in the order of PlantedBug.
-PASSED_ON = ["expect", "missed", "mix", "with", "explore", "branch", "fuzz"]
+PASSED_ON = ["expect", "missed", "mix", "subject", "with", "explore", "branch", "fuzz"]
 FIELDS = {"number", "title", "note", "unpromised", "test", *PASSED_ON}
 # A module in SwiftPM's description of a build.
 Module = dict[str, Any]

@@ -160,7 +160,7 @@ public struct PackIndex: Equatable, Sendable {
 
     /// The operations that free the dead blocks, given the oldest durable snapshot that is kept and
     /// those of backups. After about `work` entries, it returns the pack with which to continue.
-    mutating func free(
+    package mutating func free(
         before index: LogIndex, pinned: [LogIndex] = [], from first: UInt32 = 0, work: Int = .max
     ) -> (operations: [FileOperation], next: UInt32?) {
         var (operations, left, next) = ([FileOperation](), work, UInt32?.none)

@@ -14,6 +14,8 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         package var hasRivals = false
         /// The maximum number of tasks before faults stop.
         package var maxTasks = Int.max
+        /// How long the client waits for an answer.
+        package var timeout = Interval.seconds(8)
         let quota: UInt64
         /// The largest piece that a node may ask for.
         let maxPiece: Int
@@ -92,7 +94,6 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     private(set) var unexpectedAnswer: String?
     private(set) var answerCount = 0
 
-    private static let requestTimeout = Interval.seconds(8)
     /// After this many refusals the client reconnects, because its node may have left the cluster.
     private static let maxRefusals = 20
 
@@ -110,7 +111,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     var deadline: Instant? {
         if isSatisfied { return nil }
         guard dialer.isOpen else { return dialer.deadline }
-        return sentAt.map { $0 + Self.requestTimeout } ?? (mayAct ? nextActionAt : nil)
+        return sentAt.map { $0 + settings.timeout } ?? (mayAct ? nextActionAt : nil)
     }
 
     private var mayAct: Bool { phase != .idle || isQuiescing || taskCount < settings.maxTasks }
@@ -150,7 +151,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         dialer.advance(now, &prng, into: &out)
         guard dialer.isOpen else { return }
         if let sentAt {
-            guard now >= sentAt + Self.requestTimeout else { return }
+            guard now >= sentAt + settings.timeout else { return }
             return reconnect()
         }
         guard now >= nextActionAt, mayAct else { return }

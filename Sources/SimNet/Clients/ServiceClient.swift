@@ -225,7 +225,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         pending = current
         // A client that asks for the longest possible wait gives up much sooner.
         let wait = request.maxWait
-        let maxWait = wait < RequestRules.waits.upperBound ? max(wait, .zero) : .zero
+        let maxWait = wait < RequestRules.waits.upperBound ? max(wait, .zero) * options.pace : .zero
         timeoutAt = now + options.timeout + maxWait
         if !options.isScripted, !isQuiescing, prng.chance(1, in: 12) {
             // Disconnect early, while the answer is in flight or the request is waiting.

@@ -33,8 +33,10 @@ package struct FaultOptions: Equatable, Sendable {
     package var reorderChance: UInt64 = 0
     /// The chance that a message is very late.
     package var lateChance: UInt64 = 0
-    /// The chance that a duplicate arrives up to ten seconds later.
+    /// The chance that a duplicate arrives much later.
     package var echoChance: UInt64 = 0
+    /// The longest delay of such an echo.
+    package var maxEchoDelay = Network.maxEchoDelay
 
     /// The shortest time of a write with its sync.
     package var diskLatency = Interval.microseconds(300)
@@ -47,6 +49,8 @@ package struct FaultOptions: Equatable, Sendable {
     package var clockDrift: Int64 = 0
     /// The maximum delay of a tick after its deadline.
     package var tickLateness = Interval.microseconds(500)
+    /// How long a node or a disk stays slow.
+    package var slowness = Interval.milliseconds(500)...Interval.seconds(8)
     /// The longest pause of a process.
     package var pause = Interval.seconds(3)
     /// The longest time that a crashed node stays down.

@@ -172,7 +172,7 @@ package struct Network: Sendable {
             {
                 counts.count(.messageEchoed)
                 // From milliseconds to seconds, so that the echo may meet another leader, term or snapshot.
-                let age = Network.maxEchoDelay / (1 << Int64(prng.below(11)))
+                let age = options.maxEchoDelay / (1 << Int64(prng.below(11)))
                 duplicateArrival = arrival + prng.interval(from: age / 2, to: age).nanoseconds
             }
             overtakes =

@@ -12,7 +12,7 @@ package enum ScheduledKind: UInt8, Sendable {
     case wake, linkConnect, peerFlush, logWritten, snapshotWritten, filesRead, wallSecond
     case clientOpened, clientMessage, serverBytes, clientClosed, clientWake, clientDrain
     case nemesis, restart, heal, ambush, liveness, checkConverged
-    case measureDisk, backup
+    case measureDisk, backup, endIsolation
 
     /// True for events that only a running host can handle.
     package var isForHost: Bool { rawValue <= ScheduledKind.transfer.rawValue }

@@ -12,6 +12,8 @@ public enum Verdict: Equatable, Sendable {
 public struct Statistics: Equatable, Sendable {
     /// Steps of nodes.
     public var events: UInt64 = 0
+    /// Commands in the entries that were committed and applied. A batch or a bulk counts as one.
+    package var commands: UInt64 = 0
     /// Faults that took effect, indexed by the fault's raw value.
     public var faults = [UInt64](repeating: 0, count: Fault.allCases.count)
     /// Steps that took a rare path, indexed by the mark's raw value.
@@ -28,6 +30,8 @@ public struct Statistics: Equatable, Sendable {
     public var errors: [Count] = []
     /// The events that nodes received, by kind.
     package var nodeEvents: [Count] = []
+    /// The part of `responses` that nodes sent in a step that installed a snapshot.
+    package var snapshotResponses: [Count] = []
     package var mechanisms: [Mechanism] = []
 
     /// Names that options and `checkers` keep for compatibility. They compare nothing in a run.
@@ -89,12 +93,14 @@ public struct Statistics: Equatable, Sendable {
 
     public mutating func add(_ other: Statistics) {
         events += other.events
+        commands += other.commands
         for index in faults.indices { faults[index] += other.faults[index] }
         for index in marks.indices { marks[index] += other.marks[index] }
         undecidedHistories += other.undecidedHistories
         checkers.add(other.checkers)
         requests.add(other.requests)
         responses.add(other.responses)
+        snapshotResponses.add(other.snapshotResponses)
         errors.add(other.errors)
         nodeEvents.add(other.nodeEvents)
         guard !mechanisms.isEmpty else { return mechanisms = other.mechanisms }

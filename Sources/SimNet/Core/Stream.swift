@@ -1,20 +1,18 @@
 /// Identifies the random streams of a world. Each depends only on the seed, so that random choices
 /// in one part of the world do not affect another part.
 package enum Stream {
-    case focus, minimalLimits, failingSteps, storage, capacities, backups
+    case focus, subjects, capacities, backups
     case options, undersized, host(Int), ticks(Int), disk(Int), faultDetails(Int)
     case path(Int), link(Int), client(Int), clientLink(Int), load
     case plannedFault(UInt32), fault(Fault), stumbles, finalPhase, afterBranch, presence
-    case clusters, cluster(Int), calls(Int), cuts, tinyLimits, access, fuzzers
+    case clusters, cluster(Int), calls(Int), cuts, fuzzers
 
     package func prng(_ seed: UInt64) -> Prng {
         let (kind, number): (UInt64, UInt64) =
             switch self {
             case .options: (1, 0)
+            case .subjects: (2, 0)
             case .focus: (40, 0)
-            case .minimalLimits: (41, 0)
-            case .failingSteps: (42, 0)
-            case .storage: (53, 0)
             case .capacities: (70, 0)
             case .backups: (71, 0)
             case .undersized: (3, 0)
@@ -37,8 +35,6 @@ package enum Stream {
             case .cluster(let cluster): (21, UInt64(cluster))
             case .calls(let pair): (23, UInt64(pair))
             case .cuts: (24, 0)
-            case .tinyLimits: (25, 0)
-            case .access: (26, 0)
             case .fuzzers: (43, 0)
             }
         // Seeds and numbers are small and close together. Two rounds of mixing make their streams

@@ -91,6 +91,8 @@ struct WorkFuzzer {
         try require(
             (ahead - 2) * work < 50 * Self.unitsPerMillisecond,
             "a modest caller waits for \(ahead) requests of \(work) units")
+        // The greedy caller is not alone just because it has asked last.
+        try host.step(.request(greedy, .service(request, request: nil)))
         // A full budget of 400 ms, the spare 50 ms, and half of the time.
         try host.run(for: 900)
         served += ahead + takeAnswers()

@@ -86,6 +86,14 @@ public struct WorkloadOptions: Equatable, Sendable {
     package var user: String?
     /// Multiplies the leases, delays and waits that the client requests.
     package var timeScale: Int64 = 1
+    /// How many times as fast as the nodes' clocks the client's clock runs. It divides the leases,
+    /// delays and waits that the client requests.
+    package var pace: Int64 = 1
+    /// Whether it follows a request by one that differs in one respect: another target under the
+    /// same idempotency key, another revocation of the same caller, a replacement by nobody.
+    package var repeatsWithChanges = false
+    /// Whether some of its values and messages are long. Services store those in other ways.
+    package var variesSizes = false
     /// Whether the client also sends unusual requests, such as boundary values and made-up tokens.
     package var isIrregular = false
     /// Whether nodes may run the previous release, which cannot decode newer commands.
@@ -112,36 +120,49 @@ public struct WorkloadOptions: Equatable, Sendable {
     package init() {}
 
     /// Encodes a string as a JSON value for the client to store.
-    package func value(_ text: String) -> [UInt8] { Array("\"\(text)\"".utf8) }
+    package func value(_ text: String) -> [UInt8] { Array("\"\(sized(text))\"".utf8) }
 
     /// Encodes a string as a JSON queue message.
     package func message(_ text: String) -> [UInt8] {
-        Array("{\"data\":\"\(text)\"}".utf8)
+        Array("{\"data\":\"\(sized(text))\"}".utf8)
+    }
+
+    /// With `variesSizes`, pads one text in eight to at most 2 KiB. Equal texts stay equal.
+    private func sized(_ text: String) -> String {
+        guard variesSizes, fillBytes == 0 else { return text }
+        var digest = Digest()
+        digest.combine(Array(text.utf8))
+        var prng = Prng(seed: digest.value)
+        guard prng.chance(1, in: 8) else { return text }
+        return text.padded(toAbout: 84 << prng.int(in: 0..<5), &prng)
     }
 
     /// A valid name that is not among `keys`: one that needs escaping, the longest possible one, or
     /// one that sorts before or between the others.
     package func unusualKey(_ prng: inout Prng) -> String {
         let key = keys[0]
-        let padding = String(repeating: "n", count: RequestRules.maxNameBytes - key.utf8.count)
+        let padding = String(Self.overlongKey.utf8.dropFirst(key.utf8.count + 1)) ?? ""
         return prng.pick([key + "/\u{E9} ?%&~", key + padding, key + "0", "A" + key, "z" + key])
     }
 
     /// A name under which nothing can be stored. Some of them can still be read and removed.
     package func invalidKey(_ prng: inout Prng) -> String {
-        let long = String(repeating: "n", count: RequestRules.maxNameBytes + 1)
-        return prng.pick(["", long, keys[0] + "\u{1F}", keys[0] + "\u{7F}"])
+        prng.pick(["", Self.overlongKey, keys[0] + "\u{1F}", keys[0] + "\u{7F}"])
     }
+
+    private static let overlongKey = String(repeating: "n", count: RequestRules.maxNameBytes + 1)
 
     /// A time that the wall clocks show during the run, or soon after it.
     package func timeInRun(_ prng: inout Prng) -> WallTime {
-        WallTime(milliseconds: 1_750_000_000_000 + Int64(prng.below(70_000)) * timeScale)
+        WallTime(milliseconds: 1_750_000_000_000 + Int64(prng.below(70_000)) * timeScale / pace)
     }
 
     /// A random duration for a request. One in ten is six times as long.
     package func randomDuration(_ milliseconds: Range<Int>, _ prng: inout Prng) -> Interval {
         let randomDuration = Interval.milliseconds(Int64(prng.int(in: milliseconds))) * timeScale
-        return prng.chance(1, in: 10) ? randomDuration * 6 : randomDuration
+        let drawn = prng.chance(1, in: 10) ? randomDuration * 6 : randomDuration
+        let shortest = min(drawn, RequestRules.leases.lowerBound)
+        return max(.milliseconds(drawn.milliseconds / pace), shortest)
     }
 }
 

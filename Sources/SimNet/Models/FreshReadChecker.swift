@@ -12,7 +12,22 @@ package struct FreshReadChecker: Checker {
     /// For each pending read, oldest first: the highest commit index on any node when it began.
     private var pendingReads = PerConnection<[LogIndex]>([])
 
+    private var rounds = ReadRounds()
+
     package init() {}
+
+    package mutating func received(_ message: RaftMessage, from peer: NodeID, at id: NodeID) {
+        rounds.received(message, from: peer, at: id)
+    }
+
+    package mutating func sent(
+        _ message: RaftMessage, to peer: NodeID, by id: NodeID, voters: @autoclosure () -> [NodeID]
+    ) throws(Violation) {
+        try Self.require(
+            rounds.sent(message, to: peer, by: id, voters: voters()),
+            "\(id) answers a read of \(peer) before a majority has confirmed it as the leader again"
+        )
+    }
 
     package mutating func willStep(_ id: NodeID, _ event: NodeEvent, committed: LogIndex) {
         switch event {
@@ -51,7 +66,10 @@ package struct FreshReadChecker: Checker {
                 + "\(oldest.rawValue) was committed when the read began")
     }
 
-    package mutating func crashed(_ id: NodeID) { pendingReads.removeAll(of: id) }
+    package mutating func crashed(_ id: NodeID) {
+        pendingReads.removeAll(of: id)
+        rounds.crashed(id)
+    }
 }
 
 extension ServerMessage {

@@ -30,6 +30,7 @@ extension Workload {
         add("operator", revoking, think: .seconds(1)) {
             // With a session, no revocation can take effect after the command that lifts it.
             ($0.usesSession, $0.keysOutlastRun) = (true, false)
+            if run.upgrades { $0.repeatsWithChanges = false }
             if run.load.combinesRequests { $0.keys += ["user0", "user3", "user5", "application"] }
             if run.load.usesSources { $0.keys += workers }
         }
@@ -97,7 +98,12 @@ struct RevocationWorkload: ServiceWorkload {
     /// The users that it revokes besides those of service clients.
     private let chatUsers: [String]
 
-    init(_ options: WorkloadOptions, _ id: ClientID) { chatUsers = Array(options.keys.dropFirst()) }
+    private let repeatsWithChanges: Bool
+
+    init(_ options: WorkloadOptions, _ id: ClientID) {
+        chatUsers = Array(options.keys.dropFirst())
+        repeatsWithChanges = options.repeatsWithChanges
+    }
 
     var isSatisfied: Bool { hasBegunClosing && revoked.isEmpty }
 
@@ -105,6 +111,11 @@ struct RevocationWorkload: ServiceWorkload {
         hasBegunClosing = isQuiescing
         let caller = "web/" + prng.pick((2..<9).map { SimUsers.user(ofClient: $0) } + chatUsers)
         if isQuiescing, revoked.isEmpty { revoked = [caller] }
+        if repeatsWithChanges, !isQuiescing, let last = revoked.last, prng.chance(1, in: 4) {
+            let time = WallTime(milliseconds: Int64(prng.below(3)))
+            let command: RevocationCommand = prng.pick([.revoke, .revokeIssued(before: time)])
+            return ServiceMessage(Revocations.self, last, command: command)
+        }
         if let oldest = revoked.first, isQuiescing || prng.chance(2, in: 3) {
             return ServiceMessage(Revocations.self, oldest, command: RevocationCommand.allow)
         }
@@ -134,17 +145,4 @@ struct RevocationWorkload: ServiceWorkload {
 extension Options {
     /// The state limit in runs with a greedy caller, who reaches it within seconds.
     static let greedyStateBytes = 3 << 20
-
-    /// Sometimes adds a greedy caller, and resets the limits that would reject its large messages.
-    mutating func drawGreedyCaller(from prng: inout Prng) {
-        guard load.tokens, load.stretch == 1, prng.chance(1, in: bytes ? 14 : 5) else {
-            return
-        }
-        load.hasGreedyCaller = true
-        // Much older clusters have no reserve.
-        if upgrades { upgradesFrom = NodeConfiguration.newestVersion - 1 }
-        limits.pendingBytes = NodeLimits().pendingBytes
-        raft.uncommittedBytes = RaftConfiguration().uncommittedBytes
-        undersizedStateBytes = 0
-    }
 }

@@ -46,6 +46,8 @@ public struct Checkers: Sendable {
     private var answersChecked = 0
     /// What clients and nodes have sent to each other.
     private(set) var messages = MessageCounts()
+    /// What nodes have sent to clients in a step that installed a snapshot.
+    private(set) var snapshotMessages = MessageCounts()
     private var muted: MutedCheckers
 
     /// `drift` is the maximum clock drift in parts per million. Violations of the `muted` checkers
@@ -103,6 +105,9 @@ public struct Checkers: Sendable {
     /// How many answers to room deletions were checked.
     package var deletionsExercised: Int { deletion.exercised }
 
+    /// How many commands the nodes have applied.
+    var commandCount: Int { modelChecker?.commandCount ?? 0 }
+
     /// The highest index that any node knows to be committed.
     var lastCommitted: LogIndex { committed.last }
 
@@ -132,6 +137,7 @@ public struct Checkers: Sendable {
                 chat.deletionRequested(room)
             }
         case .peer(let sender, .raft(let message)):
+            freshReads.received(message, from: sender, at: id)
             if case .appendResponse(.rejected) = message.body {
                 leaderAppendOnly.rejected(id, by: sender)
             }
@@ -184,6 +190,9 @@ public struct Checkers: Sendable {
                 didApply: applied != before?.applied, localTime: localTime))
         try muted.filter(
             modelChecker?.stepped(id, node.pointer, event, effects, localTime: localTime))
+        if applied != before?.applied, modelChecker != nil {
+            try muted.filter(restore.checkTwin(of: &modelChecker!, id, node.pointer))
+        }
         for loss in modelChecker?.takeLosses() ?? [] {
             switch loss {
             case .jobs(let jobs): for index in services.indices { services[index].lost(jobs: jobs) }
@@ -200,6 +209,16 @@ public struct Checkers: Sendable {
         // The report of a pause does no other work, so the next step evicts the tail.
         if case .paused = event { return }
         if let before { try muted.filter(memory.checkTail(id, node.pointer, before: before)) }
+    }
+
+    /// Counts what a node tells its clients in a step that has installed a snapshot.
+    mutating func countSnapshotMessages(_ effects: [NodeEffect]) {
+        for effect in effects {
+            switch effect {
+            case .reply(_, let message), .deliver(_, let message): snapshotMessages.count(message)
+            default: break
+            }
+        }
     }
 
     /// A node has just started from `durable`.
@@ -402,6 +421,8 @@ public struct Checkers: Sendable {
             case .send(let receiver, .raft(let message)):
                 try muted.filter(termAndVote.sent(id, to: receiver, message, now))
                 committedDurable.sent(id, message, now)
+                try muted.filter(
+                    freshReads.sent(message, to: receiver, by: id, voters: node.voters))
                 try muted.filter(leaderAppendOnly.sent(id, to: receiver, message, now))
             case .persist(let write, _):
                 try muted.filter(committedDurable.willWrite(id, write, committed))

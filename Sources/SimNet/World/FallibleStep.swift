@@ -33,40 +33,20 @@ enum FallibleStep: String, NamedChoice {
     case repair
     /// A link breaks while one of its ends reads blocks for the other.
     case blockRequest = "block-request"
+    /// A node is cut off as it takes a rare path, or as it appends a new membership or version.
+    case isolation
 
     var name: String { rawValue }
-
-    var concernsImages: Bool {
-        switch self {
-        case .imageWrite, .imageRead, .imageName, .imageStall, .imageRot, .imageLoss: true
-        case .logWrite, .snapshotSave, .compaction, .snapshotTransfer, .recovery, .indexWrite,
-            .rarePath, .operatorCommand, .repair, .blockRequest:
-            false
-        }
-    }
 }
 
-extension Options {
-    /// Lets a few steps fail in some runs.
-    mutating func drawFailingSteps(from prng: inout Prng) {
-        guard [.swarm, .bytes, .disk, .members].contains(mix) else { return }
-        if prng.chance(1, in: 2), load.focus.isEmpty || load.focus.contains(.images) {
-            failingSteps = FallibleStep.allCases.filter {
-                $0.concernsImages && prng.chance(1, in: 3)
-            }
-            imageFailureChance = 1 << UInt64(prng.int(in: 10..<15))
-        }
-        if prng.chance(1, in: 3) {
-            failingSteps += FallibleStep.allCases.filter {
-                !$0.concernsImages && prng.chance(1, in: 2)
-            }
-        }
-    }
+extension Mark: NamedChoice {
+    var name: String { "\(self)" }
 }
 
 /// Decides when fallible steps fail.
 struct StepFailures: Sendable {
     var prng: Prng
+    let timeoutDivisor: Int64
     /// No running process is stopped before this time, so that the cluster also gets work done.
     var quietUntil: Int64 = 0
     /// The failure that follows the current event, and the host that it strikes.
@@ -75,7 +55,7 @@ struct StepFailures: Sendable {
     fileprivate mutating func drawLoss() -> Loss { prng.chance(1, in: 2) ? .power : .nothing }
 
     fileprivate mutating func drawDowntime() -> Interval {
-        .milliseconds(Int64(prng.int(in: 10..<600)))
+        .milliseconds(Int64(prng.int(in: 10..<600)) / timeoutDivisor)
     }
 }
 
@@ -97,7 +77,7 @@ extension World {
             return false
         }
         let pause = stepFailures.prng.interval(from: .seconds(1), to: .seconds(10))
-        stepFailures.quietUntil = now + pause.nanoseconds
+        stepFailures.quietUntil = now + pause.nanoseconds / options.load.pace
         return true
     }
 
@@ -129,7 +109,8 @@ extension World {
 
     /// Sometimes aims a failure at what a node has just done. `strikeAimedFailure` performs it, once
     /// the step's effects are complete.
-    mutating func aimFailure(after event: NodeEvent, _ marks: MarkSet, _ host: Int) {
+    mutating func aimFailure(after event: NodeEvent, _ out: Outbox<NodeEffect>, _ host: Int) {
+        let marks = out.marks
         let isCommand =
             switch event {
             case .request(_, .service(let message, _)):
@@ -139,9 +120,23 @@ extension World {
             }
         // The marks of a cluster's start are rare too, but every run has them.
         let isRare =
-            now > Interval.seconds(3).nanoseconds
-            && marks.contains { statistics.marks[Int($0.rawValue)] <= 2 }
-        if isCommand, hosts.count > 1, failsAfterPause(.operatorCommand, chance: 32_768, host) {
+            now > Interval.seconds(3).nanoseconds / options.load.timeoutDivisor
+            && marks.contains {
+                options.aimedMarks.isEmpty
+                    ? statistics.marks[Int($0.rawValue)] <= 2 : options.aimedMarks.contains($0)
+            }
+        if options.failingSteps.contains(.isolation), !options.ablation.excludes(.partition),
+            isRare || changesCluster(out.effects, host),
+            failsAfterPause(.isolation, chance: isRare ? 8_192 : 49_152, host)
+        {
+            // The step's messages are already lost.
+            let timeout = options.raft.electionUpper
+            isCalm = false
+            environment.isolate(
+                host, for: stepFailures.prng.interval(from: timeout / 2, to: timeout * 2))
+        } else if isCommand, hosts.count > 1,
+            failsAfterPause(.operatorCommand, chance: 32_768, host)
+        {
             let other = (host + stepFailures.prng.int(in: 1..<hosts.count)) % hosts.count
             stepFailures.aimed = (.operatorCommand, other)
         } else if isRare, failsAfterPause(.rarePath, chance: 32_768, host) {
@@ -150,6 +145,16 @@ extension World {
         } else if marks.contains(.blockRepaired), failsAfterPause(.repair, chance: 32_768, host) {
             stepFailures.aimed = (.repair, host)
         }
+    }
+
+    /// True if a leader appends an entry that changes the members or the version of a running cluster.
+    private func changesCluster(_ effects: [NodeEffect], _ host: Int) -> Bool {
+        for case .persist(let write, _) in effects
+        where write.entries.contains(where: { $0.kind == .membership || $0.kind == .clusterVersion }
+        ) {
+            return nodes[host].raft.role == .leader && isBootstrapped
+        }
+        return false
     }
 
     mutating func strikeAimedFailure() {

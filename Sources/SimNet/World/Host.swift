@@ -119,6 +119,8 @@ package struct HostStorage: Sendable {
     var logEnd: LogPosition?
     /// The ends of the last two writes that the disk has synced, oldest first.
     var syncedEnds: (previous: LogPosition?, last: LogPosition?)
+    /// The first bytes of the newest batch that has writes of the node.
+    var lastBatch: (file: String, bytes: [UInt8])?
     /// The token of the newest write in progress.
     var logToken: UInt64 = 0
     var isLogBusy = false
@@ -177,6 +179,9 @@ package struct HostStorage: Sendable {
         if case .none = writer { return }
         isBatchOpen = false
         logOperations = writer!.append(queued)
+        for case .append(let file, let bytes) in logOperations.reversed() where !queued.isEmpty {
+            lastBatch = (file, bytes)
+        }
         logOperations += writer!.syncOperations
         queued.removeAll(keepingCapacity: true)
         logToken = queuedToken

@@ -13,7 +13,8 @@ extension Plan {
         let chaos = (options.duration - options.settling).milliseconds
         return stride(from: period, to: chaos, by: Int(period)).map { ballast in
             let before = period * Int64(prng.int(in: 10..<60)) / 100
-            let lasting = Interval.milliseconds(before + Int64(prng.int(in: 40..<250)))
+            let lasting = Interval.milliseconds(
+                before + Int64(prng.int(in: 40..<250)) / options.load.timeoutDivisor)
             // A stream of bytes loses entries only if its connection is closed.
             return PlannedFault(
                 at: .milliseconds(ballast - before),
@@ -35,7 +36,8 @@ struct BallastWorkload: ServiceWorkload {
     static func client(_ number: Int, _ load: Load, _ nodes: [NodeID], _ prng: Prng) -> SimClient {
         var options = WorkloadOptions()
         (options.user, options.usesSession) = (user, false)
-        (options.burstPeriod, options.maxOperations) = (load.lagPeriod, load.operations)
+        (options.burstPeriod, options.maxOperations) = (load.lagPeriod * load.pace, load.operations)
+        options.timeout = load.clientTimeout(options.timeout)
         let simulation = ServiceSimulation(Cache.number, Self.self)
         return .service(
             ServiceClient(

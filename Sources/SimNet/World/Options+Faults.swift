@@ -16,9 +16,12 @@ extension Options {
         faults.reorderChance = reorderChance
         faults.lateChance = lateChance
         faults.echoChance = echoChance
+        faults.maxEchoDelay = Network.maxEchoDelay / load.pace
         faults.diskLatency = diskLatency
         faults.diskJitter = diskJitter
         faults.diskStall = diskStall
+        faults.slowness =
+            faults.slowness.lowerBound / load.pace...faults.slowness.upperBound / load.pace
         faults.clockDrift = clockDrift
         faults.tickLateness = tickLateness
         faults.pause = pause
@@ -40,7 +43,7 @@ extension Plan {
         var plan = draw(options.faultOptions, seed: seed, after: after)
         let scripted =
             lags(options, seed: seed) + outage(options, seed: seed) + rollout(options)
-            + replacement(options)
+            + replacement(options) + lastCopies(options, seed: seed)
         plan.faults += scripted.filter { $0.at >= after }
         plan.sortByTime()
         return plan

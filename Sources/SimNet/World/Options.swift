@@ -1,4 +1,4 @@
-/// A named set of faults and workloads, from which the options of a run are drawn.
+/// A named set of subjects, from which the options of a run are drawn.
 public enum Mix: String, CaseIterable, Sendable {
     /// Any fault may be enabled; each seed draws its own subset.
     case swarm
@@ -48,6 +48,8 @@ public struct Load: Equatable, Sendable {
     var hasErraticChat = false
     /// Some chat clients use edits, signals, private rooms and the routes for backends.
     package var hasChatUpdates = false
+    /// The backend among them is four times as fast as usual.
+    var hasBusyBackend = false
     /// Further clients use sources and jobs with names, which the reference model does not know.
     package var usesSources = false
     /// The size of a history from which a further client erases authors; 0 for no such client.
@@ -67,8 +69,20 @@ public struct Load: Equatable, Sendable {
     var vanishes = false
     /// The factor by which clients are slower than usual and ask for longer leases, delays and waits.
     var stretch: Int64 = 1
+    /// The factor by which clients are faster than usual until the faults stop. They ask for shorter
+    /// leases, delays and waits.
+    public var pace: Int64 = 1
+    /// Timeouts shrink less than the pauses of clients, or heartbeats would cost as many steps per
+    /// request as in a long run.
+    var timeoutDivisor: Int64 { (pace + 3) / 4 }
+    /// Clients follow requests by others that differ in one respect.
+    var repeatsWithChanges = false
+    /// Some values and jobs are long.
+    var variesSizes = false
     /// Clients act at the same moments, so that their requests arrive together.
     var hasBursts = false
+    /// Chat clients often send many messages at once.
+    var hasChatBursts = false
     /// Many clients use one key or room, mostly through `busyHost`.
     var hasHotSpot = false
     /// Clients favor some kinds of requests, and pack all kinds into batches and bulks.
@@ -86,6 +100,9 @@ public struct Load: Equatable, Sendable {
     public var hasGreedyCaller = false
     /// Half of the service clients change the cluster's membership, as operators do.
     public var changesMembers = false
+
+    /// A timeout on the `ClientClock` that shrinks only as much as those of the nodes.
+    func clientTimeout(_ timeout: Interval) -> Interval { timeout * pace / timeoutDivisor }
 }
 
 /// The parameters of one run: the cluster's size, timeouts and limits, and the faults with their
@@ -94,6 +111,8 @@ public struct Load: Equatable, Sendable {
 /// Chances are out of 65,536. An interval of zero between faults means that the fault is off.
 public struct Options: Equatable, Sendable {
     public var mix: Mix
+    /// The names of the subjects that the seed has drawn; empty if the options were set by hand.
+    package var subjects: [String] = []
     /// Virtual time of the whole run. The liveness phase may exceed it.
     public var duration = Interval.seconds(60)
     /// How long before the end of `duration` the faults stop.
@@ -179,6 +198,10 @@ public struct Options: Equatable, Sendable {
 
     /// The rare steps that sometimes fail.
     var failingSteps: [FallibleStep] = []
+    /// The marks after which `rare-path` and `isolation` strike; empty for any that is rare in the run.
+    var aimedMarks: [Mark] = []
+    /// The time between two faults that leave only one good copy of a block; zero for never.
+    var lastCopyPeriod = Interval.zero
     /// The chance that an operation on an image file fails, if its kind is in `failingSteps`.
     var imageFailureChance: UInt64 = 4_096
 
@@ -209,238 +232,16 @@ public struct Options: Equatable, Sendable {
         state.jobBlockBytes = Self.unreachedJobBlockBytes
     }
 
-    public static func draw(mix: Mix, seed: UInt64, duration: Interval) -> Options {
-        var prng = Stream.options.prng(seed)
-        var options = draw(mix: mix, from: &prng)
-        options.duration = duration * options.load.stretch
-        if mix == .hour { return options }
-        var presence = Stream.presence.prng(seed)
-        options.drawPresence(from: &presence)
-        options.drawHistories(from: &presence)
-        var tinyLimits = Stream.tinyLimits.prng(seed)
-        options.drawTinyLimits(from: &tinyLimits)
-        options.drawChat(from: &tinyLimits)
-        options.drawServiceLimits(from: &tinyLimits)
-        var minimalLimits = Stream.minimalLimits.prng(seed)
-        options.drawMinimalLimits(from: &minimalLimits)
-        var focus = Stream.focus.prng(seed)
-        options.drawFocus(from: &focus)
-        var failingSteps = Stream.failingSteps.prng(seed)
-        options.drawFailingSteps(from: &failingSteps)
-        // The check waits until all sessions have expired, which takes a third of a run even with short ones.
-        options.leaves = presence.chance(1, in: 6)
-        options.load.vanishes = mix != .calm && presence.chance(1, in: 4)
-        var access = Stream.access.prng(seed)
-        options.load.tokens = mix != .clusters && access.chance(options.bytes ? 6 : 1, in: 8)
-        options.drawGreedyCaller(from: &access)
-        options.drawCallerLimits(from: &minimalLimits)
-        var storage = Stream.storage.prng(seed)
-        options.drawStorage(from: &storage)
-        options.drawCombinations(from: &focus)
-        options.drawSources(from: &focus)
-        options.drawApplications(from: &focus)
-        var capacities = Stream.capacities.prng(seed)
-        options.drawDisks(from: &capacities)
-        options.drawWork(from: &storage)
-        options.drawPipelines(from: &capacities)
-        options.shorten()
-        return options
+    var sealsJobs: Bool { state.jobBlockBytes < Self.unreachedJobBlockBytes }
+    var usesPacks: Bool { limits.blockCacheBytes > 0 }
+    var keysOutlastRun: Bool {
+        state.idempotencyKeyLife > (duration + settling) * 2 * load.pace
     }
 
-    public static func draw(mix: Mix, from prng: inout Prng) -> Options {
-        var options = Options(mix: mix)
-        (options.raft, options.limits, options.reportsPauses) = (.production, .production, true)
-        if mix == .hour {
-            options.drawHour(from: &prng)
-            return options
-        }
-        options.nodes = prng.chance(1, in: 10) ? 1 : prng.chance(1, in: 8) ? 5 : 3
-        options.bytes = mix == .bytes || prng.chance(1, in: 6)
-        options.drawTimeouts(from: &prng)
-        options.drawLimits(from: &prng)
-        if mix != .calm {
-            if prng.chance(1, in: 10) { options.undersizedStateBytes = 1 << prng.int(in: 10..<15) }
-            options.upgrades = prng.chance(1, in: 5)
-            if options.upgrades {
-                options.limits.upgradeDelay = .milliseconds(Int64(prng.int(in: 0..<4_000)))
-            }
-        }
-        switch mix {
-        case .calm, .hour: break
-        case .rare: options.drawRare(from: &prng)
-        case .clusters: options.drawFederatedCluster(from: &prng)
-        case .members:
-            options.nodes = max(3, options.nodes)
-            options.load.changesMembers = true
-            options.drawNetworkFaults(from: &prng)
-            options.drawCrashes(from: &prng, always: false)
-            options[.wiped] = .seconds(Int64(prng.int(in: 5..<20)))
-            if prng.chance(1, in: 3) { options.imageDiskFactor = 1 << Int64(prng.int(in: 4..<12)) }
-        case .network: options.drawNetworkFaults(from: &prng)
-        case .disk:
-            options.drawDiskFaults(from: &prng)
-            options.drawCrashes(from: &prng, always: true)
-            if prng.chance(1, in: 6) { options[.setBack] = .seconds(4) }
-        case .crash: options.drawCrashes(from: &prng, always: true)
-        case .swarm where prng.chance(7, in: 16): options.drawFewFaults(from: &prng)
-        case .swarm, .bytes: options.drawManyFaults(from: &prng)
-        }
-        if options.bytes { options.drawByteMode(from: &prng) }
-        options.load.speaksHTTP = options.bytes && prng.chance(2, in: 3)
-        return options
-    }
-
-    private mutating func drawManyFaults(from prng: inout Prng) {
-        if prng.chance(3, in: 4) { drawNetworkFaults(from: &prng) }
-        if prng.chance(3, in: 4) { drawCrashes(from: &prng, always: false) }
-        if prng.chance(1, in: 2) { drawDiskFaults(from: &prng) }
-        if prng.chance(1, in: 2) { drawClockFaults(from: &prng) }
-        if prng.chance(1, in: 8) { self[.wiped] = .seconds(40) }
-        if prng.chance(1, in: 6) { self[.setBack] = .seconds(4) }
-        if prng.chance(1, in: 10) { forgeChance = 1 << UInt64(prng.int(in: 0..<9)) }
-        draw(.transfer, chance: 1, in: 3, from: &prng)
-    }
-
-    /// Many clients and frequent crashes, pauses and partitions; everything else keeps its default.
-    private mutating func drawHour(from prng: inout Prng) {
-        nodes = 3
-        load.crowd = 200
-        drawTimeouts(from: &prng)
-        downtime = .seconds(4)
-        pause = .seconds(5)
-        cut = .seconds(8)
-        for fault in [Fault.crash, .crashMidStep, .pause, .partition] {
-            self[fault] = .milliseconds(Int64(prng.int(in: 6_000..<12_000)))
-        }
-        self[.crashOfAll] = .seconds(25)
-    }
-
-    /// Half an hour of virtual time for each minute. Heartbeats are slow and requests rare, so it
-    /// costs hardly more than a busy minute.
-    private mutating func drawRare(from prng: inout Prng) {
-        load.stretch = 30
-        settling = .seconds(120)
-        stallPeriod = stallPeriod * load.stretch
-        bytes = false
-        raft.heartbeat = .milliseconds(Int64(prng.int(in: 800..<2_000)))
-        raft.electionLower = raft.heartbeat * 4
-        raft.electionUpper = raft.heartbeat * 8
-        raft.readLease = raft.heartbeat
-        state.nodeSessionLife = .seconds(Int64(prng.int(in: 60..<240)))
-        state.clientSessionLife = .seconds(Int64(prng.int(in: 30..<1_800)))
-        // With more rooms, upkeep that goes through all of them takes several rounds.
-        if prng.chance(1, in: 2) { load.extraRooms = prng.int(in: 4..<12) }
-        if prng.chance(1, in: 2) {
-            shortHistory = 1 << prng.int(in: 4..<8)
-            shortHistoryAge = .seconds(Int64(prng.int(in: 60..<600)))
-        }
-        downtime = .seconds(Int64(prng.int(in: 1..<600)))
-        pause = .seconds(Int64(prng.int(in: 1..<60)))
-        cut = .seconds(Int64(prng.int(in: 1..<300)))
-        for fault in [
-            Fault.crash, .crashOfAll, .pause, .partition, .drain, .clientReset, .transfer,
-        ]
-        where prng.chance(1, in: 2) {
-            self[fault] = .seconds(Int64(prng.int(in: 120..<1_800)))
-        }
-    }
-
-    /// The faults within one cluster of several; a third of the clusters has a single node.
-    private mutating func drawFederatedCluster(from prng: inout Prng) {
-        nodes = prng.chance(1, in: 3) ? 1 : 3
-        bytes = false
-        upgrades = false
-        undersizedStateBytes = 0
-        if prng.chance(1, in: 2) { drawNetworkFaults(from: &prng) }
-        if prng.chance(1, in: 2) { drawCrashes(from: &prng, always: false) }
-        if prng.chance(1, in: 4) { drawDiskFaults(from: &prng) }
-        if prng.chance(1, in: 4) { drawClockFaults(from: &prng) }
-        draw(.transfer, chance: 1, in: 3, from: &prng)
-    }
-
-    private mutating func drawByteMode(from prng: inout Prng) {
-        if prng.chance(1, in: 2) {
-            pingInterval = .milliseconds(Int64(prng.int(in: 1_000..<8_000)))
-        }
-        if mix != .calm, prng.chance(1, in: 2) { garbageChance = 1 << UInt64(prng.int(in: 7..<13)) }
-    }
-
-    private mutating func drawTimeouts(from prng: inout Prng) {
-        let heartbeat = Int64(prng.int(in: 60..<160))
-        raft.heartbeat = .milliseconds(heartbeat)
-        raft.electionLower = .milliseconds(heartbeat * Int64(prng.int(in: 3..<6)))
-        raft.electionUpper =
-            raft.electionLower + .milliseconds(heartbeat * Int64(prng.int(in: 3..<6)))
-        raft.readLease = raft.electionLower / 2
-        raft.diskStall = .milliseconds(Int64(prng.int(in: 600..<2_500)))
-        latency = .microseconds(Int64(prng.int(in: 20..<1_000)))
-        jitter = .microseconds(Int64(1 << prng.int(in: 4..<15)))
-        diskLatency = .microseconds(Int64(prng.int(in: 20..<2_000)))
-        diskJitter = .microseconds(Int64(1 << prng.int(in: 4..<14)))
-        tickLateness = .microseconds(Int64(1 << prng.int(in: 0..<13)))
-    }
-
-    private mutating func drawLimits(from prng: inout Prng) {
-        if prng.chance(2, in: 3) {
-            limits.snapshotLogBytes = 1 << prng.int(in: 11..<18)
-            // A snapshot takes from one part to hundreds of them.
-            limits.snapshotPartBytes = 1 << prng.int(in: 6..<17)
-            raft.trailingBytes = prng.chance(1, in: 2) ? 0 : 1 << prng.int(in: 10..<16)
-        }
-        if prng.chance(1, in: 3) { raft.inflightCount = prng.int(in: 1..<9) }
-        if prng.chance(1, in: 3) { raft.inflightBytes = 1 << prng.int(in: 9..<15) }
-        if prng.chance(1, in: 3) { raft.appendBytes = 1 << prng.int(in: 8..<14) }
-        if prng.chance(1, in: 4) { raft.uncommittedBytes = 1 << prng.int(in: 11..<16) }
-        if prng.chance(1, in: 3) {
-            state.historyCount = 1 << prng.int(in: 2..<8)
-            state.historyBytes = 1 << prng.int(in: 11..<18)
-            state.historyBlockBytes = 1 << prng.int(in: 8..<12)
-        }
-        if prng.chance(1, in: 4) {
-            state.nodeSessionLife = .seconds(Int64(prng.int(in: 4..<15)))
-            state.clientSessionLife = .seconds(Int64(prng.int(in: 3..<30)))
-            state.clientSessions = prng.int(in: 3..<20)
-        }
-        if prng.chance(1, in: 4) { limits.pendingRequests = prng.int(in: 2..<30) }
-        if prng.chance(1, in: 4) { limits.clientBacklog = 1 << prng.int(in: 9..<14) }
-        if prng.chance(1, in: 3) { limits.imageBytes = prng.int(in: 2_000..<40_000) }
-        if prng.chance(1, in: 3) { limits.applyBatch = prng.int(in: 1..<20) }
-        if prng.chance(1, in: 2) { limits.checkpointEntries = UInt64(1 << prng.int(in: 2..<9)) }
-        if prng.chance(1, in: 3) { limits.joinHistory = prng.int(in: 0..<20) }
-        if prng.chance(1, in: 2) { segmentBytes = 1 << prng.int(in: 10..<17) }
-        if prng.chance(1, in: 3) { limits.commandsPerEntry = prng.int(in: 2..<4) }
-        // Commands share an entry only if they arrive before the same tick. A tick that is due
-        // at once is at most 20 microseconds late.
-        load.hasBursts = prng.chance(1, in: 3)
-        if load.hasBursts { jitter = .microseconds(4) }
-    }
-
-    /// Draws the inactivity timeout of room members, which is sometimes shorter than the pauses of
-    /// clients, and the rate limit.
-    private mutating func drawPresence(from prng: inout Prng) {
-        guard prng.chance(1, in: 4) else { return }
-        limits.inactivityTimeout = .milliseconds(Int64(prng.int(in: 500..<4_000)))
-        limits.cleanupInterval = .milliseconds(Int64(prng.int(in: 100..<2_000)))
-        if prng.chance(1, in: 3) {
-            limits.rateLimit = prng.int(in: 3..<20)
-            limits.rateBurst = prng.int(in: 2..<20)
-            // A client that is throttled by the rate limit must not count as idle.
-            limits.inactivityTimeout = limits.inactivityTimeout + .seconds(2)
-        }
-    }
-
-    /// Gives some nodes different history limits, as while an operator changes the setting node by
-    /// node.
-    private mutating func drawHistories(from prng: inout Prng) {
-        guard prng.chance(1, in: 5) else { return }
-        shortHistory = 1 << prng.int(in: 2..<8)
-        if prng.chance(1, in: 2) {
-            // Another cluster never receives messages that a room's host trimmed before that
-            // cluster joined.
-            let minAge = mix == .clusters ? 15_000 : 1_000
-            shortHistoryAge = .milliseconds(Int64(prng.int(in: minAge..<20_000)))
-            if prng.chance(1, in: 3) { state.historyAge = shortHistoryAge * 2 }
-        }
+    /// The options of the erratic chat client; nil if the run has none.
+    var erraticChat: ChatClient.ErraticOptions? {
+        guard load.hasErraticChat else { return nil }
+        return .init(hasToken: load.tokens, speaksJSON: bytes, usesUpdates: load.hasChatUpdates)
     }
 
     /// The history limits configured on this host; every second host has shorter ones.
@@ -452,57 +253,6 @@ public struct Options: Equatable, Sendable {
             history.age = shortHistoryAge
         }
         return history
-    }
-
-    private mutating func drawNetworkFaults(from prng: inout Prng) {
-        if prng.chance(1, in: 2) { lossChance = 1 << UInt64(prng.int(in: 4..<14)) }
-        if prng.chance(1, in: 2) { duplicateChance = 1 << UInt64(prng.int(in: 4..<14)) }
-        if prng.chance(1, in: 2) { reorderChance = 1 << UInt64(prng.int(in: 4..<14)) }
-        if prng.chance(1, in: 2) {
-            lateChance = 1 << UInt64(prng.int(in: 3..<11))
-            lateness = .milliseconds(Int64(1 << prng.int(in: 6..<13)))
-        }
-        if mix == .swarm || mix == .network, prng.chance(1, in: 4) {
-            echoChance = 1 << UInt64(prng.int(in: 4..<12))
-        }
-        cut = .milliseconds(Int64(prng.int(in: 500..<8_000)))
-        for fault in [
-            Fault.partition, .oneWayPartition, .partialPartition, .linkClogged, .linkReset,
-            .clientReset, .clientUnreachable,
-        ] {
-            draw(fault, chance: 2, in: 5, from: &prng)
-        }
-    }
-
-    private mutating func drawCrashes(from prng: inout Prng, always: Bool) {
-        downtime = .milliseconds(Int64(prng.int(in: 50..<8_000)))
-        pause = .milliseconds(Int64(prng.int(in: 200..<5_000)))
-        for fault in [Fault.crash, .crashMidStep, .crashOfAll, .pause, .slowNode, .drain] {
-            draw(fault, chance: 2, in: 5, from: &prng)
-        }
-        if always, self[.crash] == .zero { self[.crashMidStep] = .seconds(4) }
-    }
-
-    private mutating func drawDiskFaults(from prng: inout Prng) {
-        diskStall = .milliseconds(Int64(prng.int(in: 300..<6_000)))
-        for fault in [Fault.diskSlow, .diskStall, .syncFailed, .diskFull] {
-            draw(fault, chance: 2, in: 5, from: &prng)
-        }
-        if prng.chance(1, in: 4) { self[.bitRot] = .seconds(30) }
-        if prng.chance(1, in: 4) { self[.writeMisdirected] = .seconds(30) }
-        if prng.chance(1, in: 4) { self[.tailRot] = .seconds(10) }
-    }
-
-    private mutating func drawClockFaults(from prng: inout Prng) {
-        clockDrift = Int64(1 << prng.int(in: 4..<15))
-        draw(.wallJump, chance: 2, in: 3, from: &prng)
-    }
-
-    private mutating func draw(
-        _ fault: Fault, chance: UInt64, in denominator: UInt64, from prng: inout Prng
-    ) {
-        guard prng.chance(chance, in: denominator) else { return }
-        self[fault] = .milliseconds(Int64(prng.int(in: 1_500..<25_000)))
     }
 }
 
@@ -555,6 +305,7 @@ extension Options: CustomStringConvertible {
         if limits.inactivityTimeout.milliseconds != 0 {
             parts.append("inactivityMilliseconds=\(limits.inactivityTimeout.milliseconds)")
         }
+        add("pace", "aimed-at", "last-copy")
         add("work-per-entry", "slice", "work-unit", "caller-work")
         add("rate", "short-history", "hot-spot", "sources", "combined", "lag")
         add("archive", "stream", "backlog-jobs", "fill", "replacement", "upgrades-from", "rollout")

@@ -40,6 +40,7 @@ public struct BatchResult: Sendable {
     /// Like `statistics`, but its faults, marks and checkers count each run at most once.
     package var seedCounts = Statistics()
     package var pairs = PairCoverage()
+    package var subjects = SubjectCoverage()
 
     public init() {}
 
@@ -57,6 +58,7 @@ public struct BatchResult: Sendable {
         }
         seedCounts.add(hits)
         pairs.add(run.pairs)
+        subjects.add(run)
         if run.verdict != .held { failures.append(run) }
     }
 }

@@ -9,6 +9,9 @@ extension Workload {
             var options = WorkloadOptions()
             options.keys = ["pipeline \(number)", "successors \(number)"]
             (options.thinkTime, options.maxOperations) = (.milliseconds(150), run.load.operations)
+            (options.pace, options.timeout) = (
+                run.load.pace, run.load.clientTimeout(options.timeout)
+            )
             (options.fillBytes, options.usesSession) = (run.limits.stateBytes, false)
             return .service(
                 ServiceClient(

@@ -10,7 +10,10 @@ extension Workload {
         (options.tag, options.user, options.keys) = (tag, tag, settings.otherUsers)
         (options.thinkTime, options.timeout) = (settings.thinkTime * 2 / 3, settings.timeout)
         if load.hasHotSpot { options.burstPeriod = settings.burstPeriod }
-        options.maxOperations = load.operations
+        if load.hasBusyBackend {
+            (options.thinkTime, options.burstPeriod) = (options.thinkTime / 4, nil)
+        }
+        (options.maxOperations, options.pace) = (load.operations, load.pace)
         options.speaksHTTP = load.speaksHTTP
         options.speaksJSON = isByteMode && !load.speaksHTTP
         options.usesSession = !load.speaksHTTP && prng.chance(1, in: 4)

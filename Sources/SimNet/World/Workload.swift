@@ -34,6 +34,7 @@ public enum Workload {
             var settings = ImageClient.Settings(options.limits, options.state)
             settings.speaksHTTP = speaksHTTP
             settings.packsRemovals = options.load.combinesRequests
+            settings.timeout = options.load.clientTimeout(settings.timeout)
             settings.hasRivals = uploaders > 1
             settings.maxTasks = options.load.operations
             clients.append(
@@ -51,9 +52,14 @@ public enum Workload {
         if options.load.usesSources {
             clients += sourceAndKeyClients(from: clients.count, options, nodes, seed, &prng)
         }
-        if options.load.replacementAt > .zero {
+        // Without a focus, half of the service clients are operators already.
+        if options.load.replacementAt > .zero
+            || options.load.changesMembers && !options.load.focus.isEmpty
+        {
             clients += serviceSimulations.filter { $0.service == Members.number }.map {
-                client(clients.count, $0, think: .milliseconds(300), options, nodes, seed) { _ in }
+                // Changes of members take as long at any pace.
+                let think = options.load.clientTimeout(.milliseconds(300))
+                return client(clients.count, $0, think: think, options, nodes, seed) { _ in }
             }
         }
         return clients + applications(from: clients.count, options, nodes, seed)
@@ -202,9 +208,7 @@ public enum Workload {
             // Some clients send a few messages and then only listen.
             let operations = prng.chance(1, in: 8) ? prng.int(in: 1..<10) : .max
             settings.maxActions = min(operations, load.operations)
-            if load.hasBursts { settings.burstPeriod = think }
-            if load.sharesUsers { settings.user = "user\(number / 2)" }
-            settings.sharesMessageIDs = load.sharesMessageIDs
+            apply(load, to: &settings, number: number, think: think)
             if !pauses { settings.pauseChance = 0 }
             if number == 1 { settings.erratic = erratic }
             if load.hasChatUpdates {
@@ -250,6 +254,16 @@ public enum Workload {
         return clients
     }
 
+    private static func apply(
+        _ load: Load, to settings: inout ChatClient.Settings, number: Int, think: Interval
+    ) {
+        settings.timeout = load.clientTimeout(settings.timeout)
+        if load.hasBursts { settings.burstPeriod = think }
+        if load.hasChatBursts { (settings.burstChance, settings.maxBurstSize) = (200, 32) }
+        if load.sharesUsers { settings.user = "user\(number / 2)" }
+        settings.sharesMessageIDs = load.sharesMessageIDs
+    }
+
     /// The services that clients use, as indices of `serviceSimulations`.
     private static func drawServices(
         _ focused: [Int], clients: Int, _ load: Load, _ prng: inout Prng
@@ -269,12 +283,14 @@ public enum Workload {
         -> WorkloadOptions
     {
         var options = WorkloadOptions()
-        options.timeScale = load.stretch
+        (options.timeScale, options.pace) = (load.stretch, load.pace)
+        options.repeatsWithChanges = load.repeatsWithChanges
+        options.variesSizes = load.variesSizes
         options.isSoleCaller = load.tokens
         options.maxOperations = load.operations
         options.thinkTime = drawThinkTime(think, &prng)
         if load.hasBursts { options.burstPeriod = think }
-        options.timeout = .milliseconds(Int64(prng.int(in: 1_000..<7_000)))
+        options.timeout = load.clientTimeout(.milliseconds(Int64(prng.int(in: 1_000..<7_000))))
         options.usesSession = prng.chance(1, in: 2)
         options.isIrregular = prng.chance(2, in: 3)
         return options
@@ -303,6 +319,7 @@ public enum Workload {
     ) -> SimClient {
         var prng = stream
         var settings = chatSettings(rooms, .milliseconds(450) * load.stretch, &prng)
+        settings.timeout = load.clientTimeout(settings.timeout)
         settings.tag = tag
         settings.deleteChance = 20
         settings.erratic = erratic

@@ -32,7 +32,7 @@ extension World {
         var lifetime: Int64 = 3_600_000
         if phase == .chaos, clientLinks[client].prng.chance(1, in: 3) {
             let remaining = clientLinks[client].prng.int(in: milliseconds / 40..<milliseconds)
-            lifetime = Int64(remaining) - Access.leeway.milliseconds
+            lifetime = Int64(remaining) / options.load.pace - Access.leeway.milliseconds
         }
         let now = environment.hosts[host].clock.wall(at: now)
         return WallTime(milliseconds: now.milliseconds + lifetime)

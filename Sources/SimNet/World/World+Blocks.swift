@@ -55,6 +55,29 @@ extension World {
         }
     }
 
+    /// The blocks of a write that the packs already have; nil if there are none.
+    func rewrittenBlocks(of request: StorageRequest, _ host: Int)
+        -> (names: [BlockName], index: LogIndex)?
+    {
+        guard case .blocks(.write(let written, let index, _)) = request else { return nil }
+        let names = written.map(\.name).filter {
+            hosts[host].storage.writer?.files.packs.contains($0) == true
+        }
+        return names.isEmpty ? nil : (names, index)
+    }
+
+    /// A node evicts what it has written, so a compaction up to that index must keep it. Such a
+    /// compaction rarely follows at once, so it is tried on a copy.
+    mutating func checkCompactionKeeps(_ names: [BlockName], at index: LogIndex, _ host: Int) {
+        guard var packs = hosts[host].storage.writer?.files.packs else { return }
+        _ = packs.free(before: index)
+        for name in names where !packs.contains(name) {
+            fail(
+                World.blocks,
+                "\(hosts[host].id) would free the block \(name), which it has just written")
+        }
+    }
+
     /// A host's node with all of its history in memory, for checkers that read it.
     package func loadedNode(_ host: Int) -> Node {
         var node = nodes[host]

@@ -239,7 +239,7 @@ extension World {
         digest.combine(UInt64(bitPattern: now) << 8 | 0x80 | UInt64(client))
         var out = Outbox<ClientEffect>()
         swap(&out, &clientOutbox)
-        let deadline = clients[client].step(event, at: Instant(nanoseconds: now), into: &out)
+        let deadline = clients[client].step(event, at: clientClock.reading(at: now), into: &out)
         if trace != nil { traceClient(client, event, out.effects) }
         if recorder != nil { recordClient(client, event, out.effects) }
         for position in out.effects.indices { perform(out.effects[position], client) }
@@ -259,7 +259,7 @@ extension World {
         clientLinks[client].scheduledWake = deadline
         clientLinks[client].wakeEpoch &+= 1
         push(
-            .clientWake, at: max(now, deadline.nanoseconds), other: client,
+            .clientWake, at: max(now, clientClock.time(of: deadline)), other: client,
             epoch: clientLinks[client].wakeEpoch)
     }
 

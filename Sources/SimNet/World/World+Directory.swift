@@ -94,6 +94,29 @@ extension World {
         return bytes
     }
 
+    /// Damages the node's last batch in a copy of a directory that was closed cleanly. Recovery must
+    /// not mistake that for a torn write. The writer is not asked which bytes it has guarded.
+    mutating func checkLastBatchIsGuarded(_ host: Int) {
+        let disk = environment.hosts[host].disk
+        guard !hosts[host].isDamaged, let (file, batch) = hosts[host].storage.lastBatch,
+            var bytes = disk.read(file),
+            let start = bytes.indices.last(where: { bytes[$0...].starts(with: batch) })
+        else { return }
+        bytes[start + batch.count - 1] ^= 1
+        var isRead = false
+        let found = try? DataDirectory.recover(
+            names: disk.listing, node: hosts[host].id,
+            machine: MachineBoot(environment.hosts[host].powerLosses + 1)
+        ) { name in
+            if name == file { isRead = true }
+            return name == file ? bytes : disk.read(name)
+        }
+        guard isRead, found != nil else { return }
+        fail(
+            "recovery",
+            "\(hosts[host].id) would start after a clean stop although \(file) is damaged")
+    }
+
     // MARK: Compaction
 
     /// A compaction must remove all snapshots but the newest and those that are `kept`, and the

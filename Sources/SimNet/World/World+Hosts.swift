@@ -225,7 +225,8 @@ extension World: Driver {
             .clientBytes, .clientGone, .backlog, .edgeTick, .wallClock, .drain, .transfer,
             .remoteCall, .imageFile, .messageBatch, .storageResult:
             handle(event, host)
-        case .tick, .peerUp, .peerDown, .wake, .linkConnect, .nemesis, .restart, .heal, .ambush:
+        case .tick, .peerUp, .peerDown, .wake, .linkConnect, .nemesis, .restart, .heal, .ambush,
+            .endIsolation:
             preconditionFailure("\(event.kind) is for the environment")
         }
     }
@@ -299,7 +300,8 @@ extension World: Driver {
     /// Sometimes sends the files of the time zones in use, or an operator's order to found a cluster,
     /// which a member of one must ignore.
     private mutating func sendRareEvents(_ host: Int) {
-        guard stepFailures.prng.chance(1, in: 8), nodes[host].isReady else { return }
+        let chance = UInt64(min(options.load.pace, 4))
+        guard stepFailures.prng.chance(chance, in: 8), nodes[host].isReady else { return }
         if stepFailures.prng.chance(1, in: 8) { return step(host, .found) }
         let used = nodes[host].state.services.state(of: Queues.self)?.schedules.all
             .map { $0.value.definition.timing.zone?.name }

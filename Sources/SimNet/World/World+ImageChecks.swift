@@ -6,6 +6,9 @@ struct ImageChecks: Sendable {
     var nextInspection: Int64 = 0
     /// The last error with which a node refused a command or query about an image.
     var refusal: RequestError?
+    /// The fewest voters that the cluster has had since an image got its first file, if they have
+    /// changed since.
+    var fewestVoters = SortedMap<TextKey, Int>()
 }
 
 // Compares the image files with the log, and with what clients were told. The expected bytes follow
@@ -63,14 +66,25 @@ extension World {
 
     /// A majority of the members has synced the bytes that a client was told are safe.
     ///
-    /// Copies that were destroyed or removed since then still count. During a membership change,
-    /// the smallest membership that any node knows applies.
+    /// Copies that were destroyed or removed since then still count. The smallest membership
+    /// applies that any node knows, or that the cluster has had during the upload.
     mutating func checkMajority(_ count: UInt64, of id: String) {
         let holders = hosts.filter { $0.hasHad(count, of: id) }
         let members = hosts.indices.filter { environment.hosts[$0].status == .up }
             .map { nodes[$0].members.count }.filter { $0 > 0 }
-        guard holders.count <= (members.min() ?? hosts.count) / 2 else { return }
+        let fewest = min(
+            members.min() ?? hosts.count, imageChecks.fewestVoters[TextKey(id)] ?? .max)
+        guard holders.count <= fewest / 2 else { return }
         failImages("\(count) bytes of \(id) are reported safe, but only on \(holders.map(\.id))")
+    }
+
+    /// Call it before `voters` changes.
+    mutating func recordVotersOfImages() {
+        guard !voters.ids.isEmpty else { return }
+        for (id, _) in hosts.flatMap(\.images.files) {
+            imageChecks.fewestVoters[id] = min(
+                imageChecks.fewestVoters[id] ?? .max, voters.ids.count)
+        }
     }
 
     /// Steps a node. It must refuse a new image that exceeds the quota, and no other.

@@ -10,6 +10,24 @@ extension World {
         }
     }
 
+    /// An entry has just been committed. A read that arrived now must not miss it, at whatever node.
+    mutating func checkLeases() -> Violation? {
+        let committed = checkers.lastCommitted
+        for host in hosts.indices where environment.hosts[host].status == .up {
+            let clock = environment.hosts[host].clock.monotonic(at: now)
+            let reading = max(clock, environment.hosts[host].lastNow)
+            let applied = nodes[host].core.state.applied.index
+            guard applied < committed, nodes[host].core.raft.canReadLocally(at: applied, reading),
+                !checkers.isMuted(FreshReadChecker.name)
+            else { continue }
+            return Violation(
+                FreshReadChecker.name,
+                "\(hosts[host].id) would answer a read from its state at \(applied.rawValue), and "
+                    + "\(committed.rawValue) is committed")
+        }
+        return nil
+    }
+
     mutating func checkCalm(_ host: Int) -> Violation? {
         // A full disk may keep a node from answering.
         isCalm = !options.mayLackSpace && statistics.faults.allSatisfy { $0 == 0 }

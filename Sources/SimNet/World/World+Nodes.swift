@@ -26,6 +26,7 @@ extension World {
         var out = Outbox<NodeEffect>()
         swap(&out, &outbox)
         let applied = trace == nil ? .zero : nodes[host].state.applied.index
+        let committed = checkers.lastCommitted
         var violation: Violation?
         do throws(Violation) {
             environment.hosts[host].deadline = try World.stepAndCheck(
@@ -34,9 +35,10 @@ extension World {
             violation = error
         }
         if violation == nil { violation = checkInvariants(host) }
+        if violation == nil, checkers.lastCommitted > committed { violation = checkLeases() }
         shrinkBlocks(host)
         if !out.marks.isEmpty { onMarks(of: out, host, &violation) }
-        if !options.failingSteps.isEmpty { aimFailure(after: event, out.marks, host) }
+        if !options.failingSteps.isEmpty { aimFailure(after: event, out, host) }
         if isCalm, violation == nil { violation = checkCalm(host) }
         costs?.record(event, out.effects, at: environment.now)
         if trace != nil { traceStep(host, event, out.effects, after: applied) }
@@ -86,6 +88,7 @@ extension World {
         of out: Outbox<NodeEffect>, _ host: Int, _ violation: inout Violation?
     ) {
         statistics.count(out.marks)
+        if out.marks.contains(.snapshotInstalled) { checkers.countSnapshotMessages(out.effects) }
         if out.marks.contains(.leaderReplaced) || out.marks.contains(.membersChanged) {
             isCalm = false
         }
@@ -166,6 +169,7 @@ extension World {
         case .imageFile(let number, let step): submitImageOperation(step, number, host)
         case .note(.membersChanged):
             if case let index = nodes[host].state.applied.index, index > voters.index {
+                recordVotersOfImages()
                 voters = (nodes[host].members, index)
             }
             for other in hosts.indices where hosts[other].isWiped {

@@ -27,7 +27,9 @@ struct DiskFiles: FileSource {
 // The requests of a node that keeps old entries and snapshots only on disk.
 extension World {
     package mutating func perform(_ request: StorageRequest, _ host: Int) {
+        let rewritten = rewrittenBlocks(of: request, host)
         guard let work = hosts[host].storage.writer?.plan(request) else { return }
+        if let rewritten { checkCompactionKeeps(rewritten.names, at: rewritten.index, host) }
         perform(work, host)
         switch request {
         case .closeSegment:

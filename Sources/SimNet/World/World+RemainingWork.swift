@@ -61,7 +61,7 @@ extension World {
         }
     }
 
-    private func hasGoodCopy(of name: BlockName, _ host: Int) -> Bool {
+    func hasGoodCopy(of name: BlockName, _ host: Int) -> Bool {
         guard !hosts[host].packs.unreadable.contains(name) else { return false }
         // A host that is down has no index in memory.
         return hosts[host].storage.writer?.files.packs.names.contains(name)

@@ -172,6 +172,7 @@ extension World {
             guard finishLog(host) else { return }
         }
         hosts[host].storage.isClosed = true
+        if probe == nil { checkLastBatchIsGuarded(host) }
     }
 
     /// Begins to close the directory: the log write in progress completes, and all queued writes

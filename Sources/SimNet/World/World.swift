@@ -60,6 +60,7 @@ public struct World: Sendable {
     package var hosts: [Host]
     package var clients: [SimClient]
     package var clientLinks: [ClientLink]
+    let clientClock: ClientClock
     package var checkers: Checkers
     var messages = Pool<PeerMessage>(
         empty: .raft(RaftMessage(group: .main, term: .zero, body: .timeoutNow)))
@@ -176,8 +177,11 @@ public struct World: Sendable {
         self.options = options
         environment = Environment(seed: seed, options: options.faultOptions, plan: plan)
         self.codecs = codecs
+        clientClock = ClientClock(options)
         lateBatchStream = Stream.fault(.lateBatch).prng(seed)
-        stepFailures = StepFailures(prng: Stream.fault(.stepFailed).prng(seed))
+        stepFailures = StepFailures(
+            prng: Stream.fault(.stepFailed).prng(seed),
+            timeoutDivisor: options.load.timeoutDivisor)
         backupStream = Stream.backups.prng(seed)
         self.remoteClusters = remoteClusters
         clients = Workload.draw(options, plan, seed: seed) + guests
@@ -258,7 +262,10 @@ public struct World: Sendable {
     /// The outcome of the run. Call it when the run is over.
     package var result: RunResult {
         var statistics = statistics
+        checkers.snapshotMessages.report(to: &statistics)
+        statistics.snapshotResponses = statistics.responses
         checkers.messages.report(to: &statistics)
+        statistics.commands = UInt64(checkers.commandCount)
         statistics.countMechanisms(of: options)
         statistics.undecidedHistories = UInt64(checkers.undecided)
         statistics.checkers = checkers.exercised.map {

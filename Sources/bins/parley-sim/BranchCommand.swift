@@ -149,7 +149,9 @@ struct BranchCommand {
     private func explore(_ work: String, _ note: @escaping (String) -> Void) -> String {
         let fields = work.split(separator: " ")
         guard let seed = UInt64(fields[0]) else { preconditionFailure("'\(work)' is not a seed") }
-        let world = scenario?.world(codecs: chatCodecs) ?? settings.world(seed)
+        // A short seed may end before the time.
+        let isTimed = brancher.points.contains { if case .time = $0 { true } else { false } }
+        let world = scenario?.world(codecs: chatCodecs) ?? settings.world(seed, isLong: isTimed)
         let beforeFuture = { (scenario: Scenario, outcome: Brancher.Outcome) in
             note([counts(outcome), "", scenario.text].joined(separator: "\n"))
         }

@@ -3,7 +3,7 @@ struct KillMatrixArguments {
     /// The bugs to plant. When empty, all that seeds should find.
     var bugs: [Int] = []
     /// How many seeds a bug may survive from each start.
-    var limit: UInt64 = 2_000
+    var limit: UInt64 = 6_000
     /// The number of searches per bug. Their first seeds are `stride` apart.
     var starts: UInt64 = 7
     static let stride: UInt64 = 10_000

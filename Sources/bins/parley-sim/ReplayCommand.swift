@@ -50,6 +50,7 @@ struct ReplayCommand {
     private func printResult(of result: RunResult) -> Int32 {
         if result.verdict == .held {
             print("seed \(seed) held for \(decimal(result.simulated)) simulated seconds")
+            print("  subject: \(joinedNames(result.options.subjects))")
             print("  options: \(result.options)")
             print("  events:  \(result.statistics.events)")
         } else {

@@ -16,6 +16,7 @@ func replayCommand(_ seed: UInt64, _ settings: RunSettings) -> String {
 func printFailure(_ run: RunResult) {
     print("seed \(run.seed) failed after \(decimal(run.simulated)) simulated seconds")
     printViolation(run.verdict.checker, run.verdict.failureMessage)
+    if !run.options.subjects.isEmpty { print("  subject: \(joinedNames(run.options.subjects))") }
     print("  options: \(run.options)")
     print("  commit:  \(buildCommit)")
 }
@@ -128,6 +129,7 @@ func jsonLine(_ batch: BatchResult, wall: Double, settings: RunSettings) -> Stri
         "wall_seconds": JSONLiteral(decimal(wall)),
         "events_per_second": rate(statistics.events, wall), "digest": hex(batch.digest.value),
         "mix": settings.mix.rawValue, "undecided_histories": statistics.undecidedHistories,
+        "commands": statistics.commands,
     ]
     if let first = batch.failures.first {
         fields += ["first_failed_seed": first.seed, "checker": first.verdict.checker]
@@ -144,8 +146,10 @@ private func column(_ text: String) -> String {
 /// The output of `--stats`.
 func printStatistics(_ batch: BatchResult, wall: Double) {
     print("events: \(batch.statistics.events), \(rate(batch.statistics.events, wall)) per second")
+    print("commands: \(batch.statistics.commands)")
     print("digest: \(hex(batch.digest.value))")
     print("undecided histories: \(batch.statistics.undecidedHistories)")
+    printSubjects(batch.subjects)
     print("mechanisms:\n" + column("on") + column("acted in") + column("of seeds"))
     for row in batch.statistics.mechanisms {
         let cells = ["\(row.on * 100 / max(row.applies, 1))%", "\(row.acted)", "\(row.applies)"]
@@ -165,6 +169,17 @@ func printStatistics(_ batch: BatchResult, wall: Double) {
                 cells.map { column("\($0)") }.joined() + "  \(name)"
                     + (reason.map { " (\($0))" } ?? ""))
         }
+    }
+}
+
+private func printSubjects(_ coverage: SubjectCoverage) {
+    print(
+        "subjects:\n" + column("seeds") + column("events each")
+            + "  and the seeds that reach each fact")
+    for row in coverage.rows where row.seeds > 0 {
+        let facts = zip(row.subject.facts, row.reached).map { "\($0) \($1)" }
+        let cells = ["\(row.seeds)", "\(row.events / UInt64(row.seeds))"]
+        print(cells.map(column).joined() + "  \(row.subject.name): \(joinedNames(facts))")
     }
 }
 

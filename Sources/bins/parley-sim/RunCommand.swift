@@ -4,6 +4,8 @@ struct RunArguments {
     var seeds: Range<UInt64> = 0..<1_000
     /// Only the seeds whose options, as a failure prints them, contain all these strings.
     var filters: [String] = []
+    /// Only the seeds that have all these subjects.
+    var subjects: [String] = []
     var jobs = coreCount
     var json = false
     var stats = false
@@ -22,6 +24,7 @@ struct RunArguments {
             switch option {
             case "--seeds": seeds = try arguments.seeds(of: option)
             case "--with": filters += try arguments.list(of: option)
+            case "--subject": subjects += try arguments.list(of: option)
             case "--jobs": jobs = try arguments.jobs()
             case "--json": json = true
             case "--stats": stats = true
@@ -41,6 +44,7 @@ struct RunArguments {
         guard filters.isEmpty || settings.mix != .clusters else {
             throw UsageError("--with cannot be combined with --mix clusters")
         }
+        try checkSubjects()
         guard seeds.prefix(100_000).contains(where: selects) else {
             throw UsageError(
                 "--with \(filters.joined(separator: ",")): found no seed with these options; "
@@ -48,7 +52,27 @@ struct RunArguments {
         }
     }
 
+    private func checkSubjects() throws(UsageError) {
+        let known = Subject.all.filter { $0.mixes.contains(settings.mix) }.map(\.name)
+        for name in subjects where !known.contains(name) {
+            throw UsageError(
+                "--subject \(name): with --mix \(settings.mix.rawValue), give one of \(joinedNames(known))"
+            )
+        }
+        guard seeds.prefix(100_000).contains(where: hasSubjects) else {
+            throw UsageError(
+                "--subject \(subjects.joined(separator: ",")): found no such seed in the range; "
+                    + "a seed has one subject of clients, and one or two of faults")
+        }
+    }
+
+    private func hasSubjects(_ seed: UInt64) -> Bool {
+        subjects.isEmpty
+            || subjects.allSatisfy(Subject.of(seed: seed, in: settings.mix).map(\.name).contains)
+    }
+
     func selects(_ seed: UInt64) -> Bool {
+        guard hasSubjects(seed) else { return false }
         guard !filters.isEmpty else { return true }
         let options = "\(Options.draw(mix: settings.mix, seed: seed, duration: settings.duration))"
         return filters.allSatisfy { options.contains($0) }

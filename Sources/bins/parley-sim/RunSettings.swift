@@ -9,8 +9,9 @@ struct RunSettings {
     /// If there are any, a seed runs them instead of a cluster.
     var fuzzers: [Fuzzer] = []
 
-    func world(_ seed: UInt64) -> World {
-        var options = Options.draw(mix: mix, seed: seed, duration: duration)
+    /// With `isLong`, the run takes all of `duration`, even if its seed is a short one.
+    func world(_ seed: UInt64, isLong: Bool = false) -> World {
+        var options = Options.draw(mix: mix, seed: seed, duration: duration, pace: isLong ? 1 : nil)
         options.leaveOut(ablation)
         return World(seed: seed, options: options, codecs: chatCodecs)
     }

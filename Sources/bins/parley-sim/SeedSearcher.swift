@@ -11,6 +11,8 @@ struct PlantedBug: Sendable {
     var missed: String
     /// The `--mix` that triggers it, or empty if `swarm` does.
     var mix: String
+    /// The `--subject` that skips seeds which are unlikely to trigger it. May be empty.
+    var subject: String
     /// The `--with` that skips seeds which are unlikely to trigger it. May be empty.
     var with: String
     /// The exhaustive searches that find it, separated by spaces. May be empty.
@@ -26,7 +28,8 @@ struct PlantedBug: Sendable {
     var searchCommand: String {
         guard branch.isEmpty else { return "branch --out /dev/null \(branch)" }
         guard fuzz.isEmpty else { return "fuzz \(fuzz)" }
-        return with.isEmpty ? "run" : "run --with '\(with)'"
+        return "run" + (subject.isEmpty ? "" : " --subject '\(subject)'")
+            + (with.isEmpty ? "" : " --with '\(with)'")
     }
 }
 

@@ -33,11 +33,12 @@ enum Usage {
 
           --seeds A..<B     seeds to run (default 0..<1000); also A...B or a single seed
           --with TEXT,...   only those whose 'options:' line contains each text: tokens,focus=queue
+          --subject NAME,...            only those with these subjects: locks,elections
           --jobs N          parallel jobs (default: one per core)
           --keep-going      continue after a failure
           --report DIR      write an HTML report for each failing seed
-          --stats           print how often each mechanism, fault, checker and rare path (mark)
-                            was hit, and in how many seeds
+          --stats           print how many seeds of each subject reached its facts, and how often
+                            each mechanism, fault, checker and rare path (mark) was hit
           --pairs           list the circumstances that each kind of request never met
           --json            print only one JSON object, with all counts
           --wall TIME       start no new seeds after this much wall-clock time
@@ -69,7 +70,7 @@ enum Usage {
 
           --bugs 7,12       only these bugs
           --starts N        searches per bug (default 7)
-          --limit N         maximum seeds per search (default 2000)
+          --limit N         maximum seeds per search (default 6000)
           --jobs N          parallel jobs (default: one per core)
           --ablate          also search with each kind of fault, and each checker, disabled
         \(common)

@@ -33,9 +33,18 @@ extension Live {
             #expect(plain.lines.first?.hasPrefix("3 seeds passed in ") == true, "\(plain.lines)")
             let counted = try run("parley-sim", ["run", "--seeds", "7", "--for", "20s", "--stats"])
             #expect(counted.lines.last?.hasPrefix("1 seed passed in ") == true)
-            for kind in ["faults:", "checkers:", "marks:"] {
+            for kind in ["subjects:", "faults:", "checkers:", "marks:"] {
                 #expect(counted.lines.contains(kind))
             }
+        }
+
+        @Test("--subject runs only the seeds of that subject", .long)
+        func subject() throws {
+            let (end, lines) = try run(
+                "parley-sim", ["run", "--seeds", "0..<60", "--subject", "locks", "--stats"])
+            #expect(end == .exited(0))
+            #expect(lines.contains { $0.contains("  locks: exclusion ") }, "\(lines)")
+            #expect(!lines.contains { $0.contains("  queues: ") }, "\(lines)")
         }
 
         @Test("Ctrl-C stops a long simulation, which reports how many seeds passed", .long)
@@ -76,6 +85,8 @@ extension Live {
                 (["run", "--seeds", "abc"], "give a range such as '0..<1000', or one seed"),
                 (["run", "--seeds", "5..<5"], "there is no seed in it"),
                 (["run", "--mix", "martini"], "give one of swarm, calm, "),
+                (["run", "--subject", "lokcs"], "give one of everything, "),
+                (["run", "--subject", "locks,cache"], "a seed has one subject of clients"),
                 (["run", "--plant", "20"], "'make kill-matrix' builds the one that has them"),
                 (["shrink", "3", "--plant", "20"], "'make kill-matrix' builds the one that has"),
                 (["shrink", "3", "--mix", "clusters"], "shrink and branch are for one cluster"),

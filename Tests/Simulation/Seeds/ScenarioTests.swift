@@ -37,6 +37,7 @@ extension ScenarioRun {
     static let names = [
         "absent-member-may-have-block", "incomplete-member-abstains",
         "crash-during-install-drops-suffix",
+        "repeated-receive-checks-token",
         "removal-during-failure", "full-cluster-drains", "auto-ack-keeps-damaged-jobs",
         "chat-message-survives-leader", "chat-reader-behind-snapshot", "chat-reader-comes-back",
         "chat-retry-says-it-once", "commit-stops-at-match", "compacted-previous-is-no-conflict",

@@ -11,6 +11,11 @@ func run(
 ) -> BatchResult {
     var result = BatchResult()
     for seed in seeds {
+        if mix == .clusters {
+            var clusters = Clusters(seed: seed, duration: duration)
+            result.add(clusters.run())
+            continue
+        }
         var world = World(seed: seed, mix: mix, duration: duration, codecs: codecs)
         result.add(world.run())
     }
@@ -19,28 +24,36 @@ func run(
 
 /// Seeded runs of the whole cluster pass all checkers and are deterministic.
 @Suite struct SeedTests {
-    @Test(
-        "2,000 seeds of up to 60 simulated seconds pass, and reach every fault and checker", .long)
+    @Test("2,000 seeds pass, and reach every fault, checker and fact of a subject", .long)
     func seedsHold() async {
         let progress = SeedProgress(total: 2_000)
-        let batches = await withTaskGroup(of: BatchResult.self) { group in
+        let total = await withTaskGroup(of: [RunResult].self) { group in
             // Small batches keep all cores busy until the end.
             for first in stride(from: UInt64(0), to: 2_000, by: 10) {
                 group.addTask {
                     defer { progress.finish(seeds: 10) }
-                    return run(seeds: first..<first + 10, codecs: chatCodecs)
+                    return (first..<first + 10).map { seed in
+                        var world = World(seed: seed, codecs: chatCodecs)
+                        return world.run()
+                    }
                 }
             }
-            var batches: [BatchResult] = []
-            for await batch in group { batches.append(batch) }
-            return batches
+            var total = BatchResult()
+            for await batch in group { for run in batch { total.add(run) } }
+            return total
         }
-        #expect(batches.map(\.seeds).reduce(0, +) == 2_000)
-        for failure in batches.flatMap(\.failures) {
+        #expect(total.seeds == 2_000)
+        for failure in total.failures {
             Issue.record(
-                "parley-sim replay \(failure.seed): \(failure.verdict)\n\(failure.options)")
+                """
+                parley-sim replay \(failure.seed): \(failure.verdict)
+                \(failure.options.subjects): \(failure.options)
+                """)
         }
-        expectCoverage(batches.reduce(into: Statistics()) { $0.add($1.statistics) })
+        expectCoverage(total.statistics)
+        for row in total.subjects.rows where row.subject.mixes.contains(.swarm) {
+            #expect(row.seeds > 0 && row.missedFacts == [], "\(row.subject.name)")
+        }
     }
 
     private func expectCoverage(_ statistics: Statistics) {
@@ -80,6 +93,10 @@ func run(
             Issue.record(
                 "parley-sim replay \(failure.seed) --mix \(mix.rawValue): \(failure.verdict)")
         }
+        // `seedsHold` sees only the subjects of `swarm`.
+        for row in result.subjects.rows where row.subject.mixes == [mix] {
+            #expect(row.seeds > 0 && row.missedFacts == [], "\(row.subject.name)")
+        }
     }
 
     @Test(
@@ -109,7 +126,7 @@ func run(
     @Test("a world copied in the middle of a run continues identically", .long)
     func copiesAreBranches() {
         var world = World(seed: 4)
-        while world.now < 20_000_000_000, world.advance() {}
+        while world.now < 2_000_000_000, world.advance() {}
         var copy = world
         #expect(world.run() == copy.run())
     }

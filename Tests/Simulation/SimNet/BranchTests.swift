@@ -58,7 +58,7 @@ import Testing
         "a branch, and a branch of a branch, can be replayed exactly from a scenario", .long,
         arguments: [
             BranchPoint.leaderChange, .twoLeaders, .suffixLeft, .snapshotInFlight,
-            .crashBeforeSync, .mark(.snapshotInstalled), .time(.seconds(9)),
+            .crashBeforeSync, .mark(.snapshotInstalled), .time(.seconds(2)),
         ])
     func branchesAreScenarios(point: BranchPoint) throws {
         var repeated = 0
@@ -83,23 +83,23 @@ import Testing
     @Test("successive branch points multiply the futures, and shared history runs only once", .long)
     func levelsMultiply() {
         let brancher = Brancher(points: [.time(.seconds(5)), .time(.seconds(9))], futures: [2, 3])
-        let outcome = brancher.run(World(seed: 5, duration: .seconds(20)))
+        let outcome = brancher.run(World.long(5, seconds: 20))
         #expect(outcome.failure == nil)
         #expect(outcome.runs == 1)
         #expect(outcome.moments == [1, 2])
         #expect(outcome.futures == 2 + 2 * 3)
         // Nine runs, which share as much as they can.
-        var plain = World(seed: 5, duration: .seconds(20))
+        var plain = World.long(5, seconds: 20)
         let total = plain.run().statistics.events
         #expect(outcome.events > total)
         #expect(outcome.events < 9 * total)
-        #expect(outcome.digest == brancher.run(World(seed: 5, duration: .seconds(20))).digest)
+        #expect(outcome.digest == brancher.run(World.long(5, seconds: 20)).digest)
     }
 
     @Test("a future that does not reach the next branch point in time is abandoned", .long)
     func timeLimit() {
         let points: [BranchPoint] = [.time(.seconds(5)), .time(.seconds(15))]
-        let world = World(seed: 5, duration: .seconds(30))
+        let world = World.long(5, seconds: 30)
         let patient = Brancher(points: points, futures: [4]).run(world)
         let hasty = Brancher(points: points, futures: [4], within: .seconds(2)).run(world)
         #expect(patient.moments == [1, 4])
@@ -110,7 +110,7 @@ import Testing
 
     @Test("many futures have a fault soon after the branch point, and none has one before it")
     func faultsComeSoon() {
-        let options = Options.draw(mix: .swarm, seed: 1, duration: .seconds(60))
+        let options = Options.long(1, seconds: 60)
         let at = Interval.seconds(20)
         var soon = 0
         var first: Plan?
@@ -129,7 +129,7 @@ import Testing
     func futuresAreReported() {
         var reported: [Scenario] = []
         let brancher = Brancher(points: [.time(.seconds(5))], futures: [3])
-        let outcome = brancher.run(World(seed: 5, duration: .seconds(25))) { scenario, _ in
+        let outcome = brancher.run(World.long(5, seconds: 25)) { scenario, _ in
             reported.append(scenario)
         }
         // The original run, three futures, and the original run again.

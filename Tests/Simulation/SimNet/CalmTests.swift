@@ -9,8 +9,15 @@ import Testing
 /// Checks that apply while there are no faults, and the detection of runs whose time stalls.
 @Suite("Calm periods, cluster time and stalled runs")
 struct CalmTests {
+    private func newWorld() -> World {
+        var options = Options()
+        options.duration = .seconds(40)
+        options.load.focus = [.chat]
+        return World(seed: 5, options: options)
+    }
+
     private func calmWorld() -> World {
-        var world = World(seed: 5, mix: .calm, duration: .seconds(40))
+        var world = newWorld()
         while world.now < 20_000_000_000, world.advance() {}
         return world
     }
@@ -43,7 +50,7 @@ struct CalmTests {
 
     @Test("a bootstrap that waits for a member is not a violation", .long)
     func firstStart() throws {
-        var world = World(seed: 5, mix: .calm, duration: .seconds(40))
+        var world = newWorld()
         while world.hosts.contains(where: { $0.boot == Boot(0) }), world.advance() {}
         try #require(!world.isBootstrapped)
         world.crash(0, .nothing)
@@ -89,8 +96,7 @@ struct CalmTests {
         }
         let plain = Options(mix: .swarm)
         let fixed = [
-            "liveness-bound", "operations", "crowd", "garbage", "changes-members",
-            "stretch", "image-disk",
+            "liveness-bound", "crowd", "stretch",
         ]
         for field in OptionField.all where !fixed.contains(field.name) {
             #expect(drawn.contains { !field.isEqual($0, plain) }, "\(field.name)")

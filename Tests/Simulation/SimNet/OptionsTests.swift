@@ -59,11 +59,11 @@ struct OptionsTests {
     @Test("the random streams of a seed differ")
     func streamsDiffer() {
         let streams: [Stream] = [
-            .focus, .minimalLimits, .failingSteps, .storage, .options, .undersized, .host(0),
+            .options, .undersized, .host(0),
             .ticks(0), .disk(0), .faultDetails(0), .path(0), .link(0), .client(0), .clientLink(0),
             .load, .plannedFault(0), .fault(.crash), .stumbles, .finalPhase, .afterBranch,
-            .presence, .clusters, .cluster(0), .calls(0), .cuts, .tinyLimits, .access, .fuzzers,
-            .capacities, .backups,
+            .clusters, .cluster(0), .calls(0), .cuts, .fuzzers,
+            .capacities, .backups, .subjects, .focus, .presence,
         ]
         let firstNumbers = streams.map { stream in
             var prng = stream.prng(1)
@@ -90,13 +90,13 @@ struct OptionsTests {
         #expect((40...60).contains(recent * 100 / all.count))
     }
 
-    @Test("every further kind of client meets lag, learners, upgrades and real codecs")
+    @Test("every further kind of client meets lag, learners, upgrades and real codecs", .long)
     func combinations() {
         let clients: [(Load) -> Bool] = [
             { $0.hasGreedyCaller }, { $0.usesSources }, { $0.combinesRequests },
             { $0.archiveBytes > 0 }, { $0.streamBytes > 0 }, { $0.backlogBytes > 0 },
         ]
-        let all = (0..<8_000 as Range<UInt64>).map {
+        let all = (0..<20_000 as Range<UInt64>).map {
             Options.draw(mix: .swarm, seed: $0, duration: .seconds(60))
         }
         for isPresent in clients {
@@ -106,6 +106,22 @@ struct OptionsTests {
             #expect(runs.contains { $0.upgrades })
             #expect(runs.contains { $0.bytes })
         }
+    }
+
+    @Test("small disks, lag, learners and lost blocks meet other faults", .long)
+    func secondSubjects() {
+        let all = (0..<6_000 as Range<UInt64>).map {
+            Options.draw(mix: .swarm, seed: $0, duration: .seconds(60))
+        }
+        let situations: [(Options) -> Bool] = [
+            { $0.disks.areSmall }, { $0.load.lagPeriod > .zero }, { $0.load.replacementAt > .zero },
+            { $0[.blockDestroyed] > .zero },
+        ]
+        for runs in situations.map({ all.filter($0) }) {
+            #expect(runs.contains { $0[.crash] > .zero })
+            #expect(runs.contains { $0[.partition] > .zero })
+        }
+        #expect(all.contains { $0.disks.areSmall && $0[.diskFull] > .zero })
     }
 
     @Test("each kind of client has seeds of its own", arguments: ClientKind.allCases)

@@ -24,10 +24,11 @@ import Testing
         return scenario
     }
 
-    /// The run of the first seed that has many faults.
+    /// The run of the first long seed that has many faults.
     private func eventful() throws -> Scenario {
-        let scenarios = (0..<100 as Range<UInt64>).lazy.map { Scenario(seed: $0) }
-        return try #require(scenarios.first { $0.plan.faults.count > 30 })
+        let scenarios = (0..<400 as Range<UInt64>).lazy.map { Scenario(seed: $0) }
+        return try #require(
+            scenarios.first { $0.plan.faults.count > 30 && $0.options.load.pace == 1 })
     }
 
     /// Fake trials in which a scenario fails if and only if `fails` returns true.
@@ -116,7 +117,8 @@ import Testing
 
     @Test("only the two relevant faults remain, in their simplest form")
     func faultsAreFound() throws {
-        var scenario = Scenario(seed: 7, duration: .seconds(60))
+        var scenario = Scenario(seed: 7)
+        scenario.options = Options.long(7, seconds: 60).asWritten
         scenario.options.nodes = 5
         scenario.plan.faults = (0..<60).map {
             PlannedFault(

@@ -48,6 +48,7 @@ extension Driver {
         case .nemesis: onPlannedFault(event)
         case .restart: start(host)
         case .heal: environment.heal(event)
+        case .endIsolation: environment.endIsolation(event)
         case .ambush:
             guard event.epoch == environment.hosts[host].processEpoch, environment.mayInject(host)
             else { return }

@@ -20,6 +20,25 @@ extension Environment {
         a != b && hosts.indices.contains(a) && hosts.indices.contains(b)
     }
 
+    /// Cuts a host off from all others, who do not notice it. Unlike a planned partition, it can
+    /// follow an event.
+    package mutating func isolate(_ host: Int, for time: Interval) {
+        statistics.count(.partition)
+        changeCuts(around: host, by: 1)
+        push(.endIsolation, after: time, host: host, epoch: cutEpoch)
+    }
+
+    mutating func endIsolation(_ event: Scheduled) {
+        if event.epoch == cutEpoch { changeCuts(around: Int(event.host), by: -1) }
+    }
+
+    private mutating func changeCuts(around host: Int, by change: Int) {
+        for other in hosts.indices where other != host {
+            network.update(host, other) { $0.cuts += change }
+            network.update(other, host) { $0.cuts += change }
+        }
+    }
+
     // MARK: Healing
 
     /// Ends a fault whose duration has elapsed.

@@ -122,6 +122,8 @@ public enum PackDamage: String, CaseIterable, Sendable {
     case copy
     /// One of its blocks is destroyed on every node.
     case everywhere
+    /// One of its blocks is destroyed on every other node, so that it has the last copy.
+    case elsewhere
 }
 
 /// What a planned fault does. Hosts and clients are numbered from 0. A duration of nil lasts until

@@ -154,7 +154,7 @@ extension FaultOptions {
         case .diskSlow:
             return .slowDisk(
                 host, factor: prng.int(in: 2..<60),
-                lasting: prng.roundedInterval(.milliseconds(500), .seconds(8)))
+                lasting: prng.roundedInterval(slowness.lowerBound, slowness.upperBound))
         case .diskStall:
             return .stallDisk(host, lasting: prng.roundedInterval(.milliseconds(100), diskStall))
         case .syncFailed: return .failSync(host, downtime: prng.downtime(self))
@@ -220,7 +220,7 @@ extension FaultOptions {
         case .slowNode:
             return .slowNode(
                 host, step: .microseconds(Int64(prng.int(in: 20..<3_000))),
-                lasting: prng.roundedInterval(.milliseconds(500), .seconds(8)))
+                lasting: prng.roundedInterval(slowness.lowerBound, slowness.upperBound))
         default: return .drain(host, downtime: prng.downtime(self))
         }
     }

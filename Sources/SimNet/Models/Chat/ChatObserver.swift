@@ -24,6 +24,7 @@ struct ChatObserver: Sendable {
     private(set) var inboxes = InboxObserver()
     private(set) var answers = AnswerObserver()
     private var replies = ReplyObserver()
+    private var notices = NoticeObserver()
     private var requested = RequestedCommands()
     /// The last entry that any node had applied when each signal was first sent.
     private var signals: [[UInt8]: LogIndex] = [:]
@@ -34,6 +35,7 @@ struct ChatObserver: Sendable {
         inboxes.restarted(id)
         answers.restarted(id)
         replies.restarted(id)
+        notices.restarted(id)
     }
 
     /// Checks a step, and returns the number of messages that it has judged.
@@ -53,6 +55,7 @@ struct ChatObserver: Sendable {
             clients[step.id, $0].token
         }
         count += try inboxes.check(step, event, effects) { [clients] in clients[step.id, $0].token }
+        count += try notices.check(step, event, effects) { [clients] in clients[step.id, $0].token }
         try answers.check(step, event, effects)
         try replies.check(step, event, effects) { [clients] in clients[step.id, $0].token }
         for position in effects.indices {

@@ -1,7 +1,7 @@
 // Each operation of a bulk is judged like a separate request.
 extension ModelChecker {
     /// Checks which operations were refused as invalid, and records that refused ones must never be
-    /// executed. `AdmissionModel` and `AccessChecker` judge the other errors when they are decided.
+    /// executed. `AccessChecker` judges errors about tokens when they are decided.
     mutating func checkRefusals(
         in answer: ServiceMessage, to request: ServiceMessage, _ step: Step
     ) throws(Violation) {
@@ -19,6 +19,9 @@ extension ModelChecker {
                     ? validity[index] != false
                     : error != .invalidRequest || validity[index] != true,
                 "\(results.items[index]) is the wrong result of \(operation) in \(request)")
+            try step.require(
+                error != .rateLimited || step.hasHitRateLimit,
+                "refuses \(operation) in a bulk for a rate limit, but has reported none")
             if error != nil, operation.bulk == nil { try closeAttempt(of: operation, step) }
         }
     }

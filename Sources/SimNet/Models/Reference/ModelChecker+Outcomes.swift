@@ -58,7 +58,18 @@ extension ModelChecker {
                 "\(query) is answered with \(actual.map { "\($0)" } ?? "nothing"), but the reference model expects "
                     + "\(expected.map { "\($0)" } ?? "nothing")")
         }
+        try compareRevocations(step, node)
         try checkSessionsAndExpiry(step, node)
+    }
+
+    private func compareRevocations(_ step: Step, _ node: UnsafePointer<Node>) throws(Violation) {
+        let actual = node.pointee.state.revocations.table.values.map {
+            ($0.key, $0.value.issuedBefore ?? WallTime(milliseconds: .max))
+        }
+        let expected = model.services.revocations.revoked.map { ($0.key, $0.value) }
+        try step.require(
+            actual.elementsEqual(expected, by: ==),
+            "has the revocations \(actual), but the reference model has \(expected)")
     }
 
     /// No session ends early, and the node has a deadline for whatever expires next.

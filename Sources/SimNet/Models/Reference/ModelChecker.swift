@@ -56,10 +56,12 @@ package struct ModelChecker: Checker {
         /// The pending requests that were past their timeout at the last check.
         var overdueCount = 0
         var grantsCheckedAt = LogIndex.zero
+        /// The node has reported that a request hit one of its rate limits.
+        var hasHitRateLimit = false
     }
 
     var model: StateModel
-    private(set) var witness: Witness
+    var witness: Witness
     /// The tables before the model's last entry, oldest first and one for each entry.
     private var pastTables: [ServiceTables] = []
     private(set) var clientViews = PerNode<ClientViews>(ClientViews())
@@ -85,6 +87,9 @@ package struct ModelChecker: Checker {
         model = StateModel(limits: limits, connectionIDs: connectionIDs)
         witness = Witness(limits: limits)
     }
+
+    /// How many commands the nodes have applied.
+    package var commandCount: Int { model.commandCount }
 
     // MARK: Events
 
@@ -157,6 +162,9 @@ package struct ModelChecker: Checker {
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
         localTime now: Instant
     ) throws(Violation) {
+        if node.pointee.core.limitHits.contains(where: { $0.limit.info.error == .rateLimited }) {
+            clientViews.update(id) { $0.hasHitRateLimit = true }
+        }
         let before = self.applied[id]
         let applied = node.pointee.state.applied.index
         guard applied != before || isDue(event) || effects.contains(where: \.isForClients) else {
@@ -173,6 +181,7 @@ package struct ModelChecker: Checker {
             id: id, entries: before...applied, didInstallSnapshot: didInstallSnapshot,
             timing: clients.beginStep(now, node, didApply: applied != before))
         let session = node.withNode { $0.core.session }
+        step.hasHitRateLimit = clients.hasHitRateLimit
         step.hasLostSession =
             exchange(&clients.session, with: session).map { $0 != session } == true
         if !model.services.answers.isEmpty { try compareOutcomes(step, node) }
@@ -216,6 +225,10 @@ package struct ModelChecker: Checker {
                 model.services.choices.unexplainedStops.isEmpty,
                 "entry \(entry.index.rawValue) leaves work undone where the reference model does "
                     + "not permit that")
+            try Self.require(
+                !model.services.choices.hasChangedMembersInVain,
+                "entry \(entry.index.rawValue) refuses a change of the members, but makes a part of it"
+            )
         }
     }
 
@@ -233,9 +246,11 @@ package struct ModelChecker: Checker {
         return ticks % 8 == 0
     }
 
-    /// True after 48 entries, or after at least one entry and 4 seconds.
+    /// True after each entry while the services hold little, and at least after 48 entries, or after
+    /// one entry and 4 seconds.
     private func isServiceCheckDue(_ applied: LogIndex) -> Bool {
-        applied.rawValue >= servicesComparedAt.entry + 48
+        let entries = min(1 + witness.state.services.otherByteCount / 512, 48)
+        return applied.rawValue >= servicesComparedAt.entry + UInt64(entries)
             || applied.rawValue > servicesComparedAt.entry
                 && model.stamp - servicesComparedAt.stamp >= .seconds(4)
     }
@@ -251,6 +266,8 @@ package struct ModelChecker: Checker {
         var timing = StepTime()
         /// The node's session has ended, so it closes all connections at once.
         var hasLostSession = false
+        /// See `ClientViews.hasHitRateLimit`.
+        var hasHitRateLimit = false
 
         func require(_ condition: Bool, _ message: @autoclosure () -> String) throws(Violation) {
             guard condition else { throw violation(message()) }

@@ -192,7 +192,7 @@ extension QueueStep {
 /// The revoked callers, whose sources skip events.
 struct RevocationModel: Sendable {
     /// The latest issue time that is revoked, by issuer or caller.
-    private var revoked = SortedMap<TextKey, WallTime>()
+    private(set) var revoked = SortedMap<TextKey, WallTime>()
 
     mutating func apply(_ command: RevocationCommand, to name: TextKey) {
         switch command {

@@ -15,7 +15,7 @@ struct ServiceModel: Sendable {
     var answers: [ExpectedAnswer] = []
     /// The operations and results so far of the bulks that a later entry may continue.
     private(set) var unfinishedBulks: [CommandID: (items: [Bulk.Item], results: [Bulk.Item])] = [:]
-    private var revocations = RevocationModel()
+    private(set) var revocations = RevocationModel()
     /// The commands that are waiting for a lock or a message.
     private(set) var waiting: [(commandID: CommandID, command: ServiceMessage)] = []
     /// The commands that were executed, and those that were canceled, since the last comparison.

@@ -30,6 +30,9 @@ struct StateModel: Sendable {
         _modify { yield &services.rooms }
     }
 
+    /// How many commands the entries so far have had.
+    private(set) var commandCount = 0
+
     init(limits: StateLimits, connectionIDs: ConnectionIDMap) {
         self.limits = limits
         services = ServiceModel(limits: limits, connectionIDs: connectionIDs)
@@ -39,6 +42,7 @@ struct StateModel: Sendable {
 
     mutating func apply(_ entry: Entry, _ witness: inout Witness) {
         let commands = entry.kind == .command ? Command.all(in: entry.payload) : []
+        commandCount += commands.count
         index = entry.index
         stamp = max(stamp, entry.stamp)
         services.begin(index, stamp, version: version)

@@ -1,9 +1,10 @@
 /// A replica that applies each entry before the model does, and keeps all blocks in memory.
 ///
 /// Parley does not promise where an entry runs out of work, or which jobs share a block. The model
-/// takes only those decisions from the witness, and computes all results itself.
+/// takes only those decisions from the witness, and computes all results itself. `RestoreChecker`
+/// often replaces its state by one that is restored from a snapshot.
 struct Witness: Sendable {
-    private(set) var state: ReplicatedState
+    var state: ReplicatedState
     /// Whether any job was ever sealed into a block.
     private(set) var hasSealedJobs = false
     private var effects = EntryEffects()
@@ -15,13 +16,34 @@ struct Witness: Sendable {
         if case .giveUp(.payloads(let block))? = commands.first?.operation {
             choices.givenUpJobs = state.services.jobs(inBlock: block)
         }
+        let members = commands.count == 1 && commands[0].changesMembers ? memberRows : nil
         let report = state.apply(entry, into: &effects)
+        if let members, members != memberRows, let answer = memberAnswer(to: commands[0]) {
+            choices.hasChangedMembersInVain = answer != .accepted
+        }
         hasSealedJobs = hasSealedJobs || report.marks.contains(.payloadsSealed)
         choices.hasSealedJobs = hasSealedJobs
         choices.reachesWorkLimit =
             report.work >= state.limits.workPerEntry && state.effectiveVersion.supports(.slices)
         choices.unexplainedStops = report.earlyStops[...]
         return choices
+    }
+
+    private var memberRows: [MemberRow]? { state.services.state(of: Members.self)?.rows }
+
+    private func memberAnswer(to command: Command) -> MemberAnswer? {
+        let outcome = state.sessions.table.read(command.session) { $0.outcomes[command.sequence] }
+        return (outcome ?? nil)?.answer.flatMap { try? MemberAnswer(decoding: $0) }
+    }
+}
+
+extension Command {
+    fileprivate var changesMembers: Bool {
+        if case .service(let message) = operation {
+            message.service == Members.number
+        } else {
+            false
+        }
     }
 }
 
@@ -33,6 +55,8 @@ struct EntryChoices: Sendable {
     fileprivate(set) var givenUpJobs: PayloadUsers?
     /// The witness's early stops, from the first one that the model has not reached or permitted.
     fileprivate(set) var unexplainedStops: ArraySlice<Int> = []
+    /// The entry's command was refused, but has changed the members. They have no model.
+    fileprivate(set) var hasChangedMembersInVain = false
     private var stopPointCount = 0
 
     /// An answer ends once its jobs are in this many blocks (decision 0040).

@@ -30,6 +30,9 @@ struct BatchWorkload: ServiceWorkload {
         if prng.chance(1, in: 4) {
             return prng.chance(1, in: 2) ? query(&prng) : blockingRequest(&prng)
         }
+        if options.repeatsWithChanges, let batch = repeatable?.batch, prng.chance(1, in: 6) {
+            return ServiceMessage(Batch(variation(of: batch.commands, name, &prng), key: batch.key))
+        }
         if options.isIrregular, prng.chance(2, in: 5) {
             return unusualBatch(name, operation, &prng)
         }
@@ -54,6 +57,25 @@ struct BatchWorkload: ServiceWorkload {
             return ServiceMessage(
                 Batch(commands, key: "\(SimUsers.slotPrefix)\(tag)/\(operation + 1)"))
         default: return ServiceMessage(Batch(commands, key: name))
+        }
+    }
+
+    /// Commands that differ only in their targets, their values or their number. The two halves of
+    /// the pair stay together.
+    private func variation(of commands: [ServiceMessage], _ name: String, _ prng: inout Prng)
+        -> [ServiceMessage]
+    {
+        switch prng.below(3) {
+        case 0:
+            return commands.map { command in
+                var command = command
+                for names in [Self.pairKeys, Self.sharedNames] where names.contains(command.key) {
+                    command.key = names[command.key == names[0] ? 1 : 0]
+                }
+                return command
+            }
+        case 1: return commands + sets(1)
+        default: return write(name)
         }
     }
 

@@ -4,7 +4,11 @@ struct MembershipWorkload: ServiceWorkload {
     private var rows: [MemberRow] = []
     private(set) var isSatisfied = false
 
-    init(_ options: WorkloadOptions, _ id: ClientID) {}
+    private let repeatsWithChanges: Bool
+
+    init(_ options: WorkloadOptions, _ id: ClientID) {
+        repeatsWithChanges = options.repeatsWithChanges
+    }
 
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
         let current = rows.filter { $0.desiredState != .leaves }
@@ -42,6 +46,7 @@ struct MembershipWorkload: ServiceWorkload {
         case 6: return .member(row.id, .add(replacing: row.id))
         case 7: return .member(NodeID(99), prng.pick([.lead, .remove, .add(replacing: nil)]))
         case 8: return .member(row.id, .announce(row.incarnation, address: "elsewhere"))
+        case 13 where repeatsWithChanges: return .member(NodeID(99), .add(replacing: row.id))
         default: return Self.list
         }
     }

@@ -24,7 +24,7 @@ extension QueueWorkload {
     func definition(_ text: String, _ prng: inout Prng) -> ScheduleDefinition {
         let timing: ScheduleTiming =
             prng.chance(1, in: 2)
-            ? .every(options.randomDuration(1_000..<4_000, &prng))
+            ? .every(max(options.randomDuration(1_000..<4_000, &prng), .seconds(1)))
             : .cron(Self.cronExpression(&prng), prng.pick(SimTimeZone.all).rules)
         var definition = ScheduleDefinition(options.message(text), timing)
         definition.missed = prng.pick(MissedRuns.allCases)

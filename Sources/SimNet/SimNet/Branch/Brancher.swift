@@ -155,7 +155,12 @@ extension Plan {
         var drawn = options
         // The options of a scenario have no mix, so its futures use `swarm`.
         drawn.mix = options.mix == .calm ? .swarm : options.mix
-        let other = Options.draw(mix: drawn.mix, seed: futureSeed, duration: options.duration)
+        func draw(_ seed: UInt64) -> Options {
+            .draw(mix: drawn.mix, seed: seed, duration: options.duration, pace: options.load.pace)
+        }
+        var other = draw(futureSeed)
+        // Many subjects script their faults, and a future takes only the random ones.
+        if other.meanIntervals.allSatisfy({ $0 == .zero }) { other = draw(~futureSeed) }
         drawn.meanIntervals = other.meanIntervals
         drawn.pause = other.pause
         drawn.downtime = other.downtime

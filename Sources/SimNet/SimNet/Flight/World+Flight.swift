@@ -15,7 +15,7 @@ extension World {
         precondition(
             !live.isEmpty && live.count == recordedNodes.count,
             "every recording must contain a node")
-        var options = Options.draw(mix: mix, seed: seed, duration: duration)
+        var options = Options.draw(mix: mix, seed: seed, duration: duration, pace: 1)
         options.nodes = live.count
         options.raft = live[0].configuration.raft
         options.state = live[0].configuration.state
@@ -33,6 +33,9 @@ extension World {
         (options.load.combinesRequests, options.load.lagPeriod) = (false, .zero)
         (options.load.archiveBytes, options.load.streamBytes) = (0, 0)
         (options.load.backlogBytes, options.load.fillBytes, options.load.pipelines) = (0, 0, 0)
+        // Nothing completes the operations on image files that the recorded nodes were waiting for.
+        let held = live.flatMap { Holdings.of($0) }
+        if held.contains(where: { $0.name.hasSuffix(".fileOperations") }) { options.leaves = false }
         var world = World(seed: seed, options: options, codecs: codecs)
         world.environment.schedule = Schedule()
         world.connectionNames.clientCount = 0
@@ -109,6 +112,10 @@ extension World {
             environment.hosts[host].deadline = nodes[host].deadline
             push(.wallSecond, host: host, epoch: environment.hosts[host].processEpoch)
             environment.scheduleTick(host)
+            // Only a measurement ends the program that fills a disk.
+            if options.limits.logTailBytes > 0, options[.diskFull] > .zero {
+                push(.measureDisk, host: host, epoch: environment.hosts[host].processEpoch)
+            }
             for peer in hosts.indices where peer > host {
                 environment.scheduleConnect(
                     host, peer, after: environment.draw(link: host, peer, .zero, .milliseconds(50)))

@@ -84,7 +84,14 @@ public struct OptionField: Sendable {
         OptionField("ping", \.pingInterval),
         OptionField("bytes", \.bytes),
         OptionField("upgrades", \.upgrades),
-        OptionField("upgrades-from", \.upgradesFrom, in: 0...NodeConfiguration.newestVersion),
+        OptionField(
+            "upgrades-from", \.upgradesFrom, syntax: "a cluster version, or 'previous'",
+            text: { "\($0)" }
+        ) { text in
+            let newest = NodeConfiguration.newestVersion
+            return text == "previous"
+                ? newest - 1 : UInt32(text).flatMap { $0 <= newest ? $0 : nil }
+        },
         OptionField("rollout", \.rolloutAt),
         OptionField("replacement", \.load.replacementAt),
         OptionField("leaves", \.leaves),
@@ -199,7 +206,13 @@ public struct OptionField: Sendable {
         OptionField("crowd", \.load.crowd),
         OptionField("more-rooms", \.load.extraRooms),
         OptionField("stretch", \.load.stretch, in: 1...10_000),
+        OptionField("pace", \.load.pace, syntax: "a whole number from 1 to 100", in: 1...100),
+        OptionField("near-repeats", \.load.repeatsWithChanges),
+        OptionField("varied-sizes", \.load.variesSizes),
+        OptionField("aimed-at", \.aimedMarks),
+        OptionField("last-copy", \.lastCopyPeriod),
         OptionField("bursts", \.load.hasBursts),
+        OptionField("chat-bursts", \.load.hasChatBursts),
         OptionField("sources", \.load.usesSources),
         OptionField("archive", \.load.archiveBytes),
         OptionField("stream", \.load.streamBytes),
@@ -213,6 +226,7 @@ public struct OptionField: Sendable {
         OptionField("shared-users", \.load.sharesUsers),
         OptionField("erratic-chat", \.load.hasErraticChat),
         OptionField("chat-updates", \.load.hasChatUpdates),
+        OptionField("busy-backend", \.load.hasBusyBackend),
         OptionField("vanishes", \.load.vanishes),
         OptionField("http", \.load.speaksHTTP),
         OptionField("tokens", \.load.tokens),
@@ -220,6 +234,18 @@ public struct OptionField: Sendable {
         OptionField("changes-members", \.load.changesMembers),
         OptionField("shared-message-ids", \.load.sharesMessageIDs),
     ]
+
+    /// What only seeds draw. A scenario has lines of its own for them, or states the faults that they
+    /// lead to.
+    static let forDraws: [OptionField] =
+        [
+            OptionField("nodes", \.nodes, in: 1...15),
+            OptionField("for", \.duration),
+            OptionField("longest-downtime", \.downtime),
+            OptionField("longest-pause", \.pause),
+            OptionField("longest-cut", \.cut),
+            OptionField("longest-stall", \.diskStall),
+        ] + Fault.allCases.map { OptionField("\($0)", \.[$0]) }
 
     public static func named(_ name: String) -> OptionField? { all.first { $0.name == name } }
 

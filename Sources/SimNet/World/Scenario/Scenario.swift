@@ -88,7 +88,7 @@ extension Options {
     package var asWritten: Options {
         let defaults = Options()
         var options = self
-        options.mix = .calm
+        (options.mix, options.subjects) = (.calm, [])
         options.meanIntervals = defaults.meanIntervals
         options.pause = defaults.pause
         options.downtime = defaults.downtime

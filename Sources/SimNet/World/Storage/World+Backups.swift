@@ -74,7 +74,9 @@ extension World {
         // What a backup pins is not part of any budget.
         if options.disks.areSmall { hosts[host].hasLostSpace = true }
         let longest = Interval.milliseconds(backupStream.pick([10, 1_000, 8_000, 30_000]))
-        let time = backupStream.interval(from: .milliseconds(1), to: longest) * options.load.stretch
+        let time =
+            backupStream.interval(from: .milliseconds(1), to: longest / options.load.pace)
+            * options.load.stretch
         let end = min(now + time.nanoseconds, (options.duration - options.settling).nanoseconds)
         let epoch = environment.hosts[host].processEpoch
         push(.backup, at: max(end, now), host: host, payload: slot, epoch: epoch)

@@ -24,15 +24,45 @@ extension World {
         destroyed = (destroyed.blocks + [name], checkers.lastCommitted)
     }
 
+    /// Damages all copies of a block but the host's, and has their nodes verify them. `mayDamage`
+    /// protects the last copy until they have repaired theirs.
+    mutating func leaveLastCopy(_ host: Int) {
+        for other in hosts.indices where isHealthy(other) { updatePackDamage(other) }
+        let isIntact = hosts.indices.allSatisfy {
+            isHealthy($0) && hosts[$0].storage.backgroundJobs.isEmpty
+                && hosts[$0].packs.unreadable.isEmpty
+                && nodes[$0].members.contains(hosts[host].id)
+        }
+        guard isIntact, hosts.count > 1 else { return }
+        let candidates = nodes[host].state.storedBlocks.filter { block in
+            nodes.allSatisfy { $0.state.isEvicted(block) }
+        }
+        guard !candidates.isEmpty else { return }
+        let name = environment.hosts[host].faultStream.pick(candidates).name
+        statistics.count(.packDamaged)
+        note { "only \($0.hosts[host].id) keeps a good copy of the block \(name)" }
+        for other in hosts.indices where other != host {
+            overwriteCopies(of: name, other) { $0[0] ^= 1 }
+            recordDamage(to: [name], other)
+            hosts[other].packs.noticed = [name]
+            step(other, .verifyBlocks)
+        }
+    }
+
     /// The operator verifies a damaged node from time to time, and tries to give up whatever it
     /// reports. The node must refuse that for any block of which a copy is left.
     mutating func attendToDamage(_ host: Int) {
         guard !hosts[host].packs.unreadable.isEmpty, isHealthy(host),
-            phase != .chaos || backupStream.chance(1, in: 4)
+            phase != .chaos || backupStream.chance(UInt64(min(options.load.pace, 4)), in: 4)
         else { return }
         let reported = nodes[host].core.damagedBlocks(limit: 100)
         for block in reported
         where block.possibleHolders.isEmpty && !destroyed.blocks.contains(block.name) {
+            // The node with the last copy frees it once its own state no longer needs it.
+            guard
+                options.lastCopyPeriod == .zero
+                    || hosts.indices.contains(where: { hasGoodCopy(of: block.name, $0) })
+            else { continue }
             fail(
                 World.blocks,
                 "\(hosts[host].id) would give up \(block.name), of which a copy is left")

@@ -6,6 +6,8 @@ struct HostSpace: Sendable {
     /// The size of the node's next snapshot, once it has replayed its log.
     var snapshotBytes: Int?
     var bytesUntilMeasurement = 0
+    /// An eighth of the disk has been free since the node started.
+    var hasBeenRoomy = false
     /// The event of the write that waits for space. All other writes wait behind it.
     var blockedWrite: ScheduledKind?
 }
@@ -181,8 +183,21 @@ extension World {
     mutating func sendDiskUsage(_ host: Int) {
         guard let usage = exchange(&hosts[host].storage.space.usage, with: nil) else { return }
         step(host, .diskUsage(usage))
+        if options.disks.areSmall { checkFullIsTrue(usage, host) }
         guard let bytes = nodes[host].expectedSnapshotBytes else { return }
         hosts[host].storage.space.snapshotBytes = bytes
+    }
+
+    /// A node that reports a full disk leaves its load balancer. Admission control must prevent that,
+    /// unless something that it does not control took the space. A node that starts with little free
+    /// space cannot know who took it.
+    private mutating func checkFullIsTrue(_ usage: DiskUsage, _ host: Int) {
+        if usage.free >= usage.capacity / 8 { hosts[host].storage.space.hasBeenRoomy = true }
+        guard hosts[host].storage.space.hasBeenRoomy, nodes[host].core.storage.disk.isFull,
+            !hosts[host].hasLostSpace, hosts[host].outgrownBelow == .zero,
+            !options.disks.endFull || phase == .chaos, percentNeeded(host) <= 100
+        else { return }
+        fail(World.diskSpace, "\(hosts[host].id) reports a full disk: \(describeDisk(host))")
     }
 
     // MARK: Other programs

@@ -32,6 +32,7 @@ extension World {
             !environment.hosts[host].disk.packs.isEmpty
         else { return }
         guard kind != .everywhere else { return destroyBlock(host) }
+        guard kind != .elsewhere else { return leaveLastCopy(host) }
         guard kind == .copy || mayDamage(host) else { return }
         statistics.count(.packDamaged)
         note { "\($0.hosts[host].id)'s packs are damaged: \(kind)" }
@@ -72,7 +73,7 @@ extension World {
             disk.fillHoles()
             // The operator copies to a disk that is large enough.
             if options.disks.areSmall { disk.capacity += disk.usedBytes - used }
-        case .everywhere: break
+        case .everywhere, .elsewhere: break
         }
         environment.hosts[host].disk = disk
     }

@@ -1,0 +1,459 @@
+// What seeds are about. To add a subject, add a row. `Draws` explains the notation, and times are
+// those of a long seed, except for `for`, `settling` and `last-copy`.
+extension Subject {
+    /// What the clients of a seed do.
+    package static let clients = [
+        Subject(
+            "everything", "Clients of all kinds together.",
+            weight: 8, mixes: generalMixes + [.rare],
+            reaches: "linearizability chat",
+            draws: """
+                25% sources yes; chat-updates yes
+                25% @application
+                8% tokens yes; greedy yes
+                """),
+        Subject(
+            "pairs", "Two kinds of clients.",
+            weight: 5, mixes: generalMixes + [.rare],
+            reaches: "custody exclusion",
+            draws: """
+                focus +chat | focus +guests | focus +register | focus +lock | focus +queue
+                focus +cache | focus +batch | focus +bulk | focus +member | focus +queue
+                """),
+        Subject(
+            "registers", "Compare-and-set on a few registers.",
+            weight: 3, mixes: generalMixes + [.rare],
+            reaches: "linearizability",
+            draws: """
+                focus register
+                50% hot-spot yes
+                """),
+        Subject(
+            "locks", "Owners and waiters of a few locks.",
+            weight: 8, mixes: generalMixes + [.rare],
+            reaches: "exclusion waiting",
+            draws: """
+                focus lock
+                50% hot-spot yes; combined yes
+                """),
+        Subject(
+            "queues", "Jobs with all options on a few queues.",
+            weight: 14, mixes: generalMixes + [.rare],
+            reaches: "custody jobs groups throttle schedules",
+            draws: """
+                focus queue
+                60% hot-spot yes; combined yes
+                """),
+        Subject(
+            "sources", "Sources and job keys on queues that are paused and purged.",
+            weight: 6, mixes: generalMixes + [.rare],
+            reaches: "sources keys",
+            draws: """
+                focus queue | focus chat
+                sources yes; chat-updates yes
+                """),
+        Subject(
+            "cache", "Values, counters and watches on a few keys.",
+            weight: 7, mixes: generalMixes + [.rare],
+            reaches: "freshness counters readAlone",
+            draws: """
+                focus cache
+                50% hot-spot yes; combined yes
+                """),
+        Subject(
+            "batches", "Batches across services, and idempotency keys that are used again.",
+            weight: 4, mixes: generalMixes + [.rare],
+            reaches: "all-or-nothing batch.keyReused",
+            draws: "focus batch"),
+        Subject(
+            "bulks", "Bulks across services, which may take many entries.",
+            weight: 2, mixes: generalMixes + [.rare],
+            reaches: "bulk-order",
+            draws: """
+                focus bulk
+                33% work-per-entry 1..11
+                """),
+        Subject(
+            "chat", "Members who send, leave, return and fall idle.",
+            weight: 5, mixes: generalMixes + [.rare],
+            reaches: "chat rejoinSince idleMemberRemoved",
+            draws: """
+                focus chat; chat-updates no
+                40% @idle-members
+                25% chat-bursts yes
+                33% hot-spot yes
+                """),
+        Subject(
+            "moderation",
+            "A backend edits messages and changes rooms, roles and bans, and clients follow.",
+            weight: 12, mixes: generalMixes + [.rare],
+            reaches: "room.edit room.restrict room.removeUser",
+            draws: """
+                focus chat; chat-updates yes
+                60% hot-spot yes; combined yes
+                66% busy-backend yes
+                20% tokens yes
+                """),
+        Subject(
+            "guests", "Rooms that are created and deleted again.",
+            weight: 2, mixes: generalMixes + [.rare],
+            reaches: "deletionCommitted",
+            draws: """
+                focus guests
+                33% focus +chat
+                50% request-timeout 600ms..1500ms
+                """),
+        Subject(
+            "images", "Uploads that are paused, resumed, read and removed.",
+            weight: 8, mixes: generalMixes,
+            reaches: "images imagePieceFetched",
+            draws: """
+                focus image
+                20% focus +guests
+                """),
+        Subject(
+            "operators", "Operators list, add and remove members, and make mistakes.",
+            weight: 1, mixes: generalMixes,
+            reaches: "members leaderReplaced",
+            draws: "focus member"),
+        Subject(
+            "tokens", "Tokens that are narrow, expire or are revoked.",
+            weight: 5, mixes: generalMixes + [.rare],
+            reaches: "access accessRefused accessEnded",
+            draws: """
+                tokens yes; @callers
+                focus chat; chat-updates yes | focus queue | focus lock | focus batch | focus image
+                | focus chat; sources yes; chat-updates yes
+                """),
+        Subject(
+            "two-callers", "One caller fills the state, and another needs little.",
+            weight: 1, mixes: generalMixes,
+            reaches: "isolation reserveRefused",
+            draws: "focus lock; tokens yes; greedy yes"),
+        Subject(
+            "archive", "A long history in which authors are erased, or every message is edited.",
+            weight: 3, mixes: generalMixes + [.rare],
+            reaches: "blockEvicted blockLoaded",
+            draws: """
+                @packs; focus register | @packs; focus chat
+                archive 2K<<32K | stream 2K<<32K
+                """),
+        Subject(
+            "backlog", "A queue that is filled, worked off and filled again.",
+            weight: 2, mixes: generalMixes + [.rare],
+            reaches: "payloadsEvicted",
+            draws: "@packs; focus register/queue; backlog-jobs 2K<<32K"),
+        Subject(
+            "pipelines", "Jobs whose handlers write fill a cluster whose limit nobody raises.",
+            weight: 2, mixes: [.swarm],
+            reaches: "stateLimitHit",
+            draws: "focus queue; pipelines 1..3; state-limit 24K..47K"),
+        Subject(
+            "crowd", "200 clients chat.",
+            weight: 1, mixes: [.hour],
+            reaches: "chat",
+            draws: "crowd 200"),
+        Subject(
+            "federation", "Guests use the rooms of other clusters.",
+            weight: 1, mixes: [.clusters],
+            reaches: "joinForeignAsked",
+            draws: ""),
+    ]
+
+    /// What goes wrong in a seed.
+    package static let faults = [
+        Subject(
+            "quiet", "No fault of a host or a link is planned.",
+            weight: 9, mixes: [.swarm, .calm],
+            reaches: "calm",
+            draws: ""),
+        Subject(
+            "few-faults", "One or two kinds of faults, which nothing masks.",
+            weight: 26, mixes: [.swarm, .bytes],
+            reaches: "restart steppedDownOnHigherTerm",
+            draws: """
+                @one-fault
+                50% @one-fault
+                25% @failing-images
+                """),
+        Subject(
+            "many-faults", "Any faults together.",
+            weight: 32, mixes: [.swarm, .bytes],
+            reaches: "restart partition syncFailed",
+            draws: """
+                85% @messages; @links
+                85% @processes
+                75% @disks
+                90% @clocks
+                12% wiped 40s
+                16% setBack 4s
+                25% forged 1<<256
+                66% transfer 1.5s..25s
+                33% @failing-steps
+                15% failing +isolation
+                50% @failing-images
+                15% packDamaged 3s..15s
+                """),
+        Subject(
+            "messages", "Messages are lost, repeated, reordered and late.",
+            weight: 5, mixes: [.swarm, .bytes, .network],
+            reaches: "messageLost staleAppendIgnored",
+            draws: """
+                nodes 3/3/3/5; @messages
+                50% @links
+                """),
+        Subject(
+            "elections", "Leaders are cut off, often with entries that only they have.",
+            weight: 7, mixes: [.swarm, .bytes, .network],
+            reaches: "truncatedConflictingSuffix steppedDownWithoutQuorum",
+            draws: """
+                nodes 3/3/3/5; longest-cut 2s..10s; @links
+                partition 3s..10s | oneWayPartition 3s..10s | partialPartition 2s..6s
+                50% failing +isolation
+                33% @messages
+                """),
+        Subject(
+            "late-votes", "Votes and snapshots arrive after later ones, or arrive again.",
+            weight: 3, mixes: [.swarm, .bytes, .network],
+            reaches: "messageLate messageEchoed campaigned",
+            draws: """
+                nodes 3/3/5; late 1024<<4096; lateness 512ms<<2048ms; reorder 4096<<16384
+                duplicate 4096<<16384; echo 1024<<8192
+                partition 1500ms..4s; longest-cut 3s..6s | lag 4s..8s
+                50% loss 1024<<8192
+                """),
+        Subject(
+            "handovers", "Leaders hand over, pause and restart while clocks drift.",
+            weight: 4, mixes: [.swarm, .bytes],
+            reaches: "timeoutNowReceived pause",
+            draws: """
+                nodes 3; transfer 1.5s..6s; longest-pause 2s..12s
+                80% pause 3s..12s
+                50% drain 5s..20s
+                50% @clocks
+                33% late 64<<1024; lateness 256ms<<4096ms
+                """),
+        Subject(
+            "leases", "Nodes answer reads under long leases, while links break and leaders change.",
+            weight: 3, mixes: [.swarm, .bytes, .network],
+            partners: "cache",
+            reaches: "readAlone commitWaitedForLease",
+            draws: """
+                nodes 3; election-from 1500ms..3s; read-lease 2s
+                linkReset 2s..6s; longest-cut 2s..12s
+                partition 4s..10s | oneWayPartition 4s..10s | partialPartition 3s..8s
+                | linkClogged 3s..8s
+                """),
+        Subject(
+            "crashes", "Processes crash, pause and restart.",
+            weight: 7, mixes: [.swarm, .bytes, .crash],
+            reaches: "restart nodeSessionSuperseded",
+            draws: "@processes; @restarts"),
+        Subject(
+            "torn-logs", "Processes stop in the middle of their writes and their recovery.",
+            weight: 5, mixes: [.swarm, .bytes, .disk],
+            reaches: "tornTailCut stepFailed",
+            draws: """
+                @restarts; @frequent-snapshots; @failing-steps; @failing-images
+                33% syncFailed 5s..20s
+                """),
+        Subject(
+            "rotten-logs", "Bits flip, writes go astray and directories are set back.",
+            weight: 4, mixes: [.swarm, .bytes, .disk],
+            reaches: "recoveryRefused repairEnded",
+            draws: """
+                nodes 3/3/3/5; @restarts
+                bitRot 8s..20s | writeMisdirected 8s..20s | tailRot 2s..8s | tailRot 2s..8s | setBack 4s
+                """),
+        Subject(
+            "slow-disks", "Disks are slow, stall, fail, or are filled by another program.",
+            weight: 3, mixes: [.swarm, .bytes, .disk],
+            reaches: "diskStall diskFull",
+            draws: """
+                @disks; @failing-images
+                50% @restarts
+                """),
+        Subject(
+            "image-files", "Files of images rot, vanish, or cannot be written.",
+            weight: 3, mixes: [.swarm, .bytes, .disk],
+            partners: "images",
+            reaches: "imageRotten imageDiskFailed",
+            draws: """
+                nodes 3; @failing-images; @failing-images; @restarts
+                66% failing +image-rot
+                """),
+        Subject(
+            "snapshots", "Members need snapshots, whose transfers break.",
+            weight: 4, mixes: [.swarm, .bytes],
+            reaches: "snapshotInstalled encodedInParts",
+            draws: """
+                nodes 3; snapshot-log 1K<<4K; snapshot-part 64<<4K; trailing 0/0/0/32K
+                longest-cut 3s..8s; longest-downtime 3s..8s
+                partition 4s..10s | crash 4s..10s | oneWayPartition 4s..10s; crashMidStep 4s..10s
+                50% failing +snapshot-transfer
+                33% failing +rare-path; aimed-at snapshotInstalled,snapshotTaken,snapshotSent
+                33% failing +block-request
+                25% transfer 2s..10s
+                25% loss 4096<<16384
+                33% @restarts
+                """),
+        Subject(
+            "overtaken", "Changes reach a node and its clients only inside snapshots.",
+            weight: 11, mixes: [.swarm, .bytes, .network],
+            partners:
+                "moderation moderation moderation moderation tokens chat queues locks sources",
+            reaches: "snapshotInstalled snapshot:chat.roomNotice fanOutCaughtUp",
+            draws: """
+                nodes 3; lag 4s..8s; busy-backend yes
+                20% @messages
+                """),
+        Subject(
+            "members", "Operators add, remove and replace members, also while leaders change.",
+            weight: 5, mixes: [.swarm, .bytes, .members],
+            partners: "everything images registers cache",
+            reaches: "membersChanged learnerPromoted removedNodeTold",
+            draws: """
+                nodes 3/3/3/5; changes-members yes; wiped 5s..20s; for 6s
+                50% failing +isolation
+                33% failing +operator-command
+                50% @links
+                33% @messages
+                50% @processes
+                33% image-disk 16<<2048
+                33% @failing-images
+                """),
+        Subject(
+            "undone-changes", "A leader is cut off as it changes the members or the version.",
+            weight: 2, mixes: [.swarm, .bytes, .members],
+            partners: "operators",
+            reaches: "stepFailed truncatedConflictingSuffix",
+            draws: """
+                nodes 3/5/5; changes-members yes; failing +isolation; aimed-at leaderReplaced
+                25% @upgrade
+                """),
+        Subject(
+            "lost-disks", "A disk is lost while the other members restart.",
+            weight: 1, mixes: [.swarm, .bytes, .members],
+            partners: "registers images",
+            reaches: "wiped newDirectoryNamed",
+            draws: """
+                nodes 3; changes-members yes; wiped 1s..4s; longest-downtime 500ms..3s
+                crashOfAll 2s..5s
+                75% snapshot-log 32M
+                """),
+        Subject(
+            "learner", "Most clients try a new member while it is a learner.",
+            weight: 2, mixes: [.swarm, .bytes, .members],
+            partners: "cache moderation everything",
+            reaches: "learnerPromoted",
+            draws: "nodes 3; replacement 4s..12s; for 6s"),
+        Subject(
+            "upgrade", "Nodes are upgraded one by one while clients are busy.",
+            weight: 4, mixes: [.swarm, .bytes, .crash],
+            reaches: "clusterVersionRaised rollback",
+            draws: """
+                @upgrade; rollout 3s..20s
+                33% @restarts
+                """),
+        Subject(
+            "damaged-packs", "Packs are damaged, and repaired from other members.",
+            weight: 3, mixes: [.swarm, .bytes, .disk],
+            partners: "archive backlog chat",
+            reaches: "packDamaged blockRepaired",
+            draws: """
+                nodes 3; @packs; block-cache 1<<256; packDamaged 3s..15s
+                50% @restarts
+                50% failing +repair
+                33% failing +block-request
+                33% failing +index-write
+                33% backups 3s..15s
+                """),
+        Subject(
+            "last-copy", "One member after another has the last good copy of a block.",
+            weight: 1, mixes: [.swarm, .bytes, .disk],
+            partners: "archive backlog",
+            reaches: "blockRepaired",
+            draws: "nodes 3; @packs; block-cache 1; last-copy 200ms; for 8s; pace 4"),
+        Subject(
+            "lost-blocks", "A block is destroyed everywhere, and the operator gives it up.",
+            weight: 1, mixes: [.swarm, .bytes, .disk],
+            partners: "registers",
+            reaches: "blockDestroyed",
+            draws: """
+                @packs; block-cache 1<<256; blockDestroyed 1s..4s; for 8s; pace 4
+                archive 2K<<16K | backlog-jobs 2K<<16K
+                """),
+        Subject(
+            "backups", "Backups run while the log is compacted.",
+            weight: 2, mixes: [.swarm, .bytes, .disk],
+            partners: "archive backlog everything",
+            reaches: "logCompacted",
+            draws: """
+                @packs; @frequent-snapshots; backups 3s..10s
+                33% @restarts
+                25% packDamaged 3s..15s
+                """),
+        Subject(
+            "erasure", "Erased texts must leave all files in time.",
+            weight: 1, mixes: [.swarm, .bytes, .disk],
+            partners: "registers",
+            reaches: "room.deleteMessage logCompacted",
+            draws: """
+                @packs; erasure-delay 500ms..4s; archive 2K<<8K; for 20s; settling 5s; pace 2
+                operations 60
+                33% drain 10s..20s
+                """),
+        Subject(
+            "full-disk", "A client fills small disks.",
+            weight: 8, mixes: [.swarm, .bytes, .disk],
+            partners: "registers",
+            reaches: "diskLimitHit applyAwaitedRoom",
+            draws: """
+                @packs; capacity 400K..500K; for 10s; settling 2.5s; pace 4
+                archive 250K..450K | archive 250K..450K | backlog-jobs 250K..450K | fill 170K..300K
+                | fill 60K  # These values fit, so overwriting them fills the disk with the log instead.
+                33% large-disk yes
+                25% ends-full yes
+                33% outage 6s..18s
+                33% @restarts | diskSlow 2s..14s | diskStall 2s..14s
+                """),
+        Subject(
+            "outages", "Crashes, pauses and partitions are frequent.",
+            weight: 1, mixes: [.hour],
+            reaches: "restart partition",
+            draws: """
+                longest-downtime 4s; longest-pause 5s; longest-cut 8s
+                crash 6s..12s; crashMidStep 6s..12s; pause 6s..12s; partition 6s..12s; crashOfAll 25s
+                """),
+        Subject(
+            "aging", "Heartbeats are slow and requests rare, so that everything expires.",
+            weight: 1, mixes: [.rare],
+            reaches: "sessionExpired",
+            draws: """
+                stretch 30; settling 120s; liveness-bound 3600s
+                heartbeat 800ms..2s; election-from 6s; election-to 12s; read-lease 800ms
+                node-session 60s..240s; client-session 30s..1800s
+                50% more-rooms 4..11
+                50% short-history 16<<128; short-history-age 2s..20s
+                longest-downtime 1s..600s; longest-pause 1s..60s; longest-cut 1s..300s
+                50% crash 120s..1800s
+                50% crashOfAll 120s..1800s
+                50% pause 120s..1800s
+                50% partition 120s..1800s
+                50% drain 120s..1800s
+                50% clientReset 120s..1800s
+                50% transfer 120s..1800s
+                """),
+        Subject(
+            "own-faults", "Each of several clusters has its own faults.",
+            weight: 1, mixes: [.clusters],
+            reaches: "restart",
+            draws: """
+                50% @messages; @links
+                50% @processes
+                25% @disks
+                25% @clocks
+                33% transfer 1.5s..25s
+                """),
+    ]
+}
