@@ -30,7 +30,10 @@ def processes() -> set[str]:
 
 def cluster(load: Load) -> Any:
     header = f"'Authorization: Bearer {load.token}'"
-    return json.loads(run(f"curl -fsS -m 5 --retry 5 -H {header} {load.name}:8000/cluster"))
+    # A Service follows its pods' readiness with a delay, and --retry alone gives up if it cannot
+    # connect. Where no connection may fail, `Load.during` checks that.
+    curl = "curl -fsS -m 5 --retry 5 --retry-all-errors"
+    return json.loads(run(f"{curl} -H {header} {load.name}:8000/cluster"))
 
 
 def wait_for_members(load: Load, count: int = 3) -> None:
@@ -49,7 +52,9 @@ def install() -> Load:
     for command in re.findall(r"kubectl .* exec .*", notes):
         run(command)
     page("connect")
-    assert run("curl -so /dev/null -w '%{http_code}' parley:8000/cluster") == "401"
+    status = "curl -so /dev/null -m 5 -w '%{http_code}' parley:8000/cluster"
+    until(lambda: attempt(status).returncode == 0, "the Service")
+    assert run(status) == "401"
     return Load("parley", secret("shop", "PARLEY_ACCESS"))
 
 
@@ -259,13 +264,15 @@ def restore(load: Load) -> None:
     run("helm install typo deployment/helm --set replicas=1,restore.claim=backups,restore.path=a")
     logs = "kubectl logs typo-parley-1 -c restore"
     until(lambda: f"parley/{kept.name}" in attempt(logs).stdout, "the list of backups")
-    run("helm uninstall typo; kubectl delete pvc data-typo-parley-1")
+    run(block("abandon").replace("parley-new-1", "typo-parley-1").replace("parley-new", "typo"))
 
     page("restore")
     restored = Load("parley-new", load.token)
     with restored.during("a restart after the restore", may_fail=True):
         run("kubectl delete pod parley-new-1")
         wait_for_members(restored, 1)
+    # Calls may fail during the restart, which would hide a crash.
+    assert get("pod/parley-new-1")["status"]["containerStatuses"][0]["restartCount"] == 0
     with restored.during("1 to 3"):
         page("regrow")
         wait_for_members(restored)
@@ -296,6 +303,8 @@ def main() -> None:
                 step(load)
     finally:
         attempt("kubectl get pods,pvc,events -o wide >/var/log/objects.log")
+        # Finalizers and container states explain a deletion that hangs.
+        attempt("kubectl get statefulsets,pods,pvc,endpointslices -o yaml >/var/log/objects.yaml")
     assert wanted != names or not unused_blocks, f"no step runs the commands {unused_blocks}"
     print("make test-kubernetes: passed")
 
