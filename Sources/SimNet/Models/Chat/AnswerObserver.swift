@@ -7,6 +7,8 @@ struct AnswerObserver: Sendable {
         var unanswered = 0
         /// It also uses other services, whose failures look like those of a list of rooms.
         var isMixed = false
+        /// The node has closed the connection, and ignores the requests that were on their way.
+        var isClosed = false
     }
 
     private var clients = PerConnection(Client())
@@ -22,13 +24,16 @@ struct AnswerObserver: Sendable {
         _ step: ChatStep, _ event: NodeEvent, _ effects: [NodeEffect]
     ) throws(Violation) {
         if case .disconnected(let id) = event { remove(id, step) }
+        if case .connected(let id) = event { remove(id, step) }
         if case .request(let id, let request) = event { record(request, from: id, step) }
         for position in effects.indices {
             switch effects[position] {
             case .reply(let id, let message): try check(message, to: id, step)
             case .deliver(let ids, let message) where message.isRoomList:
                 for id in ids { try check(message, to: id, step) }
-            case .close(let id, _): remove(id, step)
+            case .close(let id, _):
+                remove(id, step)
+                clients.update(step.id, id) { $0.isClosed = true }
             default: break
             }
         }
@@ -37,6 +42,7 @@ struct AnswerObserver: Sendable {
     private mutating func record(
         _ request: ClientRequest, from id: ConnectionID, _ step: ChatStep
     ) {
+        guard !clients[step.id, id].isClosed else { return }
         switch request {
         // A signal is answered only if it fails, and the others have checkers of their own.
         case .chat(.signal), .chat(.call): break
