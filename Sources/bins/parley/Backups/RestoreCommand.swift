@@ -41,6 +41,7 @@ enum RestoreCommand {
         var acceptsLoss = false
         var isCheck = false
         var node = NodeID(1)
+        var namesNode = false
         var members: [NodeID] = []
         var round = 1
         var firstDiscarded: UInt64?
@@ -54,7 +55,9 @@ enum RestoreCommand {
                 case "--forget-images": forgetsImages = true
                 case "--accept-loss": acceptsLoss = true
                 case "--check": isCheck = true
-                case "--node": node = try id(try arguments.value(of: argument), argument)
+                case "--node":
+                    node = try id(try arguments.value(of: argument), argument)
+                    namesNode = true
                 case "--members":
                     for name in try arguments.list(of: argument) {
                         members.append(try id(name, argument))
@@ -111,6 +114,11 @@ enum RestoreCommand {
         Output.line(
             "\(directory): \(node) can start a new cluster from the state as of entry "
                 + "\(content.state.applied.index.rawValue), \(content.images.count) images")
+        if !options.namesNode {
+            Output.line(
+                "Only \(node) can use this directory. For another node, restore into an empty "
+                    + "directory again, with an option such as --node node2.")
+        }
         for line in content.report { Output.line(line) }
         if members == [node] {
             Output.line(
