@@ -1949,7 +1949,7 @@ paths:
         "202": {description: "it will be done; GET /cluster shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
         "400": {description: "the request is invalid, or the node to remove or replace is unknown", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "404": {description: "the node to add or to make leader is unknown", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "it cannot be done now", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "it cannot be done now, or data may be lost with the member", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "413": {$ref: "#/components/responses/TooLarge"}
@@ -1962,13 +1962,18 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: member.remove
-      summary: "Remove a member for good"
+      summary: "Remove a member for good, once no data depends on it"
       parameters:
         - name: node
           in: path
           required: true
           description: "The name of the node."
           schema: {type: string, examples: ["node3.2"]}
+        - name: accept_loss
+          in: query
+          required: false
+          description: "Remove it without waiting for the others to verify their copies, and even if it may have the only good copy of some data."
+          schema: {type: boolean, default: false}
         - name: Idempotency-Key
           in: header
           required: false
@@ -1978,7 +1983,7 @@ paths:
         "202": {description: "it will be done; GET /cluster shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
         "400": {description: "the request is invalid, or the node to remove or replace is unknown", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "404": {description: "the node to add or to make leader is unknown", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "it cannot be done now", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "it cannot be done now, or data may be lost with the member", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "413": {$ref: "#/components/responses/TooLarge"}
@@ -2009,7 +2014,7 @@ paths:
         "202": {description: "it will be done; GET /cluster shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
         "400": {description: "the request is invalid, or the node to remove or replace is unknown", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "404": {description: "the node to add or to make leader is unknown", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "it cannot be done now", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "it cannot be done now, or data may be lost with the member", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "413": {$ref: "#/components/responses/TooLarge"}
@@ -3232,7 +3237,7 @@ paths:
       summary: "The node's view of the cluster"
       x-ignores-body: true
       responses:
-        "200": {description: "the view", content: {"application/json": {schema: {type: object, required: [node, role, term, leader, members, urls, learners, newcomers, leavers, change_waits, missing_images, connected, commit_index, applied_index, durable_index, snapshot_index, blocks_sent, cluster_version, newest_version, time, has_tzdata, time_zones, cluster_id, state_digest, ready, access], properties: {node: {description: "The name of this node.", type: string}, role: {description: "Its role in Raft, such as `leader` or `follower`.", type: string}, term: {description: "Its current term.", type: integer, format: int64}, leader: {description: "The leader, if it knows one.", type: [string, "null"]}, coordinator: {description: "The node that coordinates uploads.", type: string}, members: {description: "The members that vote.", type: array, items: {type: string}}, urls: {description: "The addresses at which browsers reach the nodes.", type: array, items: {type: string}}, learners: {description: "The members that catch up before they vote.", type: array, items: {type: string}}, newcomers: {description: "The connected nodes that ask to join.", type: array, items: {type: string}}, leavers: {description: "The members that are being removed.", type: array, items: {type: string}}, change_waits: {description: "What a change of membership waits for.", type: [string, "null"]}, missing_images: {description: "The nodes that lack copies of images.", type: array, items: {type: object, required: [node, count], properties: {node: {description: "The name of a node.", type: string}, count: {description: "The number of images that it lacks.", type: integer, format: int64}}}}, connected: {description: "The nodes to which this one has a link.", type: array, items: {type: string}}, duplicates: {description: "The peers that run twice, such as a virtual machine and its clone.", type: array, items: {type: object, required: [node, linked, refused], properties: {node: {description: "The name of a node.", type: string}, linked: {description: "The host to which this node has a link.", type: string}, refused: {description: "Another host that connects under that name.", type: string}}}}, commit_index: {description: "The last log entry that it knows to be committed.", type: integer, format: int64}, applied_index: {description: "The last entry that it has applied.", type: integer, format: int64}, durable_index: {description: "The last entry on its disk.", type: integer, format: int64}, snapshot_index: {description: "The last entry in its snapshot, or 0.", type: integer, format: int64}, blocks_sent: {description: "The blocks of history and jobs that it has sent to other nodes.", type: integer, format: int64}, cluster_version: {description: "The version whose features the cluster uses.", type: integer, format: int64}, newest_version: {description: "The newest cluster version that this program supports.", type: integer, format: int64}, time: {description: "Its clock, in milliseconds since 1970.", type: integer, format: int64}, has_tzdata: {description: "It has a time zone database.", type: boolean}, time_zones: {description: "The time zones that schedules use.", type: array, items: {type: object, required: [name, rules], properties: {name: {description: "The name of a zone.", type: string}, rules: {description: "A fingerprint of this node's rules for it.", type: [string, "null"]}}}}, cluster_id: {description: "The ID of the cluster, once it is founded.", type: [string, "null"]}, state_digest: {description: "Equal on all nodes that have the same `applied_index`.", type: string}, ready: {description: "It is ready to serve.", type: boolean}, access: {description: "Its setting `ACCESS`.", type: string}}}}}}
+        "200": {description: "the view", content: {"application/json": {schema: {type: object, required: [node, role, term, leader, members, urls, learners, retiring, newcomers, leavers, change_waits, missing_images, connected, commit_index, applied_index, durable_index, snapshot_index, blocks_sent, cluster_version, newest_version, time, has_tzdata, time_zones, cluster_id, state_digest, ready, access], properties: {node: {description: "The name of this node.", type: string}, role: {description: "Its role in Raft, such as `leader` or `follower`.", type: string}, term: {description: "Its current term.", type: integer, format: int64}, leader: {description: "The leader, if it knows one.", type: [string, "null"]}, coordinator: {description: "The node that coordinates uploads.", type: string}, members: {description: "The members that vote.", type: array, items: {type: string}}, urls: {description: "The addresses at which browsers reach the nodes.", type: array, items: {type: string}}, learners: {description: "The members that do not vote: those that catch up, and `retiring`.", type: array, items: {type: string}}, retiring: {description: "The removed members that stay while data may depend on them.", type: array, items: {type: string}}, newcomers: {description: "The connected nodes that ask to join.", type: array, items: {type: string}}, leavers: {description: "The members that are being removed.", type: array, items: {type: string}}, change_waits: {description: "What a change of membership waits for.", type: [string, "null"]}, missing_images: {description: "The nodes that lack copies of images.", type: array, items: {type: object, required: [node, count], properties: {node: {description: "The name of a node.", type: string}, count: {description: "The number of images that it lacks.", type: integer, format: int64}}}}, connected: {description: "The nodes to which this one has a link.", type: array, items: {type: string}}, duplicates: {description: "The peers that run twice, such as a virtual machine and its clone.", type: array, items: {type: object, required: [node, linked, refused], properties: {node: {description: "The name of a node.", type: string}, linked: {description: "The host to which this node has a link.", type: string}, refused: {description: "Another host that connects under that name.", type: string}}}}, commit_index: {description: "The last log entry that it knows to be committed.", type: integer, format: int64}, applied_index: {description: "The last entry that it has applied.", type: integer, format: int64}, durable_index: {description: "The last entry on its disk.", type: integer, format: int64}, snapshot_index: {description: "The last entry in its snapshot, or 0.", type: integer, format: int64}, blocks_sent: {description: "The blocks of history and jobs that it has sent to other nodes.", type: integer, format: int64}, cluster_version: {description: "The version whose features the cluster uses.", type: integer, format: int64}, newest_version: {description: "The newest cluster version that this program supports.", type: integer, format: int64}, time: {description: "Its clock, in milliseconds since 1970.", type: integer, format: int64}, has_tzdata: {description: "It has a time zone database.", type: boolean}, time_zones: {description: "The time zones that schedules use.", type: array, items: {type: object, required: [name, rules], properties: {name: {description: "The name of a zone.", type: string}, rules: {description: "A fingerprint of this node's rules for it.", type: [string, "null"]}}}}, cluster_id: {description: "The ID of the cluster, once it is founded.", type: [string, "null"]}, state_digest: {description: "Equal on all nodes that have the same `applied_index`.", type: string}, ready: {description: "It is ready to serve.", type: boolean}, access: {description: "Its setting `ACCESS`.", type: string}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -3290,10 +3295,10 @@ paths:
   /blocks:
     get:
       operationId: block.list
-      summary: "The damaged blocks of history and jobs on this node"
+      summary: "The damaged blocks of history and jobs, and images, on this node"
       x-ignores-body: true
       responses:
-        "200": {description: "what the node has found so far", content: {"application/json": {schema: {type: object, required: [node, stored, verified, damaged, unrecoverable, stalled_entry, blocks], properties: {node: {description: "The name of this node.", type: string}, stored: {description: "The number of blocks in its packs.", type: integer, format: int64}, verified: {description: "How many of them a verification in progress has read.", type: [integer, "null"], format: int64}, damaged: {description: "How many it knows to be damaged.", type: integer, format: int64}, unrecoverable: {description: "How many of those are damaged on all members.", type: integer, format: int64}, stalled_entry: {description: "The log entry that waits for a damaged block.", type: [integer, "null"], format: int64}, blocks: {description: "Up to 100 damaged blocks, the unrecoverable ones first.", type: array, items: {type: object, required: [name, contents, possible_holders], properties: {name: {description: "The name of the block on this node.", type: string}, contents: {description: "What it holds, in words.", type: string}, room_id: {description: "The room whose messages it holds.", type: string}, first: {description: "The sequence number of the first message.", type: integer, format: int64}, last: {description: "That of the last message.", type: integer, format: int64}, queue: {description: "The queue whose bodies or results it holds.", type: string}, jobs: {description: "The IDs of those jobs.", type: array, items: {type: string}}, possible_holders: {description: "The members that may have a copy; empty if the block is unrecoverable.", type: array, items: {type: string}}}}}}}}}}
+        "200": {description: "what the node has found so far", content: {"application/json": {schema: {type: object, required: [node, stored, verified, damaged, unrecoverable, stalled_entry, blocks, stored_images, verified_images, damaged_images, unavailable_images, unrecoverable_images, pending_pieces, images, shares_images_with], properties: {node: {description: "The name of this node.", type: string}, stored: {description: "The number of blocks in its packs.", type: integer, format: int64}, verified: {description: "How many of them a verification in progress has read.", type: [integer, "null"], format: int64}, damaged: {description: "How many it knows to be damaged.", type: integer, format: int64}, unrecoverable: {description: "How many of those are damaged on all members.", type: integer, format: int64}, stalled_entry: {description: "The log entry that waits for a damaged block.", type: [integer, "null"], format: int64}, blocks: {description: "Up to 100 damaged blocks, the unrecoverable ones first.", type: array, items: {type: object, required: [name, contents, possible_holders], properties: {name: {description: "The name of the block on this node.", type: string}, contents: {description: "What it holds, in words.", type: string}, room_id: {description: "The room whose messages it holds.", type: string}, first: {description: "The sequence number of the first message.", type: integer, format: int64}, last: {description: "That of the last message.", type: integer, format: int64}, queue: {description: "The queue whose bodies or results it holds.", type: string}, jobs: {description: "The IDs of those jobs.", type: array, items: {type: string}}, possible_holders: {description: "The members that may have a copy; empty if the block is unrecoverable.", type: array, items: {type: string}}}}}, stored_images: {description: "The number of images and unfinished uploads.", type: integer, format: int64}, verified_images: {description: "How many of them a verification in progress has read.", type: [integer, "null"], format: int64}, damaged_images: {description: "How many of their files it knows to be damaged or gone.", type: integer, format: int64}, unavailable_images: {description: "How many of those no connected member has supplied.", type: integer, format: int64}, unrecoverable_images: {description: "How many of those no member has.", type: integer, format: int64}, pending_pieces: {description: "About how many pieces of the other images it is repairing.", type: integer, format: int64}, images: {description: "Up to 100 unavailable images, the unrecoverable ones first.", type: array, items: {type: object, required: [id, contents, possible_holders], properties: {id: {description: "The ID of the image.", type: string}, contents: {description: "The image, in words.", type: string}, name: {description: "Its file name, if you may list all images.", type: string}, owner: {description: "Its owner, if you may list all images.", type: string}, room_id: {description: "Its room, if you may list all images.", type: string}, possible_holders: {description: "The members that may have a copy; empty if the image is unrecoverable.", type: array, items: {type: string}}}}}, shares_images_with: {description: "The nodes that use the same image directory.", type: array, items: {type: string}}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -3308,7 +3313,7 @@ paths:
   /blocks/verify:
     post:
       operationId: block.verify
-      summary: "Verify all blocks of this node now"
+      summary: "Verify all blocks and images of this node now"
       x-ignores-body: true
       responses:
         "202": {description: "it will be done; GET /blocks shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
@@ -3333,6 +3338,30 @@ paths:
           required: true
           description: "Its name in this node's `GET /blocks`. A block that is not listed there stays as it is."
           schema: {type: string, examples: ["9f3c52d1e07a44b8-65210"]}
+      responses:
+        "202": {description: "it will be done; GET /blocks shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
+        "409": {description: "a member may still have a copy, or it cannot be done now", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /blocks/give-up-image:
+    post:
+      operationId: block.give_up_image
+      summary: "Give up an unrecoverable image, which deletes it on all members"
+      parameters:
+        - name: image
+          in: query
+          required: true
+          description: "Its ID in this node's `GET /blocks`. An image that is not listed there stays as it is."
+          schema: {type: string, examples: ["3f2a1b4c5d6e7f8a3f2a1b4c5d6e7f8a"]}
       responses:
         "202": {description: "it will be done; GET /blocks shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
         "409": {description: "a member may still have a copy, or it cannot be done now", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}

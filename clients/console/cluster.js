@@ -83,6 +83,17 @@ function totals(now) {
   ]);
 }
 
+/**
+ * @param {Map<string, number> | undefined} samples
+ * @param {string} kind
+ */
+function damageBadge(samples, kind) {
+  const lost = samples?.get(`unrecoverable_${kind}s`) ?? 0;
+  if (lost > 0) return badge(pluralize(lost, `unrecoverable ${kind}`), "bad");
+  const damaged = samples?.get(`damaged_${kind}s`) ?? 0;
+  return damaged > 0 && badge(pluralize(damaged, `damaged ${kind}`), "warn");
+}
+
 /** @param {Topology} topology */
 const nodeTable = ({ members }) =>
   table(
@@ -96,6 +107,7 @@ const nodeTable = ({ members }) =>
           [
             badge(state, tone),
             missingImages > 0 && badge(`lacks ${pluralize(missingImages, "image")}`, "warn"),
+            ...["block", "image"].map((kind) => damageBadge(meter?.samples, kind)),
           ],
           address ? h("a.quiet", { href: address.url }, new URL(address.url).host) : "–",
           number(lag),

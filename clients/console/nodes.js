@@ -13,6 +13,7 @@ import { Meter } from "./metrics.js";
  * @property {string | null} leader
  * @property {string[]} members
  * @property {string[]} learners
+ * @property {string[]} [retiring]
  * @property {string[]} connected
  * @property {string[]} urls
  * @property {{node: string, count: number}[]} missing_images

@@ -277,7 +277,7 @@ export const routes = {
   },
   "member.remove": {
     method: "DELETE", path: "/members/{node}",
-    query: [],
+    query: ["accept_loss"],
     headers: ["Idempotency-Key"], takesKey: true, isShareable: false,
   },
   "member.lead": {
@@ -488,6 +488,11 @@ export const routes = {
   "block.give_up": {
     method: "POST", path: "/blocks/give-up",
     query: ["block"],
+    headers: [], takesKey: false, isShareable: false,
+  },
+  "block.give_up_image": {
+    method: "POST", path: "/blocks/give-up-image",
+    query: ["image"],
     headers: [], takesKey: false, isShareable: false,
   },
   "node.metrics": {

@@ -204,6 +204,28 @@ tests:
       - {eval_time: 8m, alertname: ParleyUnrecoverableBlocks}
       - {eval_time: 65m, alertname: ParleyDamagedBlocks}
 
+  - name: one node repairs an image at once, and another has two that are later given up
+    interval: 1m
+    input_series:
+      - {series: 'parley_image_repairs_total{instance="a"}', values: "0 1x70"}
+      - {series: 'parley_damaged_images{instance="b"}', values: "2x5 0x65"}
+      - {series: 'parley_unrecoverable_images{instance="b"}', values: "2x5 0x65"}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ParleyDamagedImages
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations: {summary: a has found damaged or missing images on its disk.}
+          - exp_labels: {severity: ticket, instance: b}
+            exp_annotations: {summary: b has found damaged or missing images on its disk.}
+      - eval_time: 4m
+        alertname: ParleyUnrecoverableImages
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations: {summary: No member has a good copy of 2 images.}
+      - {eval_time: 8m, alertname: ParleyUnrecoverableImages}
+      - {eval_time: 65m, alertname: ParleyDamagedImages}
+
   - name: dead letters in a queue that is shown, later in one that is not, then none
     interval: 1m
     input_series:

@@ -124,6 +124,20 @@ groups:
         annotations:
           summary: "No member has a good copy of {{ $value }} blocks of history or jobs."
 
+      - alert: ParleyDamagedImages
+        expr: parley_damaged_images > 0 or increase(parley_image_repairs_total[1h]) > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged or missing images on its disk."
+
+      - alert: ParleyUnrecoverableImages
+        expr: max(parley_unrecoverable_images) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "No member has a good copy of {{ $value }} images."
+
       # Every node reports the same dead letters. The second term covers queues that are omitted from the per-queue
       # metric because there are too many.
       - alert: ParleyDeadLetters

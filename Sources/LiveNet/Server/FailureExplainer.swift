@@ -51,7 +51,8 @@ struct FailureExplainer {
         {
             // A bulk may still fail as a whole, for another reason.
             if let limit = reached?[position], limit.info.error == error {
-                return FailureCause(limit)
+                return limit == .lastCopy
+                    ? node.cause(ofRefusedRemoval: request, from: connection) : FailureCause(limit)
             }
             return node.cause(of: error, for: request, from: connection)
         }

@@ -82,6 +82,9 @@ extension LiveNode {
         Route(declaration: BlockRoutes.giveUp) { node, _, fields, _ in
             node.giveUpBlock(named: fields[BlockRoutes.name])
         },
+        Route(declaration: BlockRoutes.giveUpImage) { node, _, fields, _ in
+            node.giveUpImage(fields[BlockRoutes.image])
+        },
         Route(declaration: NodeRoutes.metrics) { node, request, _, _ in node.metrics(request) },
         Route(declaration: NodeRoutes.description) { node, _, _, _ in node.description() },
         Route(declaration: NodeRoutes.file) { node, request, _, _ in node.file(request) },
@@ -160,6 +163,9 @@ extension LiveNode {
             "An entry needs a damaged block that no connected member has: start the absent members."
         case .notAdded:
             "\(settings.node) is not a member yet. On another node, run: \(settings.node.joinCommand)"
+        case .retiring:
+            "\(settings.node) is being removed. Keep it running: it exits once the other members "
+                + "have verified their copies, and have fetched what they need from it."
         case .noLeader: "There is no leader: a majority of the members must reach each other."
         case .noSession: "This node has no session with the leader yet."
         case .checkingPeers:
@@ -184,6 +190,12 @@ extension LiveNode {
             "\(leaver) can leave when \(missing.map(\.description).joined(separator: ", ")) answers"
         case .images(let leaver, let count):
             "\(leaver) can leave when the others have \(count) more of its images"
+        case .verification(let leaver, let member, let count):
+            "\(leaver) can leave when \(member) has verified its data (\(count) parts read)"
+        case .repairs(let leaver, let member, let count):
+            "\(leaver) can leave when \(member) has fetched \(count) more parts of its data"
+        case .lastCopy(let leaver):
+            "\(leaver) is down, and may have the only good copy of data: see parley blocks list"
         }
     }
 

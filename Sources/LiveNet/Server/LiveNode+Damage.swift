@@ -1,13 +1,14 @@
-/// Declares the routes with which an operator finds and gives up the damaged blocks of one node.
+/// Declares the routes with which an operator finds and gives up the damaged data of one node.
 enum BlockRoutes {
-    /// The maximum number of blocks in a report.
+    /// The maximum number of blocks, and of images, in a report.
     static let maxCount = 100
 
     static let list = HTTPRoute(
-        "block.list", .get, "/blocks", "The damaged blocks of history and jobs on this node",
+        "block.list", .get, "/blocks",
+        "The damaged blocks of history and jobs, and images, on this node",
         body: .ignored, responses: [.ok("what the node has found so far", report)])
     static let verify = HTTPRoute(
-        "block.verify", .post, "/blocks/verify", "Verify all blocks of this node now",
+        "block.verify", .post, "/blocks/verify", "Verify all blocks and images of this node now",
         body: .ignored, responses: [accepted])
     static let giveUp = HTTPRoute(
         "block.give_up", .post, "/blocks/give-up",
@@ -21,6 +22,18 @@ enum BlockRoutes {
         required: "block", .string.example("9f3c52d1e07a44b8-65210"),
         "Its name in this node's `GET /blocks`. A block that is not listed there stays as it is.")
 
+    static let giveUpImage = HTTPRoute(
+        "block.give_up_image", .post, "/blocks/give-up-image",
+        "Give up an unrecoverable image, which deletes it on all members", query: [image],
+        body: .optional([]),
+        responses: [
+            accepted,
+            HTTPResponseSpec(409, "a member may still have a copy, or it cannot be done now"),
+        ])
+    static let image = Field(
+        required: "image", .string.example("3f2a1b4c5d6e7f8a3f2a1b4c5d6e7f8a"),
+        "Its ID in this node's `GET /blocks`. An image that is not listed there stays as it is.")
+
     private static let accepted = HTTPResponseSpec(
         202, "it will be done; GET /blocks shows how far it is", pending.schema)
     fileprivate static let pending = Shape.status("accepted")
@@ -30,7 +43,7 @@ enum BlockRoutes {
         $0.member("stored", "The number of blocks in its packs.") { $0.live.storage.blockCount }
         $0.member("verified", "How many of them a verification in progress has read.") {
             live, core, _ in
-            core.storage.verifiedBlockCount.map { min($0, live.storage.blockCount) }
+            core.storage.scrub.verifiedCount.map { min($0, live.storage.blockCount) }
         }
         $0.member("damaged", "How many it knows to be damaged.") {
             $0.core.storage.damagedBlockCount
@@ -45,9 +58,50 @@ enum BlockRoutes {
             "blocks", of: block, "Up to \(maxCount) damaged blocks, the unrecoverable ones first."
         ) { live, core, access in
             core.damagedBlocks(limit: maxCount).map {
-                ($0, live.contents(of: $0.loss, for: access))
+                ($0, live.node.contents(of: $0.loss, for: access))
             }
         }
+        $0.include(images) { ($0.live, $0.live.node.imageReport(limit: maxCount), $0.access) }
+    }
+    private static let images = Shape<(live: LiveNode, report: ImageReport, access: Access?)> {
+        $0.member("stored_images", "The number of images and unfinished uploads.") {
+            $0.live.node.state.images.count
+        }
+        $0.member("verified_images", "How many of them a verification in progress has read.") {
+            $0.report.verifiedCount
+        }
+        $0.member("damaged_images", "How many of their files it knows to be damaged or gone.") {
+            $0.report.damagedCount
+        }
+        $0.member("unavailable_images", "How many of those no connected member has supplied.") {
+            $0.report.unavailableCount
+        }
+        $0.member("unrecoverable_images", "How many of those no member has.") {
+            $0.report.unrecoverableCount
+        }
+        $0.member("pending_pieces", "About how many pieces of the other images it is repairing.") {
+            $0.report.pendingPieceCount
+        }
+        $0.list(
+            "images", of: lostImage,
+            "Up to \(maxCount) unavailable images, the unrecoverable ones first."
+        ) { live, report, access in
+            report.items.map { ($0, live.node.contents(ofImage: $0.id, for: access)) }
+        }
+        $0.member("shares_images_with", "The nodes that use the same image directory.") {
+            $0.report.sharers
+        }
+    }
+    private static let lostImage = Shape<(item: ImageReport.Item, lost: LostImage)> {
+        $0.member("id", "The ID of the image.") { $0.lost.id }
+        $0.member("contents", "The image, in words.") { $0.lost.description }
+        $0.optional("name", "Its file name, if you may list all images.") { $0.lost.name }
+        $0.optional("owner", "Its owner, if you may list all images.") { $0.lost.owner }
+        $0.optional("room_id", "Its room, if you may list all images.") { $0.lost.room?.id }
+        $0.member(
+            "possible_holders",
+            "The members that may have a copy; empty if the image is unrecoverable."
+        ) { $0.item.possibleHolders }
     }
     private static let block = Shape<(block: DamagedBlock, lost: LostContents)> {
         $0.member("name", "The name of the block on this node.") { "\($0.block.name)" }
@@ -78,19 +132,9 @@ extension LiveNode {
         BlockRoutes.report.response((self, node.core, access))
     }
 
-    /// Hides the name of a private room that is not in the caller's lists.
-    fileprivate func contents(of loss: BlockLoss, for access: Access?) -> LostContents {
-        let contents = node.state.contents(of: loss)
-        let authorizer = RoomAuthorizer(access, mode: settings.access, isCaughtUp: true)
-        guard case .messages(let id, _, let first, let last) = contents,
-            let room = node.state.room(id), room.isPrivate,
-            !authorizer.visibility(as: nil).includes(room, for: access?.user)
-        else { return contents }
-        return .messages(room: id, name: "[private]", first: first, last: last)
-    }
-
     func verifyBlocks() -> HTTPResponse {
         step(.verifyBlocks)
+        step(.verifyImages)
         return Self.accepted
     }
 
@@ -109,12 +153,28 @@ extension LiveNode {
         return Self.accepted
     }
 
+    func giveUpImage(_ id: String) -> HTTPResponse {
+        let listed = node.imageReport(limit: BlockRoutes.maxCount).items
+        guard let image = listed.first(where: { $0.id == id }) else { return Self.accepted }
+        let reason =
+            obstacle(holders: image.possibleHolders) ?? (node.core.session == nil ? summary : nil)
+        if let reason { return HTTPProblem(.conflict, "Not given up", reason).response }
+        let owner = node.state.images[id]?.owner
+        log.error(
+            "an operator gives up an image", ["image": .text(id), "owner": .text(owner ?? "none")])
+        step(.giveUpImages([id]))
+        return Self.accepted
+    }
+
+    private func obstacle(holders: [NodeID]) -> String? {
+        guard !holders.isEmpty else { return nil }
+        let names = holders.map(\.description).joined(separator: ", ")
+        return "\(names) may still have a copy. Start or upgrade every member, or remove those "
+            + "that are permanently lost."
+    }
+
     private func obstacle(toGivingUp block: DamagedBlock) -> String? {
-        guard block.possibleHolders.isEmpty else {
-            let names = block.possibleHolders.map(\.description).joined(separator: ", ")
-            return "\(names) may still have a copy. Start or upgrade every member, or remove those "
-                + "that are permanently lost."
-        }
+        if let reason = obstacle(holders: block.possibleHolders) { return reason }
         if let index = node.core.stalledEntry {
             return
                 "Entry \(index.rawValue) needs a damaged block, so this node cannot apply a later one."

@@ -29,12 +29,14 @@ extension LiveNode {
     func write(_ note: Note) {
         switch note {
         case .waitingForMembers, .bootstrapped, .roleChanged, .peerRefused, .peerFaulty,
-            .contradicted, .membersChanged, .asksToJoin, .clusterVersion:
+            .contradicted, .membersChanged, .asksToJoin, .clusterVersion, .retiring:
             writeClusterNote(note)
         case .awaitingSnapshot, .entryStalled, .fetchingBlocks, .blocksFetched,
             .entriesLost, .snapshotTaken, .snapshotInstalled, .repaired, .diskStalled,
             .diskRecovered, .blockDamaged, .blockUnrecoverable, .blockRepaired:
             writeStorageNote(note)
+        case .imageDamaged, .imageFilesMissing, .imageRepaired, .imageUnrecoverable:
+            writeImageNote(note)
         case .secondCluster(let peer):
             log.error("not serving", ["why": .text(text(of: NotReady.secondCluster([peer])))])
         case .outdatedCopy:
@@ -155,6 +157,7 @@ extension LiveNode {
             log.warning("\(id) asks to join: \(id.joinCommand)")
         case .clusterVersion(let version):
             log.info("all members support a new version", ["version": .int(version)])
+        case .retiring: log.warning("not serving", ["why": .text(text(of: NotReady.retiring))])
         default: preconditionFailure("\(note) is not about the cluster")
         }
     }
@@ -212,6 +215,31 @@ extension LiveNode {
         case .diskRecovered:
             log.info("the disk completes writes again", ["data_dir": .text(settings.dataDirectory)])
         default: preconditionFailure("\(note) is not about storage")
+        }
+    }
+
+    private func writeImageNote(_ note: Note) {
+        let directory = settings.imageDirectory
+        switch note {
+        case .imageDamaged(let id):
+            logRateLimited(
+                .error, "the file of an image is damaged: asking the other members; check the disk",
+                ["image": .text(id), "directory": .text(directory)], count: "images")
+        case .imageFilesMissing(let count):
+            log.error(
+                "files of images are missing: asking the other members; check the disk",
+                [
+                    "found": .int(count), "damaged": .int(node.imageReport(limit: 0).damagedCount),
+                    "directory": .text(directory),
+                ])
+        case .imageRepaired(let id):
+            logRateLimited(.info, "image repaired", ["image": .text(id)], count: "images")
+        case .imageUnrecoverable(let id):
+            logRateLimited(
+                .error,
+                "an image is lost, because no member has a good copy: see parley blocks list",
+                ["image": .text(id)], count: "images")
+        default: preconditionFailure("\(note) is not about images")
         }
     }
 

@@ -106,6 +106,7 @@ public final class LiveNode: PeerLinkOwner {
             certificate = try CertificateMonitor(settings, log: log)
             images = try ImageStore(
                 loop: loop, path: settings.imageDirectory, dataPath: settings.dataDirectory,
+                user: DirectorySharer(node: settings.node, boot: opened.identity.boot),
                 onFailure: { [unowned self] in
                     logRateLimited(
                         .error, "images cannot be written: uploads are refused until this is fixed",

@@ -77,7 +77,8 @@ extension LiveNode {
                 "dead_letters", node.state.services.state(of: Queues.self)?.deadCount ?? 0,
                 "The dead letters of all queues."),
             Metric("memory_bytes", Self.residentBytes, "Resident memory of the process."),
-        ] + [quorumMetrics, certificateMetrics, blockMetrics, redisMetrics, legacyMetrics].joined()
+        ] + [quorumMetrics, certificateMetrics, blockMetrics, imageMetrics].joined()
+            + [redisMetrics, legacyMetrics].joined()
     }
 
     private var quorumMetrics: [Metric] {
@@ -119,6 +120,21 @@ extension LiveNode {
             Metric(
                 "unrecoverable_blocks", node.core.unrecoverableBlockCount,
                 "Damaged blocks of which no member has a good copy."),
+        ]
+    }
+
+    private var imageMetrics: [Metric] {
+        let report = node.imageReport(limit: 0)
+        return [
+            Metric(
+                "image_repairs_total", counters[.imageRepaired],
+                "Steps that completed the repair of an image."),
+            Metric(
+                "damaged_images", report.damagedCount,
+                "Images whose files this node knows to be damaged or gone."),
+            Metric(
+                "unrecoverable_images", report.unrecoverableCount,
+                "Damaged images of which no member has a good copy."),
         ]
     }
 

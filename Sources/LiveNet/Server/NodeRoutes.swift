@@ -110,7 +110,13 @@ enum NodeRoutes {
         $0.include(progress) { $0.live }
     }
     private static let membership = Shape<LiveNode> {
-        $0.member("learners", "The members that catch up before they vote.") { $0.node.learners }
+        $0.member("learners", "The members that do not vote: those that catch up, and `retiring`.")
+        {
+            $0.node.learners
+        }
+        $0.member("retiring", "The removed members that stay while data may depend on them.") {
+            $0.node.retiringMembers
+        }
         // Omit nodes that are no longer connected, such as one that was started once without its disk.
         $0.member("newcomers", "The connected nodes that ask to join.") {
             $0.node.newcomers.filter($0.node.connectedMembers.contains)

@@ -42,7 +42,13 @@ public struct AgentContext {
     package var remainingMembers: [NodeID] { core.remainingMembers }
     package var connectedPeers: [NodeID] { core.peering.accepted }
     package func hasQuorum(without leaver: NodeID) -> Bool {
-        core.membershipView.hasQuorum(without: leaver)
+        core.membershipView().hasQuorum(without: leaver)
+    }
+    package var copyHolders: CopyHolders { CopyHolders(core.storagePeers, own: configuration.id) }
+    /// This goes by the programs, because a node that lags does not know the cluster's version.
+    package func peer(_ peer: NodeID, supports feature: ClusterFeature) -> Bool {
+        min(configuration.versions.upperBound, core.peering.linkedVersions[peer] ?? 0)
+            .supports(feature)
     }
 
     /// True if commands may be reduced to what a cluster below this version understands.

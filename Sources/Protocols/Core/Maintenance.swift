@@ -22,6 +22,7 @@ package struct Maintenance: Equatable, Sendable {
     /// The newest version that all members support, and since when this leader has known that.
     var pendingUpgrade: PendingUpgrade?
     package var membership = MembershipChanges()
+    package var retirements = Retirements()
     /// The number of the node's last request that announces a member.
     var announcement: UInt64?
     /// The number of the node's last `expireSessions` request.
@@ -127,14 +128,16 @@ extension NodeCore {
         maintenance.expiry = submit(.expireSessions(at: wallTime))
     }
 
-    package mutating func maintainCluster() {
+    /// See `MembershipView.lastHolders`.
+    package mutating func maintainCluster(lastHolders: [NodeID]) {
         if let checkpoint = state.checkpoints.last, checkpoint.index > maintenance.checkpointed {
             maintenance.checkpointed = checkpoint.index
             stepRaft(.propose(.checkpoint, payload: checkpoint.encoded()))
         }
         raiseVersion()
         var marks = MarkSet()
-        let event = maintenance.membership.nextStep(membershipView, &marks)
+        let event = maintenance.membership.nextStep(
+            membershipView(lastHolders: lastHolders), &marks)
         merge(marks)
         if let event { stepRaft(event) }
     }

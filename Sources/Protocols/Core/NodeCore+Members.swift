@@ -24,6 +24,12 @@ extension NodeCore {
             ? state.services.state(of: Members.self) : nil
     }
 
+    /// True for a learner that is marked for removal; see `Retirements`.
+    package func isRetiring(_ id: NodeID) -> Bool {
+        state.effectiveVersion.supports(.retirement) && state.learners.contains { $0.id == id }
+            && desiredMembers?[id]?.desiredState == .leaves
+    }
+
     // MARK: Announcements
 
     /// Records this node's incarnation and address in the log, and the nodes that ask to join.
@@ -63,10 +69,11 @@ extension NodeCore {
         emit(.send(peer, .removed))
     }
 
-    var membershipView: MembershipView {
+    func membershipView(lastHolders: [NodeID] = []) -> MembershipView {
         MembershipView(
             state: state, raft: raft, peering: peering, members: members,
-            desiredMembers: desiredMembers, now: now)
+            desiredMembers: desiredMembers, retirements: maintenance.retirements,
+            lastHolders: lastHolders, now: now)
     }
 }
 

@@ -23,6 +23,8 @@ public enum NotReady: Equatable, Sendable {
     case outdatedCopy
     /// No operator has added it to the cluster.
     case notAdded
+    /// It is being removed, and stays only as a source for repairs.
+    case retiring
     case noLeader
     /// Its session is not open yet.
     case noSession
@@ -35,7 +37,8 @@ public enum NotReady: Equatable, Sendable {
     public var lasts: Bool {
         switch self {
         case .waitingForMembers, .diskStalled, .contradicted, .waitingForRepair, .notAdded,
-            .fetchingBlocks, .entryStalled, .checkingPeers, .secondCluster, .outdatedCopy:
+            .fetchingBlocks, .entryStalled, .checkingPeers, .secondCluster, .outdatedCopy,
+            .retiring:
             true
         case .draining, .noLeader, .noSession, .diskFull: false
         }

@@ -51,7 +51,7 @@ extension ImageAgent {
         node.session != nil && pendingWriteBytes < 2 * node.configuration.limits.imageBytes
     }
 
-    private mutating func write(
+    mutating func write(
         _ id: String, _ lease: UInt64, _ offset: UInt64, _ bytes: [UInt8], for writer: NodeID?,
         _ node: inout AgentContext
     ) {
@@ -88,12 +88,12 @@ extension ImageAgent {
         if result == .done {
             copy.synced = max(copy.synced, range.upperBound)
             copy.writeFailures = 0
-            copy.fetchedAt = nil
+            copy.retryAt = .zero
         } else {
             node.mark(.imageDiskFailed)
             copy.written = copy.synced
             copy.writeFailures += 1
-            copy.fetchedAt = node.now
+            copy.retryAt = node.now + node.imageStallTimeout
         }
         copies[TextKey(id)] = copy
         if let writer, result == .done {
@@ -132,7 +132,7 @@ extension ImageAgent {
         copy.lease = lease
         copy.synced = min(copy.synced, start)
         copy.written = copy.synced
-        copy.fetchedAt = nil
+        copy.retryAt = .zero
         copies[key] = copy
     }
 
@@ -140,6 +140,8 @@ extension ImageAgent {
     /// node holds, and deletes the file of a removed image.
     mutating func reconcile(at key: TextKey, _ node: inout AgentContext) {
         guard let image = node.state.images[key.text] else {
+            repairs.remove(key)
+            _ = damage.remove(key)
             // This node may not yet have applied the entry that began the upload.
             let applied = node.state.epoch << 40 + node.state.applied.index.rawValue
             guard copies[key]?.lease ?? 0 <= applied else { return }
@@ -153,11 +155,18 @@ extension ImageAgent {
         let localID = node.configuration.id
         let copy = copy(of: key.text, node)
         guard copy.synced >= image.offset else { return fetchNextPiece(key.text, &node) }
+        repairs.remove(key)
+        // Without a local copy, it is only the log that lists the bytes.
+        if copies.contains(key) || !damage.contains(key), damage.remove(key) {
+            node.mark(.imageRepaired)
+            node.emit(.note(.imageRepaired(key.text)))
+        }
         if let writer = copy.waitingWriter, mayWrite(node) {
             reportStored(key.text, copy.lease, copy.synced, isBehind: true, to: writer, &node)
         }
         if image.isComplete, image.length > 0, copies.removeValue(forKey: key) != nil {
-            performFileStep(.assignName(id: key.text, name: image.name), &node)
+            performFileStep(
+                .assignName(id: key.text, name: image.name), for: .naming(key.text), &node)
         }
         guard image.holders[localID] ?? 0 < image.offset else {
             // The log already records that this node has every safe byte.
@@ -184,60 +193,22 @@ extension ImageAgent {
             >= node.imageStallTimeout
     }
 
-    /// Obtains the next safe piece that is missing locally, one at a time. Tries the local file
-    /// first, then the other members.
-    private mutating func fetchNextPiece(_ id: String, _ node: inout AgentContext) {
-        var copy = copy(of: id, node)
-        guard copy.written == copy.synced,
-            copy.fetchedAt.map({ node.now - $0 >= node.imageStallTimeout }) ?? true,
-            let image = node.state.images[id], let (start, piece) = image.piece(at: copy.synced)
-        else { return }
-        // Limit the bytes in flight, because a node that was down for long may lack many images.
-        let maxBytes = UInt64(node.configuration.limits.imageBytes / 4)
-        let fetching = copies.reduce(UInt64(0)) { sum, copy in
-            // A fetch that timed out is considered lost.
-            let isInFlight = copy.value.fetchedAt.map { node.now - $0 < node.imageStallTimeout }
-            return sum + (isInFlight == true ? copy.value.fetchBytes : 0)
-        }
-        guard fetching == 0 || fetching + piece.length <= maxBytes else { return }
-        copy.fetchedAt = node.now
-        copy.fetchBytes = piece.length
-        copies[TextKey(id)] = copy
-        performFileStep(
-            .read(id: id, offset: start, count: piece.length),
-            for: .missing(id: id, start: start, length: piece.length), &node)
+    /// Images that nobody can supply must not hold up the others.
+    func mayCopyMore(_ node: AgentContext) -> Bool {
+        copies.count - repairs.failedCount + pendingHolds.count
+            < node.configuration.limits.imageCopies
     }
 
-    mutating func onFetched(
-        _ id: String, _ offset: UInt64, _ bytes: [UInt8], _ node: inout AgentContext
-    ) {
-        let end = offset + UInt64(bytes.count)
-        // Serve the clients that wait for this piece.
-        for reader in readers where reader.id == id && (offset..<end).contains(reader.offset) {
-            readers.removeAll { $0 == reader }
-            serve(reader, bytes, from: offset, &node)
-        }
-        guard var copy = copies[TextKey(id)], copy.fetchedAt != nil else { return }
-        guard !bytes.isEmpty, offset <= copy.synced, end > copy.synced,
-            copy.written == copy.synced
-        else { return }
-        copy.written = end
-        copy.hasAnswered = true
-        copies[TextKey(id)] = copy
-        write(id, copy.lease, offset, bytes, for: nil, &node)
+    /// Takes on more images as soon as one is done, so that only the disks and links set the pace.
+    mutating func continueCatchingUp(_ node: inout AgentContext) {
+        let missing = node.state.images.missingCount(at: node.configuration.id)
+        guard missing > copies.count + pendingHolds.count, isActive(node) else { return }
+        scanMissingImages(&node)
     }
 
-    private func mayCopyMore(_ node: AgentContext) -> Bool {
-        copies.count + pendingHolds.count < node.configuration.limits.imageCopies
-    }
-
-    /// Scans many images at once while any are missing locally, so that a new member catches up
-    /// quickly.
     private mutating func scanMissingImages(_ node: inout AgentContext) {
         let localID = node.configuration.id
-        guard node.hasLeader else { return }
-        scanUploads(&node)
-        guard node.state.images.missingCount(at: localID) > 0 else { return }
+        guard node.hasLeader, node.state.images.missingCount(at: localID) > 0 else { return }
         var images = node.state.images.images(from: missingCursor)
         for _ in 0..<16 * node.imageBatch where mayCopyMore(node) {
             guard let (key, image) = images.next() else {
@@ -250,9 +221,11 @@ extension ImageAgent {
         }
     }
 
-    /// Scans for uploads whose safe bytes are on too few members, because some holders have left.
+    /// Scans for uploads whose safe bytes this node lacks, or that are on too few members because
+    /// some holders have left.
     private mutating func scanUploads(_ node: inout AgentContext) {
-        let remainingMembers = node.remainingMembers
+        guard node.hasLeader else { return }
+        let (localID, remainingMembers) = (node.configuration.id, node.remainingMembers)
         var uploads = node.state.images.uploads(from: uploadCursor)
         for _ in 0..<16 * node.imageBatch where mayCopyMore(node) {
             guard let key = uploads.next()?.key else {
@@ -260,70 +233,34 @@ extension ImageAgent {
                 return
             }
             uploadCursor = TextKey(key.text + "\0")
-            if node.state.images[key.text]?.isHeld(by: remainingMembers) == false {
-                reconcile(at: key, &node)
-            }
+            guard let image = node.state.images[key.text] else { continue }
+            let isMissing = copies[key] == nil && image.holders[localID] ?? 0 < image.offset
+            if isMissing || !image.isHeld(by: remainingMembers) { reconcile(at: key, &node) }
         }
-    }
-
-    /// True while the read of the last scrubbed piece is outstanding.
-    private var isScrubbing: Bool {
-        fileOperations.contains { if case .scrub = $0.value { true } else { false } }
     }
 
     // MARK: Maintenance
 
-    /// Lists the files on disk, once after startup and before the first write.
-    mutating func listFiles(_ node: inout AgentContext) {
-        guard !hasListed else { return }
-        hasListed = true
-        performFileStep(.list, for: .listing, &node)
-    }
-
-    /// Periodically retries stalled work, and scrubs one piece by checking it against its hash.
+    /// Periodically retries stalled work, and looks for damage.
     public mutating func runPeriodicWork(_ node: inout AgentContext) {
         guard isActive(node), node.session != nil else { return }
+        appointFirstCoordinator(&node)
         abortStalledUploads(&node)
-        for reader in readers where node.now - reader.since >= node.imageStallTimeout {
-            readers.removeAll { $0 == reader }
-            reply(.failed(.unavailable), to: reader.connection, &node)
-        }
-        redirectStalledReads(&node)
-        listFiles(&node)
+        expireReads(&node)
+        continueSurvey(&node)
         for id in orphanedFiles.suffix(1 + node.imageBatch / 4) {
             // Ask through the log whether the image exists, because the local state may lag.
             orphanedFiles.removeLast()
             _ = submit(.hold(node.configuration.id, through: 0), id, for: .orphan(id), &node)
         }
-        for id in lostFiles.suffix(node.imageBatch) {
-            lostFiles.removeLast()
-            _ = submit(.lose(node.configuration.id, from: 0), id, for: .loss(id), &node)
-        }
+        reportDamage(&node)
+        scanUploads(&node)
         scanMissingImages(&node)
         var unfinished = copies.elements(from: copyCursor)
         let keys = (0..<node.imageBatch).compactMap { _ in unfinished.next()?.key }
         copyCursor = unfinished.next()?.key ?? TextKey("")
         for key in keys { reconcile(at: key, &node) }
-        var images = node.state.images.images(from: scrubCursor)
-        for _ in 0..<node.imageBatch {
-            guard let (key, image) = images.next() else {
-                scrubCursor = TextKey("")
-                return
-            }
-            scrubCursor = TextKey(key.text + "\0")
-            guard copies[key] == nil else { continue }
-            guard image.holders[node.configuration.id] ?? 0 >= image.offset else {
-                reconcile(at: key, &node)
-                continue
-            }
-            guard image.isComplete, !isScrubbing else { continue }
-            let index = node.prng.int(in: 0..<max(1, image.pieces.count))
-            let start = image.pieces.offset(of: index)
-            guard image.pieces.indices.contains(index) else { continue }
-            performFileStep(
-                .read(id: key.text, offset: start, count: image.pieces[index].length),
-                for: .scrub(id: key.text, start: start), &node)
-            return
-        }
+        continueRepairs(&node)
+        continueScrub(&node)
     }
 }

@@ -8,6 +8,9 @@ extension ImageAgent {
         checkCommands(&check, node)
         checkUploads(&check, limit: node.configuration.limits.uploadsPerCaller)
         checkBuffers(&check, node)
+        repairs.checkInvariants(&check)
+        damage.checkInvariants(&check)
+        check("only a local copy is repaired", repairs.names.allSatisfy(copies.contains))
         var writing = 0
         for case (_, .copy(_, _, let range, _)) in fileOperations { writing += range.count }
         check("the pending writes add up", pendingWriteBytes == writing)

@@ -3,6 +3,10 @@ extension ImageAgent: ServiceAgent {
     @inline(__always)
     public func deadline(_ node: AgentContext) -> Instant? { isActive(node) ? bully.deadline : nil }
 
+    public mutating func resume(_ node: inout AgentContext) {
+        if scrub.verifiedCount != nil { continueScrub(&node) }
+    }
+
     // MARK: Requests
 
     /// Pieces are exempt from the request limits, because the node has asked for them.
@@ -95,6 +99,8 @@ extension ImageAgent: ServiceAgent {
         switch event {
         case .peer(let peer, .images(let message)): onMessage(message, from: peer, &node)
         case .imageFile(let number, let result): onFile(number, result, &node)
+        case .verifyImages: verify(&node)
+        case .giveUpImages(let ids): giveUp(ids, &node)
         default: break
         }
     }
@@ -107,12 +113,15 @@ extension ImageAgent: ServiceAgent {
     public mutating func afterStateReplaced(_ node: inout AgentContext) {
         hasListed = false
         beginSkippedLeases(node)
+        let images = node.state.images
+        damage.removeAll { images[$0.text] == nil }
+        for key in repairs.names where images[key.text] == nil { repairs.remove(key) }
     }
 
     // MARK: Inspection
 
     public func resourceCounts(_ node: AgentContext) -> [(name: StaticString, count: Int)] {
-        [("uploads", uploads.count), ("copies", copies.count)]
+        [("uploads", uploads.count), ("copies", copies.count - repairs.failedCount)]
     }
 
     public func orphanedWork(_ node: AgentContext) -> StaticString? {

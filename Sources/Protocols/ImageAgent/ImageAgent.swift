@@ -8,7 +8,8 @@
 /// ```
 ///
 /// A member that missed pieces fetches them once the log records them as safe. Each piece is
-/// verified against its hash before it is sent, and scrubbed occasionally.
+/// verified against its hash before it is sent. Like blocks, pieces are read by a `Scrub`, and found
+/// again by `Repairs`.
 public struct ImageAgent: Equatable, Sendable {
     /// An upload in progress on one connection.
     struct Upload: Equatable, Sendable {
@@ -73,12 +74,8 @@ public struct ImageAgent: Equatable, Sendable {
         /// The member whose pieces this node could not store. It is notified when this node has
         /// caught up.
         var waitingWriter: NodeID?
-        /// When the current fetch began, and its size in bytes.
-        var fetchedAt: Instant?
-        var fetchBytes: UInt64 = 0
-        /// The member that was last asked for a piece, and whether it answered.
-        var lastSource: NodeID?
-        var hasAnswered = false
+        /// After a failed write, nothing is fetched before this time.
+        var retryAt = Instant.zero
         /// The number of consecutive failed writes.
         var writeFailures = 0
 
@@ -98,7 +95,9 @@ public struct ImageAgent: Equatable, Sendable {
         case scrub(id: String, start: UInt64)
         /// A read of a missing piece, which may be on disk after all if the disk was only
         /// temporarily unreadable.
-        case missing(id: String, start: UInt64, length: UInt64)
+        case missing(id: String, start: UInt64)
+        case probe(String)
+        case naming(String)
         case listing
         case nothing
     }
@@ -111,6 +110,8 @@ public struct ImageAgent: Equatable, Sendable {
         let count: UInt64
         /// When the read was issued to the local disk or, later, to other members.
         var since: Instant
+        /// The members that have been asked for its piece, in that order.
+        var asked: [NodeID] = []
     }
 
     /// Why a command was submitted.
@@ -120,7 +121,7 @@ public struct ImageAgent: Equatable, Sendable {
         /// Checks whether the image of an unknown file exists.
         case orphan(String)
         /// Reports that this node has lost an image.
-        case loss(String)
+        case loss(String, from: UInt64)
         /// Reports that this node has all safe bytes of an image.
         case hold(String)
         case other
@@ -144,18 +145,23 @@ public struct ImageAgent: Equatable, Sendable {
     private(set) var appointing: UInt64?
     /// The log has appointed this node since it won the election.
     private var wasAppointed = false
-    /// The next image to scrub, and the next entry of `copies` to reconcile.
-    var scrubCursor = TextKey("")
+    /// The next entry of `copies` to reconcile.
     var copyCursor = TextKey("")
     /// Where the scans for missing images and under-replicated uploads continue.
     var missingCursor = TextKey("")
     var uploadCursor = TextKey("")
     /// The files have been compared with what the log records for this node.
     var hasListed = false
+    /// The node has had a session, so its state is no older than its files.
+    var hasReplayedLog = false
     /// Files that belong to no known image.
     var orphanedFiles: [String] = []
-    /// Images that the log records for this node, but whose file is missing.
-    var lostFiles: [String] = []
+    package internal(set) var scrub: Scrub
+    var scan = ImageScan()
+    var survey = ImageSurvey()
+    var damage = ImageDamage()
+    /// For each image in `copies` that waits for a safe piece, the range of that piece.
+    var repairs = Repairs<TextKey, Range<UInt64>>()
 
     /// The maximum number of pieces that one upload keeps in memory.
     static let maxBufferedPieces = 4
@@ -164,6 +170,7 @@ public struct ImageAgent: Equatable, Sendable {
 
     public init(_ configuration: NodeConfiguration, _ now: Instant) {
         bully = Bully(id: configuration.id, members: configuration.members)
+        scrub = Scrub(idleTime: configuration.limits.blockIdleTime)
     }
 
     // MARK: Commands and files
@@ -235,6 +242,15 @@ public struct ImageAgent: Equatable, Sendable {
         appointing = submit(.appoint(localID), "coordinator", &node)
     }
 
+    /// Images cannot be uploaded without a coordinator. The winner of the election may be unable to
+    /// appoint itself, if it sends but does not receive, so a leader does not wait for it.
+    mutating func appointFirstCoordinator(_ node: inout AgentContext) {
+        guard node.isLeader, appointing == nil, node.state.images.coordinator == nil,
+            node.state.images.count > 0
+        else { return }
+        appointing = submit(.appoint(node.configuration.id), "coordinator", &node)
+    }
+
     // MARK: Events
 
     /// Advances the election when its deadline has passed.
@@ -245,21 +261,25 @@ public struct ImageAgent: Equatable, Sendable {
 
     mutating func onMessage(_ message: ImageMessage, from peer: NodeID, _ node: inout AgentContext)
     {
+        // A member that no longer votes remains a source for repairs.
+        if case .fetch(let id, let offset, let count) = message {
+            return onFetch(id, offset, count: count, from: peer, &node)
+        }
         guard isActive(node) else { return }
         switch message {
-        case .bully(let message): stepElection(.received(peer, message), &node)
-        case .store(let piece): store(piece, for: peer, &node)
+        case .bully(let message): return stepElection(.received(peer, message), &node)
+        case .store(let piece): return store(piece, for: peer, &node)
         case .stored(let id, let lease, let through, let isBehind):
-            onStored(id, lease, by: peer, through, isBehind, &node)
-        case .fetch(let id, let offset, let count):
-            guard let image = node.state.images[id], let (start, piece) = image.piece(at: offset),
-                start == offset, piece.length <= count, has(id, through: start + piece.length, node)
-            else { return send(.fetched(id: id, offset: offset, bytes: []), to: peer, &node) }
-            performFileStep(
-                .read(id: id, offset: offset, count: piece.length),
-                for: .member(peer, id: id, offset: offset), &node)
-        case .fetched(let id, let offset, let bytes): onFetched(id, offset, bytes, &node)
+            return onStored(id, lease, by: peer, through, isBehind, &node)
+        case .fetch: return
+        case .fetched(let id, let offset, []):
+            onNotFetched(id, offset, from: peer, isLacking: false, &node)
+        case .fetched(let id, let offset, let bytes):
+            onFetched(id, offset, bytes, from: peer, &node)
+        case .lacking(let id, let offset):
+            onNotFetched(id, offset, from: peer, isLacking: true, &node)
         }
+        continueRepairs(&node)
     }
 
     /// Handles the outcome of a command; nil means that it is unknown.
@@ -285,8 +305,11 @@ public struct ImageAgent: Equatable, Sendable {
             } else if answer == .absent, copies[TextKey(id)] == nil {
                 performFileStep(.remove(id: id), &node)
             }
-        case .loss(let id): if outcome == nil { lostFiles.append(id) }
-        case .hold(let id): pendingHolds[TextKey(id)] = nil
+        case .loss(let id, let offset):
+            onDamageReported(id, from: offset, isApplied: outcome != nil, &node)
+        case .hold(let id):
+            pendingHolds[TextKey(id)] = nil
+            if outcome != nil { continueCatchingUp(&node) }
         case .other: break
         }
     }
@@ -297,7 +320,7 @@ public struct ImageAgent: Equatable, Sendable {
             // The disk has recovered, so reads that arrived meanwhile need not wait for other
             // members.
             for var reader in exchange(&readers, with: []) {
-                reader.since = node.now
+                (reader.since, reader.asked) = (node.now, [])
                 read(reader, &node)
             }
         }
@@ -306,69 +329,26 @@ public struct ImageAgent: Equatable, Sendable {
             pendingWriteBytes -= range.count
             onWritten(id, lease, range, for: writer, result, &node)
         case .client(let reader, let start)?:
-            let bytes = verifiedBytes(result, of: reader.id, at: start, &node)
-            if bytes.isEmpty {
-                readFromPeers(for: reader, &node)
-            } else {
+            if let bytes = verifiedBytes(result, of: reader.id, at: start, &node) {
                 serve(reader, bytes, from: start, &node)
-            }
-        case .member(let peer, let id, let offset)?:
-            let bytes = verifiedBytes(result, of: id, at: offset, &node)
-            send(.fetched(id: id, offset: offset, bytes: bytes), to: peer, &node)
-        case .scrub(let id, let start)?:
-            let isIntact = !verifiedBytes(result, of: id, at: start, &node).isEmpty
-            // A crash may have happened after the last piece was written but before the file got
-            // its readable name.
-            if isIntact, copies[TextKey(id)] == nil, let name = node.state.images[id]?.name {
-                performFileStep(.assignName(id: id, name: name), &node)
-            }
-        case .missing(let id, let start, let length)?:
-            guard let (_, piece) = node.state.images[id]?.piece(at: start) else { return }
-            if case .bytes(let bytes, piece.hash) = result {
-                // The bytes may never have been synced, so write them again.
-                onFetched(id, start, bytes, &node)
             } else {
-                node.mark(.imagePieceFetched)
-                fetchFromPeer(for: id, start, length, &node)
+                readFromPeers(for: reader, &node)
             }
-        case .listing?:
-            guard case .names(let names, let unnamed) = result else { return }
-            orphanedFiles = names.filter {
-                node.state.images[$0] == nil && copies[TextKey($0)] == nil
+        case .member(let peer, let id, let offset)?: onRead(id, offset, result, for: peer, &node)
+        case .scrub(let id, let start)?: onScrubbed(id, start, result, &node)
+        case .missing(let id, let start)?:
+            let own = node.configuration.id
+            if let bytes = verifiedBytes(result, of: id, at: start, &node) {
+                onFetched(id, start, bytes, from: own, &node)
+            } else {
+                onNotFetched(id, start, from: own, isLacking: true, &node)
             }
-            let found = Set(names)
-            lostFiles = node.state.images.held(by: node.configuration.id).filter {
-                !found.contains($0)
-            }
-            // Later pieces of a lost file may already be in transit, so restart the copy from zero.
-            for id in lostFiles { copies.update(TextKey(id)) { $0.restart(at: 0) } }
-            for id in unnamed where copies[TextKey(id)] == nil {
-                guard let image = node.state.images[id], image.isComplete,
-                    image.holders[node.configuration.id] == image.length
-                else { continue }
-                performFileStep(.assignName(id: id, name: image.name), &node)
-            }
+        case .probe(let id)?: onProbed(id, result, &node)
+        case .naming(let id)?: if result == .failed { survey.addUnnamed(id) }
+        case .listing?: onListed(result, &node)
         case .nothing?, nil: break
         }
-    }
-
-    /// Returns the bytes if they match the piece's hash. Otherwise returns none, and marks the
-    /// local copy as damaged so that it is fetched again.
-    private mutating func verifiedBytes(
-        _ result: ImageFileResult, of id: String, at start: UInt64, _ node: inout AgentContext
-    ) -> [UInt8] {
-        guard let (_, piece) = node.state.images[id]?.piece(at: start) else { return [] }
-        if case .bytes(let bytes, let hash) = result, hash == piece.hash { return bytes }
-        guard has(id, through: start + piece.length, node) else { return [] }
-        node.mark(.imageRotten)
-        // After a read error, the entire file may be gone. Pieces that turn out to be intact are
-        // not fetched again.
-        let intactEnd = result == .failed ? 0 : start
-        var copy = copy(of: id, node)
-        copy.restart(at: intactEnd)
-        copies[TextKey(id)] = copy
-        _ = submit(.lose(node.configuration.id, from: intactEnd), id, &node)
-        return []
+        continueRepairs(&node)
     }
 
     // MARK: Clients

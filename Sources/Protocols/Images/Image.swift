@@ -17,7 +17,7 @@ public struct Image: ExpiringValue {
     package var expiresAt: ClusterTime?
     /// The caller that began the upload, if it had a token, or the user for whom it did. Snapshots
     /// store it as a separate part.
-    var owner: String?
+    package internal(set) var owner: String?
     /// The room that the image is attached to. Snapshots store it as a separate part.
     package internal(set) var room: UniqueID?
 

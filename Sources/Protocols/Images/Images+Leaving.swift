@@ -23,6 +23,15 @@ extension Images {
         }
     }
 
+    /// The images of which the member has safe bytes that none of the others has.
+    package func lastCopies(at member: NodeID, others: [NodeID]) -> [String] {
+        guard hasLastCopy(member, others: others) else { return [] }
+        return table.values.filter { key, image in
+            image.holders[member] ?? 0 >= image.offset && self[key.text] != nil
+                && others.allSatisfy { image.holders[$0] ?? 0 < image.offset }
+        }.map(\.key.text)
+    }
+
     /// Usually the others have every complete image, so only unfinished uploads need to be searched.
     private func holdsAny(_ member: NodeID, uploadsOnly: Bool, where matches: (Image) -> Bool)
         -> Bool

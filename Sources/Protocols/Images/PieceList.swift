@@ -20,7 +20,7 @@ package struct PieceList: RandomAccessCollection, Equatable, Sendable {
     package func offset(of index: Int) -> UInt64 { index == 0 ? 0 : ends[index - 1] }
 
     /// The piece that contains an offset, which must be less than the combined length.
-    func index(containing offset: UInt64) -> Int { ends.sortedIndex(of: offset + 1) }
+    package func index(containing offset: UInt64) -> Int { ends.sortedIndex(of: offset + 1) }
 
     mutating func append(_ piece: ImagePiece) {
         ends.append(offset(of: count) + piece.length)

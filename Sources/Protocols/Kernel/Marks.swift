@@ -47,6 +47,8 @@ public enum Mark: UInt8, CaseIterable, Sendable {
     case payloadsEvicted
     // Budgets
     case workDelayed, diskLimitHit, rewriteDelayed, applyAwaitedRoom
+    // Copies
+    case voterRetired, imageRepaired, imageGivenUp
 }
 
 /// A set of marks that iterates in declaration order.

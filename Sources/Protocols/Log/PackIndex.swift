@@ -30,7 +30,7 @@ public struct PackIndex: Equatable, Sendable {
     /// How often the index has been saved in this boot.
     private var saves = 0
     /// A block has been repaired or moved since then.
-    private(set) var hasUnsavedCopies = false
+    package private(set) var hasUnsavedCopies = false
     /// The size at which a pack accepts no more blocks.
     let packLimit: Int
 

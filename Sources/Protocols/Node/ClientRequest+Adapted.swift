@@ -1,10 +1,17 @@
 extension ClientRequest {
     /// Turns the request into what this node writes to the log. Adapting is idempotent.
     ///
-    /// A cluster version without refunds gets a plain `giveBack`. On a closed node, the command for
-    /// a new image carries the node's quota, so that uploads started at several nodes at once
-    /// cannot exceed it together. So it does on any node if the disks allow less than the quota.
+    /// A cluster version without refunds gets a plain `giveBack`, and one without retirement a plain
+    /// `remove`. On a closed node, the command for a new image carries the node's quota, so that
+    /// uploads started at several nodes at once cannot exceed it together. So it does on any node if
+    /// the disks allow less than the quota.
     mutating func adapt(to node: inout AgentContext) {
+        if node.clusterLacks(.retirement), case .service(let message, let numbering) = self,
+            message.command(to: Members.self) == .removeAcceptingLoss
+        {
+            let removal = ServiceMessage(Members.self, message.key, command: .remove)
+            self = .service(removal, request: numbering)
+        }
         let knowsOwners = node.state.effectiveVersion.supports(.callers)
         let lacksRefunds = node.clusterLacks(.refunds)
         var quota =

@@ -20,7 +20,7 @@ extension MemberAgent: ServiceAgent {
     private func refusal(of message: ServiceMessage, _ node: AgentContext) -> RequestError? {
         let leaver: NodeID?
         switch message.command(to: Members.self) {
-        case .remove?: leaver = NodeID(name: message.key)
+        case .remove?, .removeAcceptingLoss?: leaver = NodeID(name: message.key)
         case .add(let replaced)?: leaver = replaced
         // Only nodes may announce.
         case .announce?: return .invalidRequest

@@ -132,6 +132,7 @@ extension Node {
             return .limit(.rewrites)
         }
         return core.withContext { agents.refusal(of: request, info, from: connection, &$0) }
+            ?? refusal(ofRemoval: info)
     }
 
     /// Handles a request again once this node has caught up.

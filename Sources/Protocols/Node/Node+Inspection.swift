@@ -27,7 +27,7 @@ extension Node {
     }
     /// The voting members; before there is a cluster, the configured ones.
     public var members: [NodeID] { core.members }
-    /// The members that receive the log but do not vote yet.
+    /// The members that receive the log but do not vote.
     public var learners: [NodeID] { core.state.learners.map(\.id) }
     /// The nodes that ask to join and that no operator has added.
     public var newcomers: [NodeID] {
@@ -35,10 +35,12 @@ extension Node {
         return rows.filter { $0.desiredState == .none && state.incarnation(of: $0.id) == nil }.map(
             \.id)
     }
-    /// The members that are marked for removal.
+    /// The voters that are marked for removal, and the members that are retiring.
     public var leavers: [NodeID] {
-        members.filter { core.desiredMembers?[$0]?.desiredState == .leaves }
+        members.filter { core.desiredMembers?[$0]?.desiredState == .leaves } + retiringMembers
     }
+    /// The learners that are marked for removal, and stay while data may depend on them.
+    package var retiringMembers: [NodeID] { learners.filter { core.isRetiring($0) } }
     /// The node numbers whose incarnations have all been removed.
     package var removedNumbers: [UInt32] {
         let rows = core.desiredMembers?.rows ?? []
@@ -47,12 +49,14 @@ extension Node {
             !current.contains { $0.number == number }
         }
     }
-    /// The peer addresses that nodes have announced.
+    /// The peer addresses that nodes have announced. A retiring member yields to its successor.
     public var addresses: [(id: NodeID, address: String)] {
         let rows = core.desiredMembers?.rows ?? []
-        return rows.filter { $0.desiredState != .leaves && !$0.address.isEmpty }.map {
-            ($0.id, $0.address)
+        let staying = rows.filter { $0.desiredState != .leaves }
+        let retiring = rows.filter { row in
+            row.isDemoted && !staying.contains { $0.id.number == row.id.number }
         }
+        return (staying + retiring).filter { !$0.address.isEmpty }.map { ($0.id, $0.address) }
     }
     /// The log index of the last leadership transfer request that this node handled; nil if the
     /// node is itself marked for removal.

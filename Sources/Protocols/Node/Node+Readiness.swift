@@ -12,7 +12,9 @@ extension Node {
         }
         if core.storage.isFetchingBlocks || core.storage.awaitsSnapshot { return .fetchingBlocks }
         if core.storage.isEntryStalled { return .entryStalled }
-        if !raft.quorum.voters.isEmpty, !raft.isVoter { return .notAdded }
+        if !raft.quorum.voters.isEmpty, !raft.isVoter {
+            return core.isRetiring(configuration.id) ? .retiring : .notAdded
+        }
         if raft.leader == nil { return .noLeader }
         if core.session == nil { return .noSession }
         return core.storage.disk.isFull ? .diskFull : nil

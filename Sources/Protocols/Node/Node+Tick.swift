@@ -31,7 +31,8 @@ extension Node {
         core.proposePending(before: core.now - core.configuration.limits.proposalRetry)
         core.detectFailures()
         core.checkForRollback()
-        if core.raft.role == .leader { core.maintainCluster() }
+        continueRetirements()
+        if core.raft.role == .leader { core.maintainCluster(lastHolders: findLastHolders()) }
     }
 
     /// Without a leader this node cannot be granted locks or messages. Once its session must have

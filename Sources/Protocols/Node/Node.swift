@@ -72,10 +72,13 @@ public struct Node: Machine {
     private mutating func handle(_ event: NodeEvent) {
         switch event {
         case .tick: onTick()
-        case .peerUp(let peer): core.emit(.send(peer, .hello(core.peering.hello)))
+        case .peerUp(let peer):
+            core.emit(.send(peer, .hello(core.peering.hello)))
+            agents.images.onLinkChanged(peer)
         case .peerDown(let peer):
             core.peering.forget(peer)
             core.stepStorage(.peerDown(peer))
+            agents.images.onLinkChanged(peer)
         case .peer(let peer, .hello(let hello)): core.onHello(hello, from: peer)
         case .peer(let peer, .raft(let message)):
             core.failureDetector.recordContact(from: peer, at: core.now)
@@ -96,6 +99,10 @@ public struct Node: Machine {
             core.onClusterStatus(isLive: isLive, from: peer)
         case .peer(let peer, .deliveries(let caller, let work)):
             if core.peering.accepts(peer) { core.charge(deliveries: Int(work), to: caller) }
+        case .peer(let peer, .retirementReport(let report)):
+            if core.peering.accepts(peer) {
+                core.maintenance.retirements.record(report, from: peer)
+            }
         case .peer(let peer, let message):
             guard core.peering.accepts(peer) else { return }
             guard let message = NodeStorage.Message(message) else {

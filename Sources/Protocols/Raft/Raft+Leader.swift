@@ -120,7 +120,7 @@ extension Raft {
     /// `probing`, sends an empty append even if there is neither, to learn whether earlier appends
     /// arrived. Entries are resent only after the follower has rejected an append.
     mutating func sendAppends(to peer: NodeID, probing: Bool = false, _ step: inout Step) {
-        guard var follower = takeProgress(of: peer) else { return }
+        guard !isBeingDemoted(peer), var follower = takeProgress(of: peer) else { return }
         defer { progress.exchange(peer, with: follower) }
         if case .snapshot = follower.state { return }
         guard follower.next > log.start.index else {

@@ -39,6 +39,17 @@ extension Raft {
         isVoter || memberships[memberships.count - 1].learners.contains(id)
     }
 
+    /// True until the change that makes this voter a learner is committed. It gets no entries
+    /// meanwhile: with that one it would no longer campaign, and would refuse its vote to the voters
+    /// that lack it and still need that vote.
+    @inline(__always)
+    func isBeingDemoted(_ peer: NodeID) -> Bool {
+        let last = memberships.count - 1
+        return last > 0 && memberships[last].index > commitIndex
+            && memberships[last].learners.contains(peer)
+            && memberships[last - 1].voters.contains(peer)
+    }
+
     /// Appends a new membership, which takes effect immediately. It may change at most one voter
     /// and must not remove the leader.
     mutating func onChangeMembers(_ payload: MembershipPayload, _ step: inout Step) {

@@ -15,7 +15,7 @@ package enum PeerMessageKind: UInt8 {
     case snapshotRequest = 40
     case applied, blocksUnavailable
     case repairRequest = 50
-    case repairReply, deliveries, clusterStatus
+    case repairReply, deliveries, clusterStatus, retirementReport
 }
 
 extension RaftMessage: Writable {
@@ -75,7 +75,7 @@ extension RaftMessage: Writable {
         switch kind {
         case .hello, .images, .assignID, .removed, .signal, .diskBudget, .deliveries, .blockRequest,
             .repairRequest, .repairReply, .blocks,
-            .snapshotRequest, .applied, .blocksUnavailable, .clusterStatus:
+            .snapshotRequest, .applied, .blocksUnavailable, .clusterStatus, .retirementReport:
             throw .malformed
         case .preVoteRequest: return .preVoteRequest(try reader.read())
         case .preVoteResponse: return .preVoteResponse(granted: try reader.flag())

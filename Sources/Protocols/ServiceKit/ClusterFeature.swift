@@ -123,6 +123,10 @@ public struct ClusterFeature: Sendable {
     public static let badges = Self(version: 23)
     /// A backend can upload for a user, and a bulk can report that a user is revoked.
     public static let actingUsers = Self(version: 23)
+    /// A removed voter stays a learner until no data depends on it. Before, it leaves at once.
+    public static let retirement = Self(version: 24)
+    /// Members report the pieces of images that they lack. Before, no image counts as unrecoverable.
+    public static let imageRepair = Self(version: 24)
 }
 
 extension UInt32 {

@@ -10,10 +10,7 @@ extension NodeStorage {
         check(
             "a wait for space is timed while it lasts",
             (disk.blockedAt != nil) == (disk.usage?.isBlocked == true))
-        for (name, record) in damage.records {
-            check("a damaged block is found by its name", record.reference.name == name)
-            check("a located block is not counted twice", !damage.locator.contains(name))
-        }
+        damage.checkInvariants(&check)
         loads.checkInvariants(&check)
         fetching.checkInvariants(&check)
         snapshots.checkInvariants(&check)

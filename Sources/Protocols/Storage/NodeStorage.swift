@@ -47,14 +47,15 @@ public struct NodeStorage: Equatable, Sendable {
     var lookups = OrderedMap<NodeID, BlockLookup>()
     var damage = BlockDamage()
     var entryStall: Stall?
-    var scan = BlockScan()
-    var survey = BlockSurvey()
+    package internal(set) var scrub: Scrub
+    private var survey = BlockSurvey()
 
     /// `state` is that of the node's snapshot, which has this size.
     package init(_ configuration: StorageConfiguration, state: some StoredState, snapshotBytes: Int)
     {
         (self.configuration, summary) = (configuration, state.summary)
         snapshots = LocalSnapshots(lastBytes: snapshotBytes)
+        scrub = Scrub(idleTime: configuration.blockIdleTime)
         condition.isIncomplete = summary.blocks.stored > 0
         if condition.isIncomplete { beginFetchForState(state) }
     }
@@ -71,9 +72,9 @@ public struct NodeStorage: Equatable, Sendable {
         case .diskUsage(let usage): updateDiskBudget(survey.excludingDeadSpace(usage), state)
         case .raftRequest(let request): onRaftRequest(request, state)
         case .peerUp(let peer):
-            forgetRepairReplies(of: peer)
+            damage.repairs.forgetReplies(of: peer)
             sendDiskBudget(to: peer)
-        case .peerDown(let peer): forgetRepairReplies(of: peer)
+        case .peerDown(let peer): damage.repairs.forgetReplies(of: peer)
         case .message(let peer, let message): onMessage(message, from: peer, state)
         case .snapshotChunk(let peer, let message):
             if !holdsBack(message, from: peer, state) { emit(.raft(.message(peer, message))) }
@@ -86,6 +87,7 @@ public struct NodeStorage: Equatable, Sendable {
         case .memberCaughtUp: if let usage = disk.usage { updateDiskBudget(usage, state) }
         case .imagesChanged: updateDiskLimits(state)
         case .verifyBlocks: verifyBlocks()
+        case .saveRepairs: saveRepairs()
         case .giveUpBlocks(let names): giveUpBlocks(names, state)
         }
         swap(&self.out, &out)
@@ -125,6 +127,12 @@ public struct NodeStorage: Equatable, Sendable {
         }
     }
 
+    private mutating func surveyBlocksIfDue() {
+        // The budget also needs the dead space of packs that only an old snapshot uses.
+        guard summary.blocks.stored > 0 || disk.usage != nil, survey.begin(at: now) else { return }
+        emit(.disk(.blocks(.survey(room: max(roomForBlocks, 0)))))
+    }
+
     private mutating func onDisk(_ result: StorageResult, _ state: inout some StoredState) {
         switch result {
         case .blocks(let result): return onBlocks(result, &state)
@@ -144,14 +152,15 @@ public struct NodeStorage: Equatable, Sendable {
             evict(writes.removeFirst().references, isFirst: true, &state)
             loads.retryStalled()
             continueFetch(state)
-            if verifiedBlockCount != nil { continueScan() }
+            if scrub.verifiedCount != nil { continueScan() }
         case .missing(let names, let ticket): onMissing(names, ticket: ticket, state)
         case .read(let found, let damaged, nil): onLoaded(found, damaged: damaged, &state)
         case .read(let found, let damaged, let peer?):
             onRead(found, damaged: damaged, for: peer, &state)
         case .scanned(let damaged, let isLast): onScanned(damaged: damaged, isLast: isLast, state)
         case .surveyed(let damaged, let bytes):
-            onSurveyed(damaged: damaged, deadBytes: bytes, state)
+            survey.finish(deadBytes: bytes, at: now)
+            reportDamage(damaged, state)
         }
     }
 

@@ -27,6 +27,8 @@ extension NodeStorage {
         case imagesChanged
         /// An operator's commands; see `NodeEvent`.
         case verifyBlocks, giveUpBlocks([BlockName])
+        /// A member is about to leave, so repairs must not wait for a survey to survive a restart.
+        case saveRepairs
     }
 
     /// Background work, in the order in which a step of the node offers it.

@@ -163,6 +163,11 @@ extension ImageClient {
         return Probe(.image(id, .make(new)))
     }
 
+    private func isGivenUp(_ message: ServerMessage, _ probe: Probe) -> Bool {
+        guard case .images(.append(let id, _, _)) = probe.request else { return false }
+        return message == .images(.notFound) && lostImages.contains(id)
+    }
+
     mutating func onAnswer(_ message: ServerMessage, to probe: Probe) {
         let error: RequestError? =
             switch message {
@@ -173,7 +178,7 @@ extension ImageClient {
             switch probe.expectation {
             case .answer: if case .answered = message { true } else { false }
             case .invalid: error == .invalidRequest
-            case .reply(let reply): message == .images(reply)
+            case .reply(let reply): message == .images(reply) || isGivenUp(message, probe)
             }
         if !isExpected, error?.isTransient != true, error != .forbidden {
             reportUnexpected(message)

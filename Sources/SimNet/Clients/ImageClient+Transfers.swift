@@ -166,7 +166,7 @@ extension ImageClient {
             finishTask(keeps: true)
         case .notFound, .failed(.unavailable):
             // A node may not know the image yet, but over HTTP it asks the leader first.
-            if reply == .notFound, settings.speaksHTTP, !current.isShared {
+            if reply == .notFound, settings.speaksHTTP, !current.isShared, !isLost {
                 reportUnexpected(reply)
             }
             onRefusal()

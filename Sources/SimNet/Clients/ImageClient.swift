@@ -72,6 +72,8 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     var current = KnownImage(id: "", length: 0)
     /// The complete images and paused uploads, except for `current`.
     package internal(set) var images: [KnownImage] = []
+    /// The images that faults have destroyed, and that the operator gives up.
+    package var lostImages: [String] = []
     /// Images that may exist and must be removed.
     var unwanted: [KnownImage] = []
     /// A room from the last list of rooms.
@@ -275,7 +277,8 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     }
 
     /// True if the current image may disappear, or begin again because of a delayed command.
-    private var mayVanish: Bool { current.isShared || settings.uploadsExpire }
+    private var mayVanish: Bool { current.isShared || settings.uploadsExpire || isLost }
+    var isLost: Bool { lostImages.contains(current.id) }
 
     mutating func onImageGone() {
         if !mayVanish { reportUnexpected("absent") }

@@ -3,7 +3,7 @@ package enum EventKind: Int, CaseIterable, Sendable {
     case tick, peerUp, peerDown, peer, persisted, snapshotSaved, diskUsage, paused, connected
     case access, request, disconnected, backlog, imageFile, called, wallClock, drain, transfer
     case found, timeZone, entries, snapshotWritten, segmentClosed, blocks, compacted
-    case verifyBlocks, giveUpBlocks, job
+    case verifyBlocks, giveUpBlocks, job, verifyImages, giveUpImages
 
     init(_ event: NodeEvent) {
         self =
@@ -30,6 +30,8 @@ package enum EventKind: Int, CaseIterable, Sendable {
             case .found: .found
             case .verifyBlocks: .verifyBlocks
             case .giveUpBlocks: .giveUpBlocks
+            case .verifyImages: .verifyImages
+            case .giveUpImages: .giveUpImages
             case .timeZone: .timeZone
             case .storage(.entries): .entries
             case .storage(.snapshotWritten): .snapshotWritten

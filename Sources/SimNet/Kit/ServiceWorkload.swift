@@ -92,6 +92,8 @@ public struct WorkloadOptions: Equatable, Sendable {
     /// Whether it follows a request by one that differs in one respect: another target under the
     /// same idempotency key, another revocation of the same caller, a replacement by nobody.
     package var repeatsWithChanges = false
+    /// Operators remove one member after another.
+    package var removesMembers = false
     /// Whether some of its values and messages are long. Services store those in other ways.
     package var variesSizes = false
     /// Whether the client also sends unusual requests, such as boundary values and made-up tokens.

@@ -36,7 +36,7 @@ package struct FreshReadChecker: Checker {
         case .disconnected(let connection): pendingReads.remove(id, connection)
         case .request, .connected, .backlog, .tick, .peerUp, .peerDown, .peer, .persisted,
             .snapshotSaved, .wallClock, .drain, .transfer, .called, .imageFile, .found,
-            .verifyBlocks, .giveUpBlocks, .access, .job,
+            .verifyBlocks, .giveUpBlocks, .verifyImages, .giveUpImages, .access, .job,
             .diskUsage, .paused,
             .timeZone, .storage:
             break

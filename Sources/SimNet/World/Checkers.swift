@@ -429,7 +429,7 @@ public struct Checkers: Sendable {
                 try muted.filter(logMatching.willWrite(id, write.entries, node))
             case .send(_, .hello), .send(_, .images), .send(_, .assignID), .send(_, .removed),
                 .saveSnapshot, .compactLog, .reply, .deliver, .send(_, .diskBudget),
-                .send(_, .deliveries), .send(_, .clusterStatus),
+                .send(_, .deliveries), .send(_, .clusterStatus), .send(_, .retirementReport),
                 .send(_, .blockRequest), .send(_, .repairRequest), .send(_, .repairReply),
                 .send(_, .blocks), .send(_, .snapshotRequest),
                 .send(_, .applied), .send(_, .blocksUnavailable),

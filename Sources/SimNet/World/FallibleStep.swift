@@ -9,10 +9,14 @@ enum FallibleStep: String, NamedChoice {
     case imageName = "image-name"
     /// An operation on an image file takes seconds.
     case imageStall = "image-stall"
-    /// A bit of a complete image flips.
+    /// A bit of a complete image flips, or its file is cut short.
     case imageRot = "image-rot"
-    /// Files of complete images disappear while the node is down.
+    /// Files of complete images disappear, while the node runs or is down.
     case imageLoss = "image-loss"
+    /// Images are damaged on all nodes but one.
+    case imageLastCopy = "image-last-copy"
+    /// An image is damaged on all nodes.
+    case imageDestroyed = "image-destroyed"
     /// The process stops during a write of the log, usually one with many operations.
     case logWrite = "log-write"
     /// The process stops while it saves a snapshot.
@@ -115,7 +119,7 @@ extension World {
             switch event {
             case .request(_, .service(let message, _)):
                 message.service == Members.number && !message.isQuery
-            case .transfer, .verifyBlocks, .giveUpBlocks: true
+            case .transfer, .verifyBlocks, .giveUpBlocks, .verifyImages, .giveUpImages: true
             default: false
             }
         // The marks of a cluster's start are rare too, but every run has them.

@@ -32,7 +32,7 @@ extension Digest {
             result.digest(into: &self)
         case .transfer(let target): combine(13, target ?? NodeID(0))
         case .found: combine(94)
-        case .verifyBlocks, .giveUpBlocks: event.digest(into: &self)
+        case .verifyBlocks, .giveUpBlocks, .verifyImages, .giveUpImages: event.digest(into: &self)
         case .diskUsage(let usage): usage.digest(into: &self)
         case .paused(let pause): pause.digest(into: &self)
         case .timeZone(let name, _): combine(name)
@@ -142,6 +142,7 @@ extension Digest {
         case .diskBudget(let budget): budget.digest(into: &self)
         case .repairRequest(let request): request.digest(into: &self)
         case .repairReply(let reply): reply.digest(into: &self)
+        case .retirementReport(let report): report.digest(into: &self)
         case .blockRequest(let names), .blocksUnavailable(let names): names.digest(into: &self)
         case .blocks(let blocks): blocks.map(\.name).digest(into: &self)
         }

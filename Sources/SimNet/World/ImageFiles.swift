@@ -3,14 +3,6 @@
 /// As in the real store, a write is durable only if it succeeds, and a removal only once the
 /// directory is synced for another reason.
 struct ImageFiles: Sendable {
-    /// A damaged byte.
-    struct Rot: Sendable {
-        let id: String
-        let offset: Int
-        /// The running process has read it.
-        var isSeen = false
-    }
-
     /// What reads return, by image ID.
     var files = OrderedMap<TextKey, [UInt8]>()
     /// What was written and synced, without any later damage.
@@ -23,11 +15,14 @@ struct ImageFiles: Sendable {
     private var dirty: [TextKey] = []
     /// The removals since the directory was last synced.
     private var unsyncedRemovals: [TextKey] = []
-    private(set) var rotten: [Rot] = []
     /// The pending operations. The first one is in progress.
-    var operations: [(number: UInt64, step: ImageFileStep, since: Int64)] = []
+    var operations: [(number: UInt64, step: ImageFileStep)] = []
     /// The disk is full until this time.
     var fullUntil: Int64 = 0
+    /// How many bytes all files may have together.
+    var capacity = Int.max
+    /// The images of which a read has failed although the file may be intact.
+    var misread: Set<String> = []
     /// The images on disks that this host has lost.
     var lost: Set<String> = []
     /// The images whose files a fault has ever damaged or deleted.
@@ -38,11 +33,10 @@ struct ImageFiles: Sendable {
     /// Performs an operation as a live node does.
     mutating func perform(_ step: ImageFileStep, at now: Int64 = 0) -> ImageFileResult {
         switch step {
-        case .write where now < fullUntil: return .failed
+        case .write where isFull(for: step, at: now): return .failed
         case .write(let id, let offset, let bytes):
             write(bytes, to: TextKey(id), at: Int(offset))
             synced.update(TextKey(id), default: []) { $0.overwrite(at: Int(offset), with: bytes) }
-            rotten.removeAll { $0.id == id && bytes.indices.contains($0.offset - Int(offset)) }
             return .done
         case .read(let id, let offset, let count):
             guard let file = files[TextKey(id)], Int(offset) + Int(count) <= file.count else {
@@ -50,9 +44,15 @@ struct ImageFiles: Sendable {
             }
             let bytes = Array(file[Int(offset)..<Int(offset) + Int(count)])
             return .bytes(bytes, hash: imageHash(of: bytes))
+        case .hash(let id, let offset, let count):
+            guard case .bytes(_, let hash) = perform(.read(id: id, offset: offset, count: count))
+            else { return .failed }
+            return .bytes([], hash: hash)
+        case .probe(let id, let length):
+            let isPresent = files[TextKey(id)].map { $0.count >= length } ?? false
+            return .probed(isPresent: isPresent, hasLostName: false, sharers: [])
         case .assignName(let id, let name):
             guard files.contains(TextKey(id)) else { return .failed }
-            if names[TextKey(id)] == nil { unsyncedRemovals = [] }
             names[TextKey(id)] = name
             return .done
         case .remove(let id):
@@ -65,13 +65,23 @@ struct ImageFiles: Sendable {
         }
     }
 
+    /// True for a write that needs space, if there is none.
+    func isFull(for step: ImageFileStep, at now: Int64) -> Bool {
+        guard case .write(let id, let offset, let bytes) = step else { return false }
+        let growth = Int(offset) + bytes.count - (files[TextKey(id)]?.count ?? 0)
+        guard growth > 0 else { return false }
+        return now < fullUntil
+            || capacity < .max && files.reduce(growth) { $0 + $1.value.count } > capacity
+    }
+
     /// Performs some or all of a write, without its sync. Other operations have no effect.
     mutating func interrupt(_ step: ImageFileStep, at now: Int64, from prng: inout Prng) {
-        guard case .write(let id, let offset, let bytes) = step, now >= fullUntil else { return }
+        guard case .write(let id, let offset, let bytes) = step, !isFull(for: step, at: now) else {
+            return
+        }
         let count = prng.chance(1, in: 2) ? bytes.count : prng.int(in: 0..<bytes.count + 1)
         write(Array(bytes.prefix(count)), to: TextKey(id), at: Int(offset))
         dirty.append(TextKey(id))
-        rotten.removeAll { $0.id == id && (0..<count).contains($0.offset - Int(offset)) }
     }
 
     private mutating func write(_ bytes: [UInt8], to key: TextKey, at offset: Int) {
@@ -85,18 +95,6 @@ struct ImageFiles: Sendable {
         }
         files.removeValue(forKey: key)
         names.removeValue(forKey: key)
-        rotten.removeAll { $0.id == key.text }
-    }
-
-    /// Records that the process has received the bytes of a read.
-    mutating func markRotAsSeen(by step: ImageFileStep) {
-        guard case .read(let id, let offset, let count) = step else { return }
-        for index in rotten.indices
-        where rotten[index].id == id
-            && (0..<Int(count)).contains(rotten[index].offset - Int(offset))
-        {
-            rotten[index].isSeen = true
-        }
     }
 
     // MARK: Faults
@@ -105,11 +103,9 @@ struct ImageFiles: Sendable {
     mutating func crash(_ loss: Loss, at now: Int64, from prng: inout Prng) {
         if let step = operations.first?.step { interrupt(step, at: now, from: &prng) }
         operations.removeAll()
-        for index in rotten.indices { rotten[index].isSeen = false }
         guard loss.isPowerLoss else { return }
         for key in exchange(&dirty, with: []) where files.contains(key) {
             files[key] = synced[key] ?? []
-            rotten.removeAll { $0.id == key.text }
         }
         for key in exchange(&unsyncedRemovals, with: []) where prng.chance(1, in: 2) {
             files[key] = removed[key] ?? []
@@ -119,26 +115,20 @@ struct ImageFiles: Sendable {
     /// Replaces the disk by an empty one.
     mutating func wipe() {
         var empty = ImageFiles()
+        empty.capacity = capacity
         empty.lost = lost.union(files.map(\.key.text))
         for (key, _) in files { unlink(key) }
         empty.removed = removed
         self = empty
     }
 
-    /// Damages a byte of a random file; false if there is none.
-    mutating func rot(from prng: inout Prng) -> Bool {
-        let keys = files.filter { !$0.value.isEmpty }.map(\.key)
-        guard !keys.isEmpty else { return false }
-        damage(keys[prng.int(in: 0..<keys.count)], from: &prng)
-        return true
-    }
-
-    /// Damages a byte of a file that is not empty.
-    mutating func damage(_ key: TextKey, from prng: inout Prng) {
-        let offset = prng.int(in: 0..<(files[key]?.count ?? 0))
+    /// Changes a byte of a file, or cuts it short there.
+    mutating func damage(_ key: TextKey, at offset: Int, truncates: Bool = false) {
         corrupted.insert(key.text)
-        rotten.append(Rot(id: key.text, offset: offset))
-        files.update(key) { $0[offset] &+= 1 }
+        files.update(key) {
+            guard offset < $0.count else { return }
+            if truncates { $0.removeLast($0.count - offset) } else { $0[offset] &+= 1 }
+        }
     }
 
     /// Deletes a file behind the node's back.

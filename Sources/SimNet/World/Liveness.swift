@@ -131,6 +131,7 @@ extension World {
         hosts[host].unreachableUntil = 0
         environment.clearFaults(host)
         hosts[host].nextWriteFault = nil
+        hosts[host].images.capacity = .max
         let waitsForOthers = nodes[host].raft.isInRepair && !environment.hosts.allSatisfy(\.isCore)
         let isOld = hosts[host].version < NodeConfiguration.newestVersion
         if hosts[host].isUndersized || waitsForOthers || isOld {

@@ -105,7 +105,7 @@ extension World {
     private mutating func rot(_ host: Int) {
         guard mayDamage(host), let target = verifiedFile(host, logOnly: false) else { return }
         var prng = environment.hosts[host].faultStream
-        if prng.chance(1, in: 2), hosts[host].images.rot(from: &prng) {
+        if prng.chance(1, in: 2), rotImage(host, from: &prng) {
             environment.hosts[host].faultStream = prng
             hosts[host].isDamaged = true
             statistics.count(.bitRot)
@@ -148,6 +148,7 @@ extension World {
         // The backup belongs to the old directory, which had another node ID.
         hosts[host].backup = nil
         hosts[host].images.wipe()
+        if voters.ids.contains(hosts[host].id) { removals.recordLostDisk(at: now) }
         hosts[host].incarnation = Incarnation(hosts[host].incarnation.rawValue &* 5 &+ 1)
         if let downtime { push(.restart, after: downtime, host: host) }
     }

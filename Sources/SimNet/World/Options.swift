@@ -77,6 +77,8 @@ public struct Load: Equatable, Sendable {
     var timeoutDivisor: Int64 { (pace + 3) / 4 }
     /// Clients follow requests by others that differ in one respect.
     var repeatsWithChanges = false
+    /// Operators remove one member after another, and never verify anything first.
+    var removesMembers = false
     /// Some values and jobs are long.
     var variesSizes = false
     /// Clients act at the same moments, so that their requests arrive together.
@@ -195,6 +197,9 @@ public struct Options: Equatable, Sendable {
 
     /// How many times slower the disk for images is on the first node.
     var imageDiskFactor: Int64 = 1
+    /// How many bytes of images the first host can store until the faults stop; 0 for no limit. Each
+    /// further host has twice as much.
+    var imageCapacity = 0
 
     /// The rare steps that sometimes fail.
     var failingSteps: [FallibleStep] = []
@@ -267,6 +272,7 @@ extension Options: CustomStringConvertible {
         parts.append("disk=\(diskLatency.nanoseconds / 1_000)+\(diskJitter.nanoseconds / 1_000)us")
         if bytes { parts.append("bytes") }
         if upgrades { parts.append("upgrades") }
+        if imageCapacity > 0 { parts.append("imageCapacity=\(imageCapacity)") }
         if imageDiskFactor > 1 { parts.append("imageDisk=\(imageDiskFactor)x") }
         if sealsJobs { parts.append("jobBlock=\(state.jobBlockBytes)") }
         if limits.blockCacheBytes > 0 { parts.append("blockCache=\(limits.blockCacheBytes)") }

@@ -285,6 +285,7 @@ public enum Workload {
         var options = WorkloadOptions()
         (options.timeScale, options.pace) = (load.stretch, load.pace)
         options.repeatsWithChanges = load.repeatsWithChanges
+        options.removesMembers = load.removesMembers
         options.variesSizes = load.variesSizes
         options.isSoleCaller = load.tokens
         options.maxOperations = load.operations

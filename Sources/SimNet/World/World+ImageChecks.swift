@@ -4,6 +4,9 @@ struct ImageChecks: Sendable {
     var clients: [Int] = []
     /// When all files are next compared with the log.
     var nextInspection: Int64 = 0
+    var inspectionCount = 0
+    /// The images that the operator has given up.
+    var givenUp: Set<String> = []
     /// The last error with which a node refused a command or query about an image.
     var refusal: RequestError?
     /// The fewest voters that the cluster has had since an image got its first file, if they have
@@ -14,7 +17,7 @@ struct ImageChecks: Sendable {
 // Compares the image files with the log, and with what clients were told. The expected bytes follow
 // from an image's ID; see `imageContent`.
 extension World {
-    private mutating func failImages(_ message: String) { fail(ImageChecker.name, message) }
+    mutating func failImages(_ message: String) { fail(ImageChecker.name, message) }
 
     // MARK: Files
 
@@ -33,7 +36,9 @@ extension World {
         where isSimulatedImage(key.text) && images[key.text] != nil {
             for host in hosts.indices { checkCopy(of: image, key, host) }
         }
-        rotImage()
+        imageChecks.inspectionCount += 1
+        for host in hosts.indices where isHealthy(host) { attendToImages(host) }
+        damageImages()
     }
 
     /// Checks the file on which an operation has just completed.
@@ -48,7 +53,7 @@ extension World {
                 name != image.name || !hosts[host].has(image.length, of: id)
             else { return }
             failImages("\(hosts[host].id) names \(id) '\(name)', which is wrong or too early")
-        case .read, .list: break
+        case .read, .list, .hash, .probe: break
         }
     }
 
@@ -132,8 +137,9 @@ extension World {
             where isSimulatedImage(key.text) && image.length > 0
                 && image.holders[id] == image.length
             {
-                let isRotten = disk.rotten.contains { $0.id == key.text && $0.isSeen }
-                if isRotten || !hosts[host].has(image.length, of: key.text) {
+                if !isIntact(image, key.text, on: [host])
+                    || !hosts[host].has(image.length, of: key.text)
+                {
                     work.append("\(id) is listed as having \(key.text), but its file is damaged")
                 } else if disk.names[key] == nil {
                     work.append("\(id) has no readable name for \(key.text)")
@@ -143,13 +149,15 @@ extension World {
         return work
     }
 
-    /// Every image that its client has completed and not removed is still there.
+    /// Every image that its client has completed and not removed is still there, unless the
+    /// operator has given it up.
     ///
     /// Without a core, for example when an operator has removed all of its members, the images are
     /// on other nodes.
     func checkImages(on core: [Int]) throws(Violation) {
         for case .images(let client) in clients where !core.isEmpty {
-            for image in client.images where image.isComplete && !image.isShared {
+            for image in client.images
+            where image.isComplete && !image.isShared && !imageChecks.givenUp.contains(image.id) {
                 try ImageChecker.require(
                     nodes[core[0]].state.images[image.id]?.isComplete == true
                         && core.contains { hosts[$0].hasHad(image.length, of: image.id) },

@@ -2,7 +2,7 @@
 extension World {
     /// A node requests an operation on the file of an image.
     mutating func submitImageOperation(_ step: ImageFileStep, _ number: UInt64, _ host: Int) {
-        hosts[host].images.operations.append((number, step, now))
+        hosts[host].images.operations.append((number, step))
         if hosts[host].images.operations.count == 1 { beginImageOperation(host) }
     }
 
@@ -19,40 +19,78 @@ extension World {
     /// Completes the operation in progress.
     mutating func onImageFile(_ host: Int) {
         guard !hosts[host].images.operations.isEmpty else { return }
-        let (number, step, since) = hosts[host].images.operations.removeFirst()
+        let (number, step) = hosts[host].images.operations.removeFirst()
         var result = ImageFileResult.failed
+        if hosts[host].images.isFull(for: step, at: now) { statistics.count(.diskFull) }
         if let kind = step.fallibleStep, fails(kind, chance: options.imageFailureChance, host) {
             hosts[host].images.interrupt(step, at: now, from: &stepFailures.prng)
+            if let id = step.readRange?.id { hosts[host].images.misread.insert(id) }
         } else {
             result = hosts[host].images.perform(step, at: now)
-            // A node may have given up on a read that took long.
-            if now - since < options.limits.imageStallTimeout.nanoseconds / 2 {
-                hosts[host].images.markRotAsSeen(by: step)
-            }
         }
-        if case .write = step, now < hosts[host].images.fullUntil { statistics.count(.diskFull) }
         checkFile(after: step, host)
         beginImageOperation(host)
+        let revealed = damagedImage(revealedBy: step, host)
         self.step(host, .imageFile(number, result))
+        if let revealed { checkIsReported(revealed, host) }
     }
 
     /// Applies a crash to the host's image files.
     mutating func crashImageFiles(_ host: Int, _ loss: Loss) {
         hosts[host].images.crash(loss, at: now, from: &environment.hosts[host].faultStream)
-        guard !imageChecks.clients.isEmpty, fails(.imageLoss, host) else { return }
-        for key in fullyReplicatedImages() where stepFailures.prng.chance(2, in: 3) {
-            hosts[host].images.delete(key)
+        if !imageChecks.clients.isEmpty, fails(.imageLoss, host) { deleteImageFiles(host) }
+    }
+
+    // MARK: Damage
+
+    /// Sometimes damages images that all hosts have.
+    mutating func damageImages() {
+        let intact = fullyReplicatedImages()
+        guard let newest = intact.last, phase == .chaos else { return }
+        let (host, chance) = (stepFailures.prng.int(in: hosts.indices), options.imageFailureChance)
+        if fails(.imageRot, chance: 2 * chance, host) {
+            damage(newest, on: [host])
+        } else if fails(.imageLoss, chance: chance, host) {
+            deleteImageFiles(host)
+        } else if fails(.imageDestroyed, host) {
+            damage(newest, on: Array(hosts.indices))
+        } else if fails(.imageLastCopy, chance: 65_536, host) {
+            for key in intact {
+                let spared = stepFailures.prng.int(in: hosts.indices)
+                damage(key, on: hosts.indices.filter { $0 != spared })
+            }
         }
     }
 
-    /// Sometimes flips a bit in one copy of an image.
-    mutating func rotImage() {
-        guard options.failingSteps.contains(.imageRot) else { return }
-        let host = stepFailures.prng.int(in: 0..<hosts.count)
-        guard let key = fullyReplicatedImages().last,
-            fails(.imageRot, chance: options.imageFailureChance * 2, host)
-        else { return }
-        hosts[host].images.damage(key, from: &stepFailures.prng)
+    /// Damages a random file of the host; false if it has none.
+    mutating func rotImage(_ host: Int, from prng: inout Prng) -> Bool {
+        let files = hosts[host].images.files.filter { !$0.value.isEmpty }
+        guard !files.isEmpty else { return false }
+        let (key, bytes) = prng.pick(files)
+        hosts[host].images.damage(key, at: prng.int(in: bytes.indices))
+        removals.recordDamage(to: key, at: now)
+        return true
+    }
+
+    /// If the bytes differ between the hosts, their intact pieces may add up to the image.
+    private mutating func damage(_ key: TextKey, on struck: [Int]) {
+        let length = max(hosts[0].images.files[key]?.count ?? 0, 1)
+        var offset = stepFailures.prng.int(in: 0..<length)
+        for host in struck {
+            hosts[host].images.damage(
+                key, at: offset, truncates: stepFailures.prng.chance(1, in: 4))
+            if stepFailures.prng.chance(1, in: 2) { offset = stepFailures.prng.int(in: 0..<length) }
+        }
+        removals.recordDamage(to: key, at: now)
+        note { world in "\(key.text) is damaged on \(struck.map { world.hosts[$0].id })" }
+    }
+
+    private mutating func deleteImageFiles(_ host: Int) {
+        let isTotal = stepFailures.prng.chance(1, in: 2)
+        for key in fullyReplicatedImages() where isTotal || stepFailures.prng.chance(1, in: 2) {
+            hosts[host].images.delete(key)
+            removals.recordDamage(to: key, at: now)
+        }
     }
 
     /// The complete images of which all of at least three hosts have a copy that was never damaged.
@@ -65,13 +103,20 @@ extension World {
 }
 
 extension ImageFileStep {
-    /// The real store reports no failure of a removal or a listing.
+    var readRange: (id: String, range: Range<UInt64>)? {
+        switch self {
+        case .read(let id, let offset, let count), .hash(let id, let offset, let count):
+            (id, offset..<offset + count)
+        case .write, .assignName, .remove, .list, .probe: nil
+        }
+    }
+
     fileprivate var fallibleStep: FallibleStep? {
         switch self {
         case .write: .imageWrite
-        case .read: .imageRead
+        case .read, .hash: .imageRead
         case .assignName: .imageName
-        case .remove, .list: nil
+        case .remove, .list, .probe: nil
         }
     }
 }

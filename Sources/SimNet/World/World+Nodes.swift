@@ -133,7 +133,11 @@ extension World {
             if !hosts.indices.contains(other) || hosts[other].id == peer {
                 if !defersUntilRead(message, host, other) { send(message, host, other) }
             }
-        case .persist(let write, let token): persist(write, token, host)
+        case .persist(let write, let token):
+            if write.entries.contains(where: { $0.kind == .membership }) {
+                checkRemovals(in: write.entries, host)
+            }
+            persist(write, token, host)
         case .saveSnapshot(let snapshot, let token): save(snapshot, token, host)
         case .compactLog(let index): perform(.compact(through: index, keeping: []), host)
         case .storage(let request): perform(request, host)
@@ -224,9 +228,6 @@ extension World {
             push(.restart, after: .milliseconds(50), host: host)
         case .removed where voters.ids.contains(hosts[host].id):
             fail("halt", "\(hosts[host].id) considers itself removed, but is still a voter")
-        case .removed where isExcused(.keepingBlocks(without: host)):
-            note { "\($0.hosts[host].id) may have the last good copy of a block, so the run ends" }
-            finishEarly()
         case .removed:
             // The operator empties the directory and starts the node again.
             if phase != .chaos {
@@ -341,7 +342,7 @@ extension PeerMessage {
         case .raft, .images, .signal, .diskBudget, .deliveries, .blockRequest, .repairRequest,
             .repairReply,
             .blocks, .snapshotRequest,
-            .applied, .blocksUnavailable, .clusterStatus:
+            .applied, .blocksUnavailable, .clusterStatus, .retirementReport:
             false
         }
     }

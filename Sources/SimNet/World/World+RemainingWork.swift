@@ -9,12 +9,9 @@ extension World {
         case serving(client: Int)
         /// To remove the members that are marked for removal.
         case removals(leader: Int)
-        /// To fetch an image that none of `members` has.
-        case fetching(image: String, members: [Int])
+        case fetching(image: String, host: Int)
         /// To do work that takes space on the disk.
         case writing(host: Int)
-        /// To keep all data when the operator empties the directory of this removed member.
-        case keepingBlocks(without: Int)
     }
 
     /// True if a correct cluster may be unable to meet the obligation.
@@ -37,27 +34,21 @@ extension World {
             switch nodes[leader].memberObstacle {
             case .learner(let id)?: return !isLeaving(id, at: leader)
             case .majority?: return true
+            case .verification(_, let member, _)?: return !coreIDs.contains(member)
+            case .repairs(let leaver, let member, _)?:
+                guard let host = coreHosts.first(where: { hosts[$0].id == member }) else {
+                    return true
+                }
+                // The image's other pieces may depend on the leaver, if an outsider has this one.
+                let missing = nodes[host].state.images.missing(at: member)
+                return !hasSpace(host) || missing.contains { isOutOfReach($0, for: host) }
+                    || !coreIDs.contains(leaver) && nodes[host].connectedMembers.contains(leaver)
+            // Only the operator can end this wait.
+            case .lastCopy(let leaver)?: return !coreIDs.contains(leaver)
             case .images?, nil: return false
             }
-        case .fetching(let id, let members):
-            // The only good copies may be on nodes that never return.
-            return hosts.contains { $0.hasLost(id) }
-                && members.allSatisfy {
-                    nodes[$0].state.images.missing(at: hosts[$0].id).contains(id)
-                }
+        case .fetching(let id, let host): return isOutOfReach(id, for: host)
         case .writing(let host): return !hasSpace(host)
-        case .keepingBlocks(let removed):
-            // The manual says to verify the others first, which the simulated operator omits.
-            let others = hosts.indices.filter { $0 != removed }
-            return others.contains { host in
-                // A node that has not learned of its own removal still runs, but repairs nothing.
-                let members = voters.ids + nodes[host].members
-                let sources = others.filter { members.contains(hosts[$0].id) }
-                return hosts[host].packs.unreadable.contains { name in
-                    !destroyed.blocks.contains(name)
-                        && !sources.contains { hasGoodCopy(of: name, $0) }
-                }
-            }
         }
     }
 
@@ -131,7 +122,7 @@ extension World {
         let members = core.filter { nodes[$0].members.contains(hosts[$0].id) }
         let missing = members.flatMap { host in
             nodes[host].state.images.missing(at: hosts[host].id)
-                .filter { !isExcused(.fetching(image: $0, members: members)) }
+                .filter { !isExcused(.fetching(image: $0, host: host)) }
                 .map { "\(hosts[host].id) lacks image \($0)" }
         }
         // Once all members are healthy, the one with the highest ID must become the coordinator.

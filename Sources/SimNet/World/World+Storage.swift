@@ -241,7 +241,9 @@ extension World {
         let damaged = zip(hosts, environment.hosts).count { host, state in
             host.isDamaged || host.isWiped || state.status == .lost || !host.images.lost.isEmpty
         }
-        let others = hosts.indices.count { $0 != host && !hosts[$0].packs.unreadable.isEmpty }
+        let others = hosts.indices.count {
+            $0 != host && (!hosts[$0].packs.unreadable.isEmpty || hosts[$0].packs.hasUnsavedRepairs)
+        }
         guard damaged + others + 1 <= (hosts.count - 1) / 2 else { return false }
         return isBootstrapped
             && nodes.allSatisfy { hasMajorityWithout(host, by: $0.raft.quorum.voters) }

@@ -53,6 +53,7 @@ public struct World: Sendable {
     var backupStream: Prng
     /// The blocks that were destroyed on all nodes, and the end of the log when the last one was.
     var destroyed = (blocks: [BlockName](), index: LogIndex.zero)
+    var removals = RemovalHistory()
     /// The state of the checks on images.
     var imageChecks = ImageChecks()
     /// The voters after the latest change that any node has applied.
@@ -231,6 +232,9 @@ public struct World: Sendable {
 
     private mutating func begin() {
         digest.combine(seed)
+        for host in hosts.indices where options.imageCapacity > 0 {
+            hosts[host].images.capacity = options.imageCapacity << host
+        }
         imageChecks.clients = clients.indices.filter {
             if case .images = clients[$0] { true } else { false }
         }

@@ -297,7 +297,10 @@ struct BaseStorageTests {
     func imageOperations() throws {
         let loop = Loop()
         var results: [(UInt64, ImageFileResult)] = []
-        let store = try ImageStore(loop: loop, path: path, dataPath: path, onFailure: { _ in }) {
+        let user = DirectorySharer(node: NodeID(1), boot: Boot(1))
+        let store = try ImageStore(
+            loop: loop, path: path, dataPath: path, user: user, onFailure: { _ in }
+        ) {
             results.append(($0, $1))
         }
         for number in UInt64(0)..<200 {

@@ -99,6 +99,17 @@ def assert_served(network: Servers, *servers: int) -> None:
     until(lambda: all("hello" in read(network, each) for each in addresses), "the value", 120)
 
 
+def damage_image(network: Servers, *nodes: int) -> None:
+    """Uploads an image, and changes its file on these servers."""
+    image = network.run(OPERATOR + "echo hello | parley images send-image - --name a.txt")
+    [name] = {f".{each}.image" for each in re.findall(r"\b[0-9a-f]{32}\b", image)}
+    for node in NODES:
+        path = network.root(node) / f"var/lib/parley/node{node}/images" / name
+        until(path.with_name(f"{name[1:33]}_a.txt").exists, "the file")
+    for node in nodes:
+        network.run(on(node, f"echo jello >/var/lib/parley/node{node}/images/{name}"))
+
+
 def diagnosis(network: Servers, pattern: str, doctor: str = DOCTOR) -> re.Match[str]:
     def search() -> re.Match[str] | None:
         print(report := network.run(f"{doctor} && echo passed || :"))

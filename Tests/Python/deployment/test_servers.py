@@ -24,11 +24,14 @@ from operating import (
     assert_healthy,
     assert_no_findings,
     assert_served,
+    damage_image,
     install,
     on,
     read,
+    remedy,
     set_up,
     slow,
+    systemctl,
     three_servers,
 )
 
@@ -204,6 +207,16 @@ def test_a_server_in_the_middle_is_removed(fresh: Servers) -> None:
     fresh.run(OPERATOR + GUIDE["remove"])
     assert_healthy(fresh, 1, 3)
     assert "10.0.0.2" not in fresh.run("parley cluster renew")
+
+
+def test_a_lost_server_is_removed_with_the_last_copy_of_an_image(fresh: Servers) -> None:
+    damage_image(fresh, 1, 2)
+    fresh.run(systemctl("stop", 3))
+    fresh.run(OPERATOR + "parley blocks verify", code=1)
+    assert "upgrade node3" in remedy(fresh, "unavailable images")
+    assert "--accept-loss" in fresh.run(OPERATOR + "parley cluster remove node3", code=1)
+    fresh.run(OPERATOR + OPERATIONS["accept-removal"])
+    fresh.run(OPERATOR + advice(fresh, "unrecoverable images"))
 
 
 def test_a_fourth_server_is_added_as_recommended(fresh: Servers) -> None:

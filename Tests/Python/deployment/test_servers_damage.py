@@ -14,6 +14,7 @@ from operating import (
     advice,
     assert_no_findings,
     assert_served,
+    damage_image,
     diagnosis,
     on,
     remedy,
@@ -90,6 +91,14 @@ def test_lost_blocks_are_given_up_as_recommended(network: Servers) -> None:
     assert "[lost]" in request(network, "GET", "?after=160&limit=1")
     # Otherwise the doctor would report the refusal for five minutes.
     network.run(systemctl("restart", 1))
+    assert_no_findings(network)
+
+
+def test_a_lost_image_is_given_up_as_recommended(network: Servers) -> None:
+    damage_image(network, *NODES)
+    network.run(OPERATOR + "parley blocks verify", code=1)
+    assert advice(network, "unrecoverable images") in TROUBLE["images"]
+    network.run(f"{OPERATOR}set +e\n{TROUBLE['images']}")
     assert_no_findings(network)
 
 

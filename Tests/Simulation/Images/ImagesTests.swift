@@ -140,7 +140,8 @@ struct ImagesTests {
         var corrupted = content
         corrupted[70] ^= 1
         net.images[2].files[TextKey("a")] = corrupted
-        net.run(12_000)
+        net.step(3, .verifyImages)
+        net.run(1_000)
         #expect(files(net, "a") == [content, content, content])
         #expect(net.marks.contains(.imageRotten))
     }
@@ -156,7 +157,6 @@ struct ImagesTests {
         #expect(net[1].missingImages.isEmpty)
         net.images[2].files = OrderedMap()
         net.restart(3)
-        // In this time, it scrubs only 20 random pieces.
         net.run(5_000)
         #expect(ids.allSatisfy { files(net, $0) == [content, content, content] })
         #expect(net[1].missingImages.isEmpty)
@@ -371,6 +371,21 @@ struct ImagesTests {
         #expect(net.marks.contains(.imageEpochPassed))
     }
 
+    @Test("a leader appoints itself if the winner of the first election does not")
+    func deafWinner() {
+        var net = NodeNet(3) { $0.supportAllVersions() }
+        net.connectAll()
+        net.isolate(3)
+        for round in 0..<60 {
+            for id in UInt32(1)...2 { net.step(id, .peer(node(3), .images(.bully(.heartbeat)))) }
+            net.run(100)
+            guard round == 40 else { continue }
+            #expect(net[1].state.images.coordinator == nil)
+            make(&net, "a")
+        }
+        #expect(net[1].state.images.coordinator?.node == node(net.leader))
+    }
+
     @Test("a broken link between two nodes does not change the coordinator")
     func brokenLink() {
         var net = ready()
@@ -403,7 +418,7 @@ struct ImagesTests {
         // The image agent is the second in the node's list of agents.
         let agent = net[id].agents.rest.first
         let checks = agent.fileOperations.filter {
-            if case .scrub = $0.value { true } else { false }
+            if case .probe = $0.value { true } else { false }
         }
         #expect(checks.count == 1)
         net.finishWrites()

@@ -138,11 +138,12 @@ struct LeavingTests {
     }
 
     @Test(
-        "a member with the last copy of an upload has a minute to return before it is removed",
+        "without retirement, a member with the last copy of an upload has a minute to return",
         .long,
         arguments: [true, false])
     func lastCopy(returns: Bool) {
-        var net = NodeNet.newest()
+        let version = ClusterFeature.retirement.version - 1
+        var net = NodeNet.newest { $0.versions = NodeConfiguration.oldestVersion...version }
         let (leader, leaver, lost) = (net.leader, net.followers[0], net.followers[1])
         net.images[Int(leader) - 1].fullUntil = .max
         pause(&net, "a", at: leaver)

@@ -10,7 +10,10 @@
 2.250 cut node1->node2 for 17s
 9.000 client0 write r0 A
       client0 writes r0: done
+       the faults stop for node1 node2 node3
        node3 is down
-       the faults stop for node1 node2
-       committed to 20
+       node3 starts, boot 1
+       node3 is down
+       node3 starts, boot 2
+       committed to 22
        held

@@ -27,5 +27,5 @@
        node2 starts, boot 1
        node2 is down
        node2 starts, boot 2
-       committed to 25
+       committed to 27
        held

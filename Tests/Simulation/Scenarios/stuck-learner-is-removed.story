@@ -26,7 +26,7 @@
        node3 starts, boot 2
        node2 campaigns in term 5
        node1 leads no more
-       committed to 51
+       committed to 52
        node2 leads in term 5
        node3 is down
        node3 starts, boot 1
@@ -34,7 +34,7 @@
        node3 starts, boot 2
        node1 campaigns in term 6
        node2 leads no more
-       committed to 71
+       committed to 70
        node1 leads in term 6
        node3 is down
        node3 starts, boot 1
@@ -42,7 +42,7 @@
        node3 starts, boot 2
        node2 campaigns in term 7
        node1 leads no more
-       committed to 80
+       committed to 81
        node2 leads in term 7
        the faults stop for node1 node2
        node3 is down

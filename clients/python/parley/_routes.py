@@ -231,7 +231,7 @@ ROUTES: dict[str, Route] = {
         ["Idempotency-Key"], True, False),
     "member.remove": Route(
         "DELETE", "/members/{node}",
-        [],
+        ["accept_loss"],
         ["Idempotency-Key"], True, False),
     "member.lead": Route(
         "POST", "/members/{node}/lead",
@@ -400,6 +400,10 @@ ROUTES: dict[str, Route] = {
     "block.give_up": Route(
         "POST", "/blocks/give-up",
         ["block"],
+        [], False, False),
+    "block.give_up_image": Route(
+        "POST", "/blocks/give-up-image",
+        ["image"],
         [], False, False),
     "node.metrics": Route(
         "GET", "/metrics",

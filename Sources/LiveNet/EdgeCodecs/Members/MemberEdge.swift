@@ -22,9 +22,10 @@ public enum MemberEdge: ServiceEdge {
             path: [node], body: .optional([replaced]), responses: accepted
         ) { .member($0[node], .add(replacing: $0[replaced])) },
         HTTPRoute(
-            "member.remove", .delete, "/members/{node}", "Remove a member for good", path: [node],
-            responses: accepted
-        ) { .member($0[node], .remove) },
+            "member.remove", .delete, "/members/{node}",
+            "Remove a member for good, once no data depends on it", path: [node],
+            query: [acceptsLoss], responses: accepted
+        ) { .member($0[node], $0[acceptsLoss] ? .removeAcceptingLoss : .remove) },
         HTTPRoute(
             "member.lead", .post, "/members/{node}/lead", "Transfer leadership to a member",
             path: [node], body: .ignored, responses: accepted
@@ -37,6 +38,10 @@ public enum MemberEdge: ServiceEdge {
     private static let node = Field(required: "node", nodeName, "The name of the node.")
     private static let replaced = Field(
         "replaces", nodeName, "The member that leaves once the new one has caught up.")
+    private static let acceptsLoss = Field(
+        "accept_loss", .boolean, default: false,
+        "Remove it without waiting for the others to verify their copies, and even if it may have "
+            + "the only good copy of some data.")
 
     private static let row = Shape<MemberRow> {
         $0.member("name", "The name of the node.") { $0.id }
@@ -54,7 +59,7 @@ public enum MemberEdge: ServiceEdge {
         HTTPResponseSpec(
             400, "the request is invalid, or the node to remove or replace is unknown"),
         HTTPResponseSpec(404, "the node to add or to make leader is unknown"),
-        HTTPResponseSpec(409, "it cannot be done now"),
+        HTTPResponseSpec(409, "it cannot be done now, or data may be lost with the member"),
     ]
 
     public static func response(

@@ -13,7 +13,9 @@ public struct FailureCause: Equatable, Sendable {
     package init(_ text: String, name: RefusalCause? = nil) {
         (self.text, limit, self.name) = (text, nil, name)
     }
-    package init(_ limit: Limit) { (text, self.limit, name) = (limit.message, limit, nil) }
+    package init(_ limit: Limit, text: String? = nil) {
+        (self.text, self.limit, name) = (text ?? limit.message, limit, nil)
+    }
     init(like error: RequestError) { self.init("\(error.roomExplanation)", name: error.cause) }
     package init(revoked access: Access) {
         self.init("The tokens of \(access.caller) were revoked.", name: .revoked)

@@ -44,6 +44,7 @@ public enum Limit: String, CaseIterable, Sendable {
     case idempotencyKeys = "idempotency_keys"
     case revocations
     case backups
+    case lastCopy = "last_copy"
 
     /// What clients and operators are told about a limit.
     public struct Info: Sendable {
@@ -156,6 +157,11 @@ private let infos: [Limit: Limit.Info] = [
     .damagedData: .init(
         error: .unavailable, cause: "This needs stored data that is damaged",
         advice: "ask the operator", remedy: "Start all members, and run parley blocks verify."),
+    .lastCopy: .init(
+        error: .majorityAtRisk, title: "Data at risk",
+        cause: "The member is down, and may have the only good copy of some data",
+        advice: "start it, or accept the loss",
+        remedy: "Start the member. If it is lost for good, remove it with --accept-loss."),
     .rooms: .init(
         error: .roomLimit, setting: "ROOM_LIMIT", cause: "ROOM_LIMIT is reached",
         advice: "ask the operator", remedy: "Delete rooms, or raise ROOM_LIMIT on all nodes."),

@@ -9,8 +9,10 @@ public enum ImageMessage: Wire {
     case stored(id: String, lease: UInt64, through: UInt64, isBehind: Bool)
     /// Requests a range of a safe piece.
     case fetch(id: String, offset: UInt64, count: UInt64)
-    /// The requested bytes; empty if the sender does not have them.
+    /// The requested bytes; empty if the sender does not know the piece, or is not to send `lacking`.
     case fetched(id: String, offset: UInt64, bytes: [UInt8])
+    /// The requested piece is missing or damaged in the sender's file. Sent from cluster version 24 on.
+    case lacking(id: String, offset: UInt64)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -20,6 +22,7 @@ public enum ImageMessage: Wire {
             writer.write(kind: 2, id, lease, through, isBehind)
         case .fetch(let id, let offset, let count): writer.write(kind: 3, id, offset, count)
         case .fetched(let id, let offset, let bytes): writer.write(kind: 4, id, offset, bytes)
+        case .lacking(let id, let offset): writer.write(kind: 5, id, offset)
         }
     }
 
@@ -30,6 +33,7 @@ public enum ImageMessage: Wire {
         case 2: self = try reader.read(Self.stored)
         case 3: self = try reader.read(Self.fetch)
         case 4: self = try reader.read(Self.fetched)
+        case 5: self = try reader.read(Self.lacking)
         default: throw .malformed
         }
     }
@@ -147,6 +151,10 @@ public enum ImageFileStep: Writable {
     case remove(id: String)
     /// List the ids of all images that have files.
     case list
+    /// Like `read`, but the result has only the hash.
+    case hash(id: String, offset: UInt64, count: UInt64)
+    /// Check that the file has at least this length, without reading it. The result is `probed`.
+    case probe(id: String, length: UInt64)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -155,6 +163,8 @@ public enum ImageFileStep: Writable {
         case .assignName(let id, let name): writer.write(kind: 2, id, name)
         case .remove(let id): writer.write(kind: 3, id)
         case .list: writer.write(byte: 4)
+        case .hash(let id, let offset, let count): writer.write(kind: 5, id, offset, count)
+        case .probe(let id, let length): writer.write(kind: 6, id, length)
         }
     }
 }
@@ -169,6 +179,8 @@ public enum ImageFileResult: Wire {
     case names([String], unnamed: [String])
     /// The disk is full, or reading or writing failed.
     case failed
+    /// `sharers` are the other nodes that have been seen to use the same directory.
+    case probed(isPresent: Bool, hasLostName: Bool, sharers: [DirectorySharer])
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -176,6 +188,8 @@ public enum ImageFileResult: Wire {
         case .bytes(let bytes, let hash): writer.write(kind: 1, bytes, hash)
         case .names(let names, let unnamed): writer.write(kind: 2, names, unnamed)
         case .failed: writer.write(byte: 3)
+        case .probed(let isPresent, let hasLostName, let sharers):
+            writer.write(kind: 4, isPresent, hasLostName, sharers)
         }
     }
 
@@ -185,8 +199,26 @@ public enum ImageFileResult: Wire {
         case 1: self = .bytes(try reader.read(), hash: try reader.read())
         case 2: self = .names(try reader.read(), unnamed: try reader.read())
         case 3: self = .failed
+        case 4: self = try reader.read(Self.probed)
         default: throw .malformed
         }
+    }
+}
+
+/// A node that has used an image directory during this boot.
+public struct DirectorySharer: Wire {
+    package let node: NodeID
+    package let boot: Boot
+
+    package init(node: NodeID, boot: Boot) {
+        self.node = node
+        self.boot = boot
+    }
+
+    public func write(to writer: inout ByteWriter) { writer.write(fields: node, boot) }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self = try reader.read(Self.init)
     }
 }
 

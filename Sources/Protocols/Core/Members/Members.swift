@@ -7,7 +7,8 @@
 /// ```
 ///
 /// This is only the desired state. The leader converges on it one member at a time with
-/// `membership` entries, which alone determine who votes (`Raft+Members`).
+/// `membership` entries, which alone determine who votes (`Raft+Members`). A voter that leaves is a
+/// learner for as long as data may depend on it; see `Retirements`.
 public struct Members: TableService {
     /// All known nodes, by name.
     public var table = ExpiringTable<MemberRow>()
@@ -35,7 +36,9 @@ public struct Members: TableService {
 
     /// Members must be replaceable even when the state is full.
     public static func traits(of command: MemberCommand) -> CommandTraits {
-        CommandTraits(growsState: false)
+        var traits = CommandTraits(growsState: false)
+        if command == .removeAcceptingLoss { traits.since = ClusterFeature.retirement.version }
+        return traits
     }
 
     public mutating func apply(
@@ -61,7 +64,9 @@ public struct Members: TableService {
             set(row)
         case .add(let replaced):
             // Adding a member whose removal is still pending cancels the removal.
-            let mayStay = entry.version.supports(.canceledRemovals) && member != nil
+            let mayStay =
+                entry.version.supports(.canceledRemovals) && member != nil
+                || known?.isDemoted == true
             guard var row = known, row.desiredState != .leaves || mayStay else {
                 return .done(.unknown)
             }
@@ -70,9 +75,14 @@ public struct Members: TableService {
                 markForRemoval(replaced)
             }
             row.desiredState = .stays
+            row.acceptsLoss = false
             set(row)
         case .remove:
             markForRemoval(id)
+        case .removeAcceptingLoss:
+            guard entry.version.supports(.retirement) else { throw .malformed }
+            markForRemoval(id)
+            update(id) { $0.acceptsLoss = true }
         case .lead:
             guard var row = known else { return .done(.unknown) }
             // The leader transfers leadership after it has applied this entry.
@@ -96,6 +106,27 @@ public struct Members: TableService {
     mutating func markForRemoval(_ id: NodeID) {
         var row = self[id] ?? MemberRow(id: id, incarnation: Incarnation(0))
         row.desiredState = .leaves
+        set(row)
+    }
+
+    /// Keeps the rows consistent with a new membership, since a removal may have been canceled while
+    /// its entry was in flight.
+    mutating func follow(_ next: MembershipPayload, after voters: [Member], learners: [Member]) {
+        for member in voters + learners {
+            if next.members.contains(member) {
+                update(member.id) { $0.isDemoted = false }
+            } else if !next.learners.contains(member) {
+                markForRemoval(member.id)
+                update(member.id) { $0.isDemoted = false }
+            } else if voters.contains(member) {
+                update(member.id) { $0.isDemoted = true }
+            }
+        }
+    }
+
+    private mutating func update(_ id: NodeID, _ change: (inout MemberRow) -> Void) {
+        guard var row = self[id] else { return }
+        change(&row)
         set(row)
     }
 
@@ -128,6 +159,10 @@ public struct MemberRow {
     public internal(set) var desiredState = DesiredState.none
     /// The index of the entry that requested a leadership transfer to this node; 0 for none.
     public internal(set) var leadsFrom: UInt64 = 0
+    /// It is a learner that has been a voter.
+    package internal(set) var isDemoted = false
+    /// The operator does not want its removal to wait for data that may depend on it.
+    package internal(set) var acceptsLoss = false
 }
 
 extension MemberRow: ExpiringValue {
@@ -135,14 +170,28 @@ extension MemberRow: ExpiringValue {
     public var end: ClusterTime? { nil }
     public var weight: Int { 120 + address.utf8.count }
 
+    /// Precedes the fields of cluster version 24, if any is set. It is no `DesiredState`.
+    private static let addedFieldsMarker: UInt8 = 0x40
+
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: id, incarnation, address, desiredState, leadsFrom)
+        writer.write(fields: id, incarnation, address)
+        if isDemoted || acceptsLoss {
+            writer.write(kind: Self.addedFieldsMarker, isDemoted, acceptsLoss)
+        }
+        writer.write(fields: desiredState, leadsFrom)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            id: try reader.read(), incarnation: try reader.read(), address: try reader.read(),
-            desiredState: try reader.read(), leadsFrom: try reader.read())
+        self.init(id: try reader.read(), incarnation: try reader.read(), address: try reader.read())
+        var ahead = reader
+        if try ahead.byte() == Self.addedFieldsMarker {
+            reader = ahead
+            isDemoted = try reader.read()
+            acceptsLoss = try reader.read()
+            guard isDemoted || acceptsLoss else { throw .malformed }
+        }
+        desiredState = try reader.read()
+        leadsFrom = try reader.read()
     }
 }
 
@@ -152,8 +201,10 @@ public enum MemberCommand: Wire {
     case announce(Incarnation, address: String)
     /// Adds the node, optionally as the replacement for another.
     case add(replacing: NodeID?)
-    /// Removes the node permanently.
+    /// Removes the node permanently, once no data depends on it.
     case remove
+    /// Removes the node permanently, even if it has the last good copy of some data.
+    case removeAcceptingLoss
     /// Transfers leadership to the node.
     case lead
 
@@ -163,6 +214,7 @@ public enum MemberCommand: Wire {
         case .add(let replaced): writer.write(kind: 1, replaced)
         case .remove: writer.write(byte: 2)
         case .lead: writer.write(byte: 3)
+        case .removeAcceptingLoss: writer.write(byte: 4)
         }
     }
 
@@ -172,6 +224,7 @@ public enum MemberCommand: Wire {
         case 1: self = .add(replacing: try reader.read())
         case 2: self = .remove
         case 3: self = .lead
+        case 4: self = .removeAcceptingLoss
         default: throw .malformed
         }
     }

@@ -49,6 +49,7 @@ package struct MembershipChanges: Equatable, Sendable {
                 return nil
             }
             if next.members.count > state.members.count { marks.insert(.learnerPromoted) }
+            if next.learners.contains(where: state.members.contains) { marks.insert(.voterRetired) }
             return .changeMembers(next)
         case .transferLeadership:
             marks.insert(.leaderReplaced)
@@ -93,6 +94,9 @@ struct MembershipView {
     let peering: Peering
     let members: [NodeID]
     let desiredMembers: Members?
+    let retirements: Retirements
+    /// The leaving members that are down, and may have the only good copy of some data.
+    var lastHolders: [NodeID] = []
     let now: Instant
 
     fileprivate enum MemberStep {
@@ -113,12 +117,14 @@ struct MembershipView {
         let newcomer = desiredMembers.rows.first { row in
             row.desiredState == .stays && state.incarnation(of: row.id) == nil
         }
-        if next.learners.contains(where: leaves) {
-            next.learners.removeAll(where: leaves)
+        let joining = state.learners.filter { !leaves($0) }
+        let retiring = state.learners.filter(leaves).map { ($0, obstacle(toDropping: $0.id)) }
+        if case let dropped = retiring.filter({ $0.1 == nil }).map(\.0), !dropped.isEmpty {
+            next.learners.removeAll(where: dropped.contains)
         } else if let newcomer {
             next.learners.append(Member(id: newcomer.id, incarnation: newcomer.incarnation))
             next.learners.sort()
-        } else if let learner = next.learners.first(where: {
+        } else if let learner = joining.first(where: {
             // A new leader does not yet know how far the learners are.
             caughtUp.term != raft.term || raft.matchIndex(of: $0.id) < caughtUp.index
         }) {
@@ -128,10 +134,9 @@ struct MembershipView {
             // An even number of voters tolerates no more failures than the odd number below it. So
             // with an odd number, remove the old member before promoting its successor; with an
             // even number, promote first.
-            if let learner = next.learners.first,
-                leavers.isEmpty || next.members.count.isMultiple(of: 2)
+            if let learner = joining.first, leavers.isEmpty || next.members.count.isMultiple(of: 2)
             {
-                next.learners.removeFirst()
+                next.learners.removeAll { $0 == learner }
                 next.members.append(learner)
                 next.members.sort()
                 return .change(next)
@@ -144,22 +149,44 @@ struct MembershipView {
             let others = removable.filter { $0.id != raft.id }
             let unreachable = others.first { !peering.accepts($0.id) }
             guard let leaver = unreachable ?? others.first ?? removable.first else {
-                return obstacles.first?.1.map { .wait($0) } ?? .unchanged
+                return (obstacles + retiring).first?.1.map { .wait($0) } ?? .unchanged
             }
             guard leaver.id != raft.id else { return .transferLeadership }
             next.members.removeAll { $0 == leaver }
+            if mustRetire(leaver.id) { next.learners = (next.learners + [leaver]).sorted() }
         }
         return .change(next)
     }
 
-    /// Why a member cannot leave now. Other members may have failed since its removal was
+    /// True if data may depend on a member that is marked for removal. One that was down from the
+    /// start does not hold up its removal for damage that nobody knows of.
+    private func mustRetire(_ leaver: NodeID) -> Bool {
+        guard state.effectiveVersion.supports(.retirement), let row = desiredMembers?[leaver],
+            !row.acceptsLoss
+        else { return false }
+        return row.isDemoted || peering.accepts(leaver) || lastHolders.contains(leaver)
+    }
+
+    /// Why a learner that is marked for removal must stay. A voter that is down is not waited for,
+    /// since a majority then has everything that the leaver could supply.
+    private func obstacle(toDropping leaver: NodeID) -> MemberObstacle? {
+        guard mustRetire(leaver) else { return nil }
+        guard !lastHolders.contains(leaver) else { return .lastCopy(leaver: leaver) }
+        guard hasQuorum(without: leaver) else {
+            return .majority(leaver: leaver, missing: members.filter { !isReachable($0) })
+        }
+        return retirements.obstacle(toRemoving: leaver, voters: members.filter(isReachable))
+    }
+
+    /// Why a member cannot stop voting now. Other members may have failed since its removal was
     /// requested.
     private func obstacle(toLeaving leaver: NodeID) -> MemberObstacle? {
         let remaining = members.filter { $0 != leaver }
         guard hasQuorum(without: leaver) else {
             return .majority(leaver: leaver, missing: remaining.filter { !isReachable($0) })
         }
-        // If the member is reachable, the others must first copy the data that only it has.
+        guard !state.effectiveVersion.supports(.retirement) else { return nil }
+        // Without retirement, it keeps voting until the others have copied its images.
         if peering.accepts(leaver) || leaver == raft.id {
             return state.services.obstacle(toLeaving: leaver, others: remaining)
         }

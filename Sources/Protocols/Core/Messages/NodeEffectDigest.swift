@@ -125,6 +125,11 @@ extension Note: Writable {
         case .blockDamaged(let name): writer.write(kind: 25, name)
         case .blockRepaired(let name): writer.write(kind: 26, name)
         case .blockUnrecoverable(let name): writer.write(kind: 50, name)
+        case .imageDamaged(let id): writer.write(kind: 54, id)
+        case .imageFilesMissing(let count): writer.write(kind: 55, count)
+        case .imageRepaired(let id): writer.write(kind: 56, id)
+        case .imageUnrecoverable(let id): writer.write(kind: 57, id)
+        case .retiring: writer.write(kind: 58)
         }
     }
 }

@@ -52,6 +52,11 @@ public enum NodeEvent: Equatable, Sendable {
     /// The operator accepts the loss of these blocks. The node ignores those of which any member may
     /// still have a copy.
     case giveUpBlocks([BlockName])
+    /// The operator wants all image files to be verified now.
+    case verifyImages
+    /// The operator accepts the loss of these images. The node ignores those of which any member may
+    /// still have a copy.
+    case giveUpImages([String])
     /// This machine's TZif file for a time zone that a schedule uses. Without this event, a
     /// schedule follows the rules with which it was defined.
     indirect case timeZone(String, tzif: [UInt8])
@@ -191,6 +196,15 @@ public enum Note: Equatable, Sendable {
     case blockRepaired(BlockName)
     /// A block is damaged on all members.
     case blockUnrecoverable(BlockName)
+    /// The file of an image is missing, unreadable, or fails a hash. The node asks its peers for it.
+    case imageDamaged(String)
+    /// This many files of images that the node had are missing.
+    case imageFilesMissing(count: Int)
+    case imageRepaired(String)
+    /// No member has a good copy of a piece of this image.
+    case imageUnrecoverable(String)
+    /// The node no longer votes, and stays only as a source for repairs.
+    case retiring
     /// The disk completes writes again.
     case diskRecovered
     /// A federated cluster missed two heartbeats. Its users were removed from the rooms.
@@ -287,4 +301,6 @@ public enum PeerMessage: Equatable, Sendable {
     case blocks([DataBlock])
     indirect case repairRequest(RepairRequest)
     indirect case repairReply(RepairReply)
+    /// From a voter to its leader, while a member is retiring. Sent from cluster version 24 on.
+    indirect case retirementReport(RetirementReport)
 }

@@ -50,6 +50,8 @@ extension NodeEvent: Wire {
         case .paused(let pause): writer.write(kind: 26, pause)
         case .verifyBlocks: writer.write(kind: 50)
         case .giveUpBlocks(let names): writer.write(kind: 51, names)
+        case .verifyImages: writer.write(kind: 52)
+        case .giveUpImages(let ids): writer.write(kind: 53, ids)
         }
     }
 
@@ -81,6 +83,8 @@ extension NodeEvent: Wire {
         case 26: self = .paused(try reader.read())
         case 50: self = .verifyBlocks
         case 51: self = .giveUpBlocks(try reader.read())
+        case 52: self = .verifyImages
+        case 53: self = .giveUpImages(try reader.read())
         default: throw .malformed
         }
     }

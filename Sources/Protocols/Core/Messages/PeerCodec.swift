@@ -36,6 +36,8 @@ extension PeerMessage {
         case .blocks(let blocks): writer.write(kind: Kind.blocks.rawValue, blocks)
         case .repairRequest(let request): writer.write(kind: Kind.repairRequest.rawValue, request)
         case .repairReply(let reply): writer.write(kind: Kind.repairReply.rawValue, reply)
+        case .retirementReport(let report):
+            writer.write(kind: Kind.retirementReport.rawValue, report)
         }
     }
 
@@ -64,6 +66,7 @@ extension PeerMessage {
         case .blocks: self = .blocks(try reader.read())
         case .repairRequest: self = .repairRequest(try reader.read())
         case .repairReply: self = .repairReply(try reader.read())
+        case .retirementReport: self = .retirementReport(try reader.read())
         default: self = .raft(try RaftMessage(kind, from: &reader))
         }
         try reader.finish()

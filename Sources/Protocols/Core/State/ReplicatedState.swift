@@ -145,7 +145,12 @@ public struct ReplicatedState: Equatable, Sendable {
 
     private mutating func applyMembership(_ payload: [UInt8], _ entry: inout AppliedEntry) {
         guard let membership = try? MembershipPayload(decoding: payload) else { return }
-        if effectiveVersion.supports(.canceledRemovals) {
+        if effectiveVersion.supports(.retirement) {
+            let (voters, learners) = (members, learners)
+            services.change(Members.self) {
+                $0.follow(membership, after: voters, learners: learners)
+            }
+        } else if effectiveVersion.supports(.canceledRemovals) {
             // Keep the row consistent if the removal was canceled while this entry was in flight.
             for member in members where !membership.members.contains(member) {
                 services.change(Members.self) { $0.markForRemoval(member.id) }

@@ -73,9 +73,18 @@ extension NodeCore {
         }
         storage.log.incoming = raft.incoming?.progress
         (storage.log.isRestoring, storage.log.isCaughtUp) = (restoration.isSome, session != nil)
-        (storage.peers.voters, storage.peers.learners) = (state.members, state.learners)
-        (storage.peers.logged, storage.peers.connected) = (raft.latestMembers, peering.accepted)
-        storage.peers.versions = peering.linkedVersions
+        storage.peers = storagePeers
+    }
+
+    @inline(__always)
+    var storagePeers: StoragePeers {
+        var peers = StoragePeers()
+        peers.voters = state.members
+        peers.learners = state.learners
+        peers.logged = raft.latestMembers
+        peers.connected = peering.accepted
+        peers.versions = peering.linkedVersions
+        return peers
     }
 
     // MARK: Reports

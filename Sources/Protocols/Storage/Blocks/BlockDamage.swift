@@ -7,46 +7,70 @@
 /// a new snapshot                     unrecoverable ──► given up by an operator
 /// ```
 struct BlockDamage: Equatable, Sendable {
-    struct Record: Equatable, Sendable {
+    struct Location: Equatable, Sendable {
         let reference: BlockReference
-        /// The members whose last answer was that their own copy is damaged too.
-        var lackedBy: [NodeID] = []
-        /// The largest `RepairReply.Lack.end` among their answers.
+        /// The largest `RepairReply.Lack.end` among the members' answers.
         var end: UInt64 = 0
-        /// All connected members have been asked in vain.
-        var hasRepairFailed = false
-        var wasUnrecoverable = false
     }
 
-    /// Some blocks for which one member after the other is asked.
-    struct Round: Equatable, Sendable {
-        var names: [BlockName]
-        /// The first is being asked. The last is this node, which may have the block in memory, or
-        /// whose disk may work again.
-        var sources: [NodeID]
-        var deadline = Instant.zero
-    }
-
-    var records = OrderedMap<BlockName, Record>()
-    var locator = BlockLocator()
-    /// At most one.
-    var round: [Round] = []
-    var lastRequest: UInt64 = 0
-    /// The peer that has last sent a copy is asked first.
-    var preferredSource: NodeID?
-    /// The record at which the next round begins; nil between two laps over all records.
-    var cursor: BlockName?
-    /// When the next lap begins.
-    var lapAt = Instant.zero
-    var needsSnapshot = false
+    /// At most one round is in progress. This node is its last source: it may have the block in
+    /// memory, or its disk may work again.
+    var repairs = Repairs<BlockName, Location>()
+    private var locator = BlockLocator()
+    private var needsSnapshot = false
     /// The earliest time for that snapshot.
-    var snapshotAt = Instant.zero
+    private var snapshotAt = Instant.zero
 
     /// Further damage is recorded only if a reader waits for it. The scan reports it again.
     static let maxCount = 1 << 16
 
-    var count: Int { records.count + locator.count }
-    @inline(__always) var hasWork: Bool { count > 0 || needsSnapshot || !round.isEmpty }
+    var count: Int { repairs.count + locator.count }
+    var isLocating: Bool { locator.count > 0 }
+    @inline(__always) var hasWork: Bool { count > 0 || needsSnapshot }
+
+    func contains(_ name: BlockName) -> Bool { repairs.contains(name) || locator.contains(name) }
+
+    /// For a block whose place in the state is not known yet.
+    mutating func add(_ name: BlockName) { locator.add(name) }
+
+    mutating func add(_ reference: BlockReference) {
+        locator.remove(reference.name)
+        repairs.add(reference.name, at: Location(reference: reference))
+    }
+
+    /// Looks for the blocks in one slice of the state.
+    mutating func locate(in state: some StoredState) {
+        let (found, hasUnused) = locator.advance(in: state)
+        for reference in found { add(reference) }
+        if hasUnused { needsSnapshot = true }
+    }
+
+    /// Forgets a block that the state no longer uses. Repairing it could bring back erased text, so
+    /// a new snapshot makes it unnecessary instead.
+    mutating func referenceInUse(_ name: BlockName, _ state: some StoredState) -> BlockReference? {
+        guard let reference = repairs[name]?.reference else { return nil }
+        guard state.storedBlock(at: reference) != reference else { return reference }
+        repairs.remove(name)
+        needsSnapshot = true
+        return nil
+    }
+
+    mutating func requireSnapshot() { needsSnapshot = true }
+
+    /// True at most once per `pause`, if the snapshot must be replaced.
+    mutating func takeSnapshotRequest(at now: Instant, pause: Interval) -> Bool {
+        guard needsSnapshot, snapshotAt <= now else { return false }
+        (needsSnapshot, snapshotAt) = (false, now + pause)
+        return true
+    }
+
+    func checkInvariants(_ check: inout Invariants) {
+        repairs.checkInvariants(&check)
+        for name in repairs.names {
+            check("a damaged block is found by its name", repairs[name]?.reference.name == name)
+            check("a located block is not counted twice", !locator.contains(name))
+        }
+    }
 }
 
 /// Finds the rooms to which blocks belong, by walking over all histories in slices.

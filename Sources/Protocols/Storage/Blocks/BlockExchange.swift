@@ -112,6 +112,14 @@ extension NodeStorage {
         emit(.disk(.blocks(.free(before: index))))
     }
 
+    mutating func saveRepairs() {
+        if exchange(&fetching.hasUnsavedBlocks, with: false) { freeBlocks(before: .zero) }
+    }
+
+    var hasUnsavedRepairs: Bool {
+        fetching.hasUnsavedBlocks || writes.contains(where: \.names.isEmpty)
+    }
+
     /// Call it before a leader's snapshot is saved.
     mutating func willSaveReceivedSnapshot() {
         disk.startedSnapshotBytes = 0
@@ -164,7 +172,7 @@ extension NodeStorage {
     }
 
     mutating func writeBlocks(_ received: [DataBlock], usedAt index: LogIndex, damaged: Bool) {
-        if damaged, condition.isIncomplete { fetching.hasUnsavedBlocks = true }
+        if damaged { fetching.hasUnsavedBlocks = true }
         writes.append(Write(names: received.map(\.name)))
         emit(.disk(.blocks(.write(received, usedAt: index, damaged: damaged))))
     }
@@ -267,7 +275,7 @@ extension NodeStorage {
         }
         // The leader may have dropped the blocks with its snapshot, and be about to send a newer one.
         if let time = fetch.skippedAt, now - time < configuration.electionUpper { return }
-        if exchange(&fetching.hasUnsavedBlocks, with: false) { freeBlocks(before: .zero) }
+        saveRepairs()
         guard writes.isEmpty else { return }
         (fetching.fetch, fetching.requestSnapshotAt) = ([], nil)
         fetching.oversizedCount = 0

@@ -50,18 +50,20 @@ extension NodeStorage {
 
     /// The unrecoverable ones come first.
     package func damagedBlocks(limit: Int, _ state: some StoredState) -> [DamagedBlock] {
-        guard !damage.records.isEmpty else { return [] }
+        guard damage.repairs.count > 0 else { return [] }
         let first = unrecoverableBlocks(state).prefix(limit)
-        let others = damage.records.prefix(limit).map(\.key).filter { !first.contains($0) }
+        let others = damage.repairs.names.prefix(limit).filter { !first.contains($0) }
         return (first + others).prefix(limit).compactMap { damagedBlock($0, state) }
     }
 
-    private func damagedBlock(_ name: BlockName, _ state: some StoredState) -> DamagedBlock? {
-        guard let record = damage.records[name],
-            let loss = state.loss(of: record.reference, extendedTo: record.end)
+    package func damagedBlock(_ name: BlockName, _ state: some StoredState) -> DamagedBlock? {
+        guard let location = damage.repairs[name],
+            let loss = state.loss(of: location.reference, extendedTo: location.end)
         else { return nil }
-        return DamagedBlock(
-            name: name, loss: loss, possibleHolders: possibleHolders(of: record, state))
+        let holders =
+            isOnlyInPacks(name, state)
+            ? damage.repairs.possibleHolders(of: name, among: copyHolders) : [configuration.id]
+        return DamagedBlock(name: name, loss: loss, possibleHolders: holders)
     }
 
     /// Proposes to give up those of the blocks that are unrecoverable.
@@ -73,25 +75,20 @@ extension NodeStorage {
         }
     }
 
-    /// An answer counts only while its sender stays connected, because a member may return with its
-    /// files restored.
-    func possibleHolders(of record: BlockDamage.Record, _ state: some StoredState) -> [NodeID] {
-        guard state.isEvicted(record.reference) else { return [configuration.id] }
-        return copyHolders.filter { !record.lackedBy.contains($0) }
-    }
-
-    /// Must follow the start and the end of a link. The peer is then asked again.
-    mutating func forgetRepairReplies(of peer: NodeID) {
-        guard !damage.records.isEmpty else { return }
-        damage.records.updateAll { $0.lackedBy.removeAll { $0 == peer } }
-        damage.lapAt = .zero
-    }
-
     package func unrecoverableBlocks(_ state: some StoredState) -> [BlockName] {
-        let holders = copyHolders
-        return damage.records.compactMap { name, record in
-            holders.allSatisfy(record.lackedBy.contains)
-                && state.isEvicted(record.reference) ? name : nil
-        }
+        damage.repairs.unrecoverable(among: copyHolders).filter { isOnlyInPacks($0, state) }
+    }
+
+    /// See `Repairs.dependents`.
+    package func blocks(dependingOn absent: NodeID, _ state: some StoredState) -> [BlockName] {
+        damage.repairs.dependents(of: absent, among: copyHolders)
+            .filter { isOnlyInPacks($0, state) }
+    }
+
+    /// How many damaged blocks the member may be able to supply. Repairs that a restart would undo
+    /// count as one.
+    package func blockCount(awaitedFrom member: NodeID) -> Int {
+        let open = damage.count - damage.repairs.names(lackedBy: member).count
+        return max(open, hasUnsavedRepairs ? 1 : 0)
     }
 }

@@ -79,7 +79,7 @@ extension NodeStorage {
                 reply.copies.append(copy)
             } else if let own, lookup.failed.contains(own.name) {
                 if !isFetchingBlocks { reportDamagedBlock(own) }
-                guard !log.isRestoring, damage.records.contains(own.name) else {
+                guard !log.isRestoring, damage.repairs.contains(own.name) else {
                     continue
                 }
                 let end = state.loss(of: own, extendedTo: 0)?.end ?? 0

@@ -5,9 +5,11 @@ struct MembershipWorkload: ServiceWorkload {
     private(set) var isSatisfied = false
 
     private let repeatsWithChanges: Bool
+    private let removesMembers: Bool
 
     init(_ options: WorkloadOptions, _ id: ClientID) {
         repeatsWithChanges = options.repeatsWithChanges
+        removesMembers = options.removesMembers
     }
 
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
@@ -35,6 +37,10 @@ struct MembershipWorkload: ServiceWorkload {
         switch prng.int(in: 0..<40) {
         case 0..<4: return .member(row.id, .lead)
         case 4 where current.count > 2: return .member(row.id, .remove)
+        case 14..<30 where removesMembers && current.count > 2:
+            // It lists the members next, or it would remove all of them.
+            rows = []
+            return .member(row.id, prng.chance(1, in: 8) ? .removeAcceptingLoss : .remove)
         // A node that was just added may still be a learner.
         case 9..<13 where row.id.formerDirectory != nil && current.count > 2:
             return .member(row.id, .remove)
@@ -70,7 +76,8 @@ struct MembershipWorkload: ServiceWorkload {
 }
 
 /// A removed member never returns under the same ID, each ID belongs to one incarnation, and all
-/// nodes compute quorums from the agreed membership.
+/// nodes compute quorums from the agreed membership. `World.checkRemovals` verifies that a member
+/// leaves only when no data depends on it.
 package struct MembershipChecker: RequestChecker {
     package static let name = "members"
     /// How many rows and member lists were compared.
@@ -90,11 +97,12 @@ package struct MembershipChecker: RequestChecker {
         let members = node.pointee.state.members.map(\.id)
         let applied = node.pointee.state.applied.index
         if applied > membersIndex, !members.isEmpty {
-            removed.formUnion(self.members.filter { !members.contains($0) })
-            (self.members, membersIndex) = (members, applied)
+            // A voter that has become a learner may still be told to stay.
+            let all = members + node.pointee.state.learners.map(\.id).filter(self.members.contains)
+            removed.formUnion(self.members.filter { !all.contains($0) })
+            (self.members, membersIndex) = (all, applied)
             try Self.require(
-                removed.isDisjoint(with: members),
-                "\(members) are members, and \(removed) have left")
+                removed.isDisjoint(with: all), "\(all) are members, and \(removed) have left")
         }
         guard !members.isEmpty,
             node.pointee.raft.log.last.index == node.pointee.state.applied.index

@@ -6,7 +6,7 @@ enum ReportText {
         switch message {
         case .hello, .images, .assignID, .removed, .signal, .diskBudget, .deliveries, .blockRequest,
             .repairRequest, .repairReply, .blocks,
-            .snapshotRequest, .applied, .blocksUnavailable, .clusterStatus:
+            .snapshotRequest, .applied, .blocksUnavailable, .clusterStatus, .retirementReport:
             Trace.readable(Trace.text(message))
         case .raft(let message): Trace.text(message.body)
         }

@@ -66,9 +66,10 @@ extension Options {
         diskJitter = min(diskJitter, raft.heartbeat / 8)
         tickLateness = min(tickLateness, raft.heartbeat / 16)
         // While a member is leaving, an upload may wait for a second and a tick before it counts that
-        // member's copy. With a shorter timeout, every attempt would be aborted first.
+        // member's copy. With shorter timeouts, every attempt would be aborted or expire first.
         if hasOperator {
             limits.imageStallTimeout = max(limits.imageStallTimeout, .milliseconds(1_500))
+            state.uploadExpiry = max(state.uploadExpiry, .milliseconds(1_500))
         }
         // Another cluster never receives messages that a room's host trimmed before it joined.
         if mix == .clusters, shortHistoryAge > .zero {

@@ -288,5 +288,6 @@ let sharedDraws: KeyValuePairs<String, Draws> = [
     33% failing +image-stall
     33% failing +image-rot
     33% failing +image-loss
+    15% image-capacity 128<<2K
     """,
 ]

@@ -277,10 +277,24 @@ extension Subject {
             "image-files", "Files of images rot, vanish, or cannot be written.",
             weight: 3, mixes: [.swarm, .bytes, .disk],
             partners: "images",
-            reaches: "imageRotten imageDiskFailed",
+            reaches: "imageRotten imageDiskFailed imageRepaired",
             draws: """
                 nodes 3; @failing-images; @failing-images; @restarts
                 66% failing +image-rot
+                50% image-capacity 128<<1K
+                """),
+        Subject(
+            "lost-images",
+            "Images are damaged on most nodes or on all, and the operator gives them up.",
+            weight: 2, mixes: [.swarm, .bytes, .disk],
+            partners: "images",
+            reaches: "imageRepaired imageGivenUp",
+            draws: """
+                nodes 3; failing +image-destroyed; for 7s; pace 4
+                50% failing +image-last-copy
+                33% @failing-images
+                25% @restarts
+                25% @links
                 """),
         Subject(
             "snapshots", "Members need snapshots, whose transfers break.",
@@ -321,6 +335,21 @@ extension Subject {
                 50% @processes
                 33% image-disk 16<<2048
                 33% @failing-images
+                """),
+        Subject(
+            "retirement", "Operators remove members that have the last good copies of data.",
+            weight: 3, mixes: [.swarm, .bytes, .members],
+            partners: "images images archive backlog",
+            reaches: "voterRetired imageRepaired blockRepaired removedNodeTold",
+            draws: """
+                nodes 3; changes-members yes; removes-members yes; for 8s; pace 4
+                @packs; block-cache 1; last-copy 200ms; failing +image-last-copy
+                33% outage 3s..5s
+                33% failing +image-write; image-failures 16384
+                25% failing +operator-command
+                25% failing +block-request
+                20% @restarts
+                20% @links
                 """),
         Subject(
             "undone-changes", "A leader is cut off as it changes the members or the version.",

@@ -7,12 +7,7 @@ extension World {
                 && nodes[$0].raft.log.lastIndex == checkers.lastCommitted
         }
         guard isIdle else { return }
-        let names = Self.archiveRooms + (0..<options.load.scripted).flatMap(plan.rooms(of:))
-        let rooms = names.compactMap(nodes[host].state.rooms.room(named:))
-        let candidates = nodes[host].state.storedBlocks.filter { block in
-            if case .history(let room) = block.owner, !rooms.contains(room) { return false }
-            return nodes.allSatisfy { $0.state.isEvicted(block) }
-        }
+        let candidates = expendableBlocks(host)
         guard !candidates.isEmpty else { return }
         let name = environment.hosts[host].faultStream.pick(candidates).name
         statistics.count(.blockDestroyed)
@@ -24,28 +19,52 @@ extension World {
         destroyed = (destroyed.blocks + [name], checkers.lastCommitted)
     }
 
+    /// The blocks that every node has only in its packs, and whose clients expect losses.
+    private func expendableBlocks(_ host: Int) -> [BlockReference] {
+        let names = Self.archiveRooms + (0..<options.load.scripted).flatMap(plan.rooms(of:))
+        let rooms = names.compactMap(nodes[host].state.rooms.room(named:))
+        return nodes[host].state.storedBlocks.filter { block in
+            if case .history(let room) = block.owner, !rooms.contains(room) { return false }
+            return nodes.allSatisfy { $0.state.isEvicted(block) }
+        }
+    }
+
     /// Damages all copies of a block but the host's, and has their nodes verify them. `mayDamage`
-    /// protects the last copy until they have repaired theirs.
+    /// protects the last copy until they have repaired theirs. If the operator removes members,
+    /// nobody verifies, and every host gets such a block.
     mutating func leaveLastCopy(_ host: Int) {
         for other in hosts.indices where isHealthy(other) { updatePackDamage(other) }
         let isIntact = hosts.indices.allSatisfy {
             isHealthy($0) && hosts[$0].storage.backgroundJobs.isEmpty
                 && hosts[$0].packs.unreadable.isEmpty
+                && hosts[$0].storage.writer?.files.packs.hasUnsavedCopies == false
                 && nodes[$0].members.contains(hosts[host].id)
         }
         guard isIntact, hosts.count > 1 else { return }
+        guard !options.load.removesMembers else {
+            for (holder, block) in zip(hosts.indices, expendableBlocks(host).reversed()) {
+                damageCopies(of: block.name, except: holder)
+            }
+            return
+        }
         let candidates = nodes[host].state.storedBlocks.filter { block in
             nodes.allSatisfy { $0.state.isEvicted(block) }
         }
         guard !candidates.isEmpty else { return }
         let name = environment.hosts[host].faultStream.pick(candidates).name
+        damageCopies(of: name, except: host)
+        for other in hosts.indices where other != host {
+            hosts[other].packs.noticed = [name]
+            step(other, .verifyBlocks)
+        }
+    }
+
+    private mutating func damageCopies(of name: BlockName, except host: Int) {
         statistics.count(.packDamaged)
         note { "only \($0.hosts[host].id) keeps a good copy of the block \(name)" }
         for other in hosts.indices where other != host {
             overwriteCopies(of: name, other) { $0[0] ^= 1 }
             recordDamage(to: [name], other)
-            hosts[other].packs.noticed = [name]
-            step(other, .verifyBlocks)
         }
     }
 
@@ -53,11 +72,14 @@ extension World {
     /// reports. The node must refuse that for any block of which a copy is left.
     mutating func attendToDamage(_ host: Int) {
         guard !hosts[host].packs.unreadable.isEmpty, isHealthy(host),
-            phase != .chaos || backupStream.chance(UInt64(min(options.load.pace, 4)), in: 4)
+            phase != .chaos
+                || !options.load.removesMembers
+                    && backupStream.chance(UInt64(min(options.load.pace, 4)), in: 4)
         else { return }
+        let lost = destroyed.blocks + removals.lostBlocks
         let reported = nodes[host].core.damagedBlocks(limit: 100)
         for block in reported
-        where block.possibleHolders.isEmpty && !destroyed.blocks.contains(block.name) {
+        where block.possibleHolders.isEmpty && !lost.contains(block.name) {
             // The node with the last copy frees it once its own state no longer needs it.
             guard
                 options.lastCopyPeriod == .zero
@@ -78,7 +100,7 @@ extension World {
             !environment.hosts.allSatisfy(\.isCore)
             || !reported.flatMap(\.possibleHolders).allSatisfy(hosts.map(\.id).contains)
         if isAnyoneGone || nodes[host].core.stalledEntry != nil {
-            for name in destroyed.blocks { overwriteCopies(of: name, host) { _ in } }
+            for name in lost { overwriteCopies(of: name, host) { _ in } }
         }
         hosts[host].packs.noticed = hosts[host].packs.unreadable
         step(host, .verifyBlocks)

@@ -2,7 +2,9 @@
 struct DamagedPacks: Sendable {
     /// Every block that a fault has ever made unreadable. No other may fail a read.
     var struck = OrderedMap<BlockName, Nothing>()
-    /// Those that the node has, or needs, and still cannot read.
+    /// A restart would undo a repair, because the index that names the new copy is not durable yet.
+    var hasUnsavedRepairs = false
+    /// The struck blocks that the node has, or needs, and still cannot read.
     var unreadable: [BlockName] = []
     /// Those of them that the node must know of, because a read has failed or an operator has asked.
     var noticed: [BlockName] = []
@@ -81,6 +83,7 @@ extension World {
     mutating func recordDamage(to names: [BlockName], _ host: Int) {
         for name in names { hosts[host].packs.struck[name] = Nothing() }
         hosts[host].packs.unreadable += names
+        removals.recordPackDamage(at: now)
     }
 
     /// The driver has found that it cannot read these blocks.
@@ -103,6 +106,9 @@ extension World {
         let files = DiskFiles(disk: environment.hosts[host].disk)
         let readable = Set(packs.read(struck).perform(on: files).blocks.map(\.name))
         hosts[host].packs.unreadable = struck.filter { !readable.contains($0) }
+        if packs.hasUnsavedCopies || hosts[host].storage.backgroundJobs.isEmpty {
+            hosts[host].packs.hasUnsavedRepairs = packs.hasUnsavedCopies
+        }
         hosts[host].packs.noticed.removeAll { readable.contains($0) || !needed.contains($0) }
     }
 }

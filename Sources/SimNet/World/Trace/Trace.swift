@@ -71,6 +71,8 @@ package enum Trace {
         case .found: "found a cluster"
         case .verifyBlocks: "verify all blocks"
         case .giveUpBlocks(let names): "give up blocks \(names)"
+        case .verifyImages: "verify all images"
+        case .giveUpImages(let ids): "give up images \(ids)"
         case .diskUsage(let usage): "\(usage.free) bytes of disk are free"
         case .paused(let pause): "paused for \(pause.milliseconds) ms"
         case .timeZone(let name, _): "rules of time zone \(name)"
@@ -112,6 +114,8 @@ package enum Trace {
         case .assignName(let id, let name): "keep \(id) as \(name)"
         case .remove(let id): "remove \(id)"
         case .list: "list"
+        case .hash(let id, let offset, let count): "hash \(count) bytes of \(id) at \(offset)"
+        case .probe(let id, _): "probe \(id)"
         }
     }
 
@@ -131,6 +135,7 @@ package enum Trace {
         case .blocksUnavailable(let names): "lacks \(names.count) blocks"
         case .repairRequest(let request): "wants to repair \(request.blocks.map(\.name))"
         case .repairReply(let reply): "copies of \(reply.copies.map(\.name))"
+        case .retirementReport(let report): "\(report)"
         case .blockRequest(let names): "wants \(names.count) blocks"
         case .blocks(let blocks): "\(blocks.count) blocks"
         }

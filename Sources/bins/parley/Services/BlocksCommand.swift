@@ -1,35 +1,51 @@
 import Glibc
 
-/// `parley blocks`: finds damaged history and jobs, and gives up what no member has.
+/// `parley blocks`: finds damaged history, jobs and images, and gives up what no member has.
 enum BlocksCommand {
     static let usage = """
         usage: parley blocks list
                parley blocks verify
-               parley blocks give-up [--accept-loss]
+               parley blocks give-up [--accept-loss] [--accept-image-loss]
 
-        Nodes store old chat history and job backlogs in blocks, and repair a damaged block from
-        another member. These commands act on all members, or on those that --node lists.
+        Nodes store old chat history and job backlogs in blocks, and images in files. They repair
+        damage from another member. These commands act on all members, or on those that --node lists.
 
         list       show the damage that the nodes have found so far
-        verify     read all blocks now, show the progress, and wait for the repairs
-        give-up    show what is lost with the blocks that are damaged on all members. With
-                   --accept-loss, give them up for good: their messages become gaps, and their jobs
-                   dead letters. Refused while a member that may have a copy has not answered
+        verify     read all blocks and images now, show the progress, and wait for the repairs
+        give-up    show what is damaged on all members. With --accept-loss, give up such blocks for
+                   good: their messages become gaps, and their jobs dead letters. With
+                   --accept-image-loss, delete such images. Refused while a member that may have a
+                   copy has not answered
 
         Each exits with 1 if damage remains.
 
         \(NodeClient.usage)
         """
 
+    /// What an operator can give up, by the option that does.
+    private enum Kind: String, CaseIterable {
+        case blocks = "--accept-loss"
+        case images = "--accept-image-loss"
+
+        var noun: String { self == .blocks ? "blocks" : "images" }
+        var path: String {
+            self == .blocks ? "/blocks/give-up?block=" : "/blocks/give-up-image?image="
+        }
+
+        func items(in report: BlockReport) -> [BlockReport.Item] {
+            self == .blocks ? report.blocks : report.images.listed
+        }
+    }
+
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         let action = arguments.next() ?? ""
         guard ["list", "verify", "give-up"].contains(action) else {
             throw UsageError("blocks expects list, verify or give-up")
         }
-        var acceptsLoss = false
+        var accepted: [Kind] = []
         let all = try NodeClient(&arguments) { argument, _ throws(UsageError) in
-            guard action == "give-up", argument == "--accept-loss" else { return false }
-            acceptsLoss = true
+            guard action == "give-up", let kind = Kind(rawValue: argument) else { return false }
+            accepted.append(kind)
             return true
         }
         var nodes: [NodeClient] = []
@@ -48,19 +64,26 @@ enum BlocksCommand {
             }
         }
         guard !nodes.isEmpty else { return 3 }
-        if action == "verify" { try verify(nodes) }
-        for node in nodes where acceptsLoss { try giveUp(at: node, isJSON: all.isJSON) }
+        let isVerified = try action != "verify" || verify(nodes)
+        for kind in accepted {
+            for node in nodes { try giveUp(kind, at: node, isJSON: all.isJSON) }
+        }
         let reports = try nodes.map(action == "list" ? report : settledReport)
         if all.isJSON {
             Output.line("[\(reports.map(\.json).joined(separator: ","))]")
         } else {
             reports.forEach(show)
         }
-        if action == "give-up", !acceptsLoss, reports.contains(where: { $0.unrecoverable > 0 }) {
+        for kind in Kind.allCases where action == "give-up" && !accepted.contains(kind) {
+            guard reports.flatMap(kind.items).contains(where: \.possibleHolders.isEmpty) else {
+                continue
+            }
+            let outcome = accepted.isEmpty ? "nothing was done" : "no \(kind.noun) were given up"
             Output.error(
-                "parley: nothing was done; add --accept-loss to lose what is unrecoverable")
+                "parley: \(outcome); add \(kind.rawValue) to lose the unrecoverable \(kind.noun)")
         }
-        return nodes.count == addresses.count && reports.allSatisfy { $0.damaged == 0 } ? 0 : 1
+        let isIntact = nodes.count == addresses.count && !reports.contains(where: \.hasDamage)
+        return !isIntact ? 1 : isVerified ? 0 : 3
     }
 
     private static func members(_ nodes: NodeClient) throws -> [HTTPClient] {
@@ -77,37 +100,73 @@ enum BlocksCommand {
     }
 
     private static func show(_ report: BlockReport) {
+        let images = report.images
         var lines = [
             "\(report.node): \(report.stored) blocks, \(report.damaged) damaged, "
                 + "\(report.unrecoverable) unrecoverable"
         ]
-        for block in report.blocks {
-            let holders = block.possibleHolders.joined(separator: ", ")
-            let status = holders.isEmpty ? "unrecoverable" : "\(holders) may have a copy"
-            lines.append("  \(block.contents): \(status)")
-        }
-        if case let rest = Int(report.damaged) - report.blocks.count, rest > 0 {
-            lines.append("  and \(rest) more")
+        lines += describe(report.blocks, of: report.damaged)
+        if images.stored > 0 {
+            let sharers = images.sharers.joined(separator: ", ")
+            lines.append(
+                "\(report.node): \(images.stored) images, \(images.damaged) damaged, "
+                    + "\(images.unrecoverable) unrecoverable"
+                    + (sharers.isEmpty ? "" : "; one copy, shared with \(sharers)"))
+            lines += describe(images.listed, of: images.unavailable)
         }
         for line in lines { Output.line(Output.sanitized(line)) }
     }
 
-    private static func verify(_ nodes: [NodeClient]) throws {
+    private static func describe(_ items: [BlockReport.Item], of count: Int64) -> [String] {
+        let lines = items.map { item in
+            let holders = item.possibleHolders.joined(separator: ", ")
+            let status = holders.isEmpty ? "unrecoverable" : "\(holders) may have a copy"
+            return "  \(item.contents): \(status)"
+        }
+        return lines + (count > items.count ? ["  and \(Int(count) - items.count) more"] : [])
+    }
+
+    /// Returns false if a node could not begin with its images.
+    private static func verify(_ nodes: [NodeClient]) throws -> Bool {
         for node in nodes { try post("/blocks/verify", to: node) }
-        var printAt = NodeClient.now
-        while case let busy = try nodes.map(report).filter({ $0.verified != nil }), !busy.isEmpty {
-            if printAt <= NodeClient.now {
-                let parts = busy.map { "\($0.node) \($0.verified ?? 0) of \($0.stored)" }
+        var (printAt, isComplete) = (NodeClient.now, true)
+        let startBy = NodeClient.now + nodes[0].timeout
+        var busy = nodes
+        while !busy.isEmpty {
+            var parts: [String] = []
+            busy = try busy.filter { node in
+                let current = try report(of: node)
+                if current.verified == nil, current.images.verified == 0, startBy <= NodeClient.now,
+                    try node.request("GET", "/ready").status != .ok
+                {
+                    Output.error(
+                        "parley: \(current.node) cannot verify its images until it is ready")
+                    isComplete = false
+                    return false
+                }
+                if current.isVerifying { parts.append(progress(of: current)) }
+                return current.isVerifying
+            }
+            if !parts.isEmpty, printAt <= NodeClient.now {
                 Output.error("verified: \(parts.joined(separator: ", "))")
                 printAt = NodeClient.now + .seconds(2)
             }
-            usleep(200_000)
+            if !busy.isEmpty { usleep(200_000) }
         }
+        return isComplete
     }
 
-    /// Waits until only unrecoverable blocks are left, or the repairs make no more progress.
+    private static func progress(of report: BlockReport) -> String {
+        let blocks = report.verified.map { "\($0) of \(report.stored) blocks" }
+        let images = report.images.verified.map { "\($0) of \(report.images.stored) images" }
+        return "\(report.node) " + [blocks, images].compactMap { $0 }.joined(separator: " and ")
+    }
+
+    /// Waits until only what nobody can supply is left, or the repairs make no more progress.
     private static func settledReport(of node: NodeClient) throws -> BlockReport {
-        try wait(at: node) { Int($0.damaged - $0.unrecoverable) }
+        try wait(at: node) {
+            Int($0.damaged - $0.unrecoverable + $0.images.pendingPieces)
+        }
     }
 
     /// Polls until `remaining` is zero, or has not changed for the timeout.
@@ -124,20 +183,23 @@ enum BlocksCommand {
         }
     }
 
-    /// A report has only the first blocks, so this repeats until none is left.
-    private static func giveUp(at node: NodeClient, isJSON: Bool) throws {
-        var current = try settledReport(of: node)
-        while !current.blocks.isEmpty {
-            let lost = current.blocks.filter(\.possibleHolders.isEmpty)
+    /// A report has only the first items, so this repeats until none is left.
+    private static func giveUp(_ kind: Kind, at node: NodeClient, isJSON: Bool) throws {
+        var items = kind.items(in: try settledReport(of: node))
+        while !items.isEmpty {
+            let lost = items.filter(\.possibleHolders.isEmpty)
             // If none is unrecoverable, the node's refusal says why.
-            for block in lost.isEmpty ? [current.blocks[0]] : lost {
-                try post("/blocks/give-up?block=\(block.name)", to: node)
-                let line = Output.sanitized("giving up \(block.contents)")
+            for item in lost.isEmpty ? [items[0]] : lost {
+                try post(kind.path + item.name, to: node)
+                let line = Output.sanitized("giving up \(item.contents)")
                 if isJSON { Output.error(line) } else { Output.line(line) }
             }
             let names = Set(lost.map(\.name))
-            current = try wait(at: node) { $0.blocks.count { names.contains($0.name) } }
-            if current.blocks.contains(where: { names.contains($0.name) }) { return }
+            let current = try wait(at: node) {
+                kind.items(in: $0).count { names.contains($0.name) }
+            }
+            items = kind.items(in: current)
+            if items.contains(where: { names.contains($0.name) }) { return }
         }
     }
 

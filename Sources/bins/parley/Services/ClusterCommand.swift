@@ -7,7 +7,7 @@ enum ClusterCommand {
                parley cluster create --node HOST:PORT
                parley cluster add NODE [--if-needed]
                parley cluster replace NODE [--if-needed]
-               parley cluster remove NODE [--if-needed]
+               parley cluster remove NODE [--if-needed] [--accept-loss]
                parley cluster transfer NODE
 
         status     list the voters, the learners and the nodes that ask to join
@@ -16,7 +16,10 @@ enum ClusterCommand {
         add        make a node that asks to join a member, or cancel a member's removal
         replace    let a node with a new data directory replace its earlier incarnation. Start
                    it first, then run, for example: parley cluster replace node3
-        remove     remove a member permanently; refused if the rest would have no quorum
+        remove     remove a member permanently. It stops voting at once, and leaves when the others
+                   have verified their data and have fetched what they need from it. Refused if the
+                   rest would have no quorum, or if it is down and may have the only good copy of
+                   some data. With --accept-loss, it leaves without regard to data
         transfer   transfer leadership to NODE
 
         NODE is a member's name, such as node3 or node3.2, or that of its pod, such as parley-3.
@@ -32,19 +35,23 @@ enum ClusterCommand {
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         let action = arguments.next() ?? ""
         var name: String?
-        var ifNeeded = false
+        var (ifNeeded, acceptsLoss) = (false, false)
         let nodes = try NodeClient(&arguments) { argument, _ throws(UsageError) in
             if argument == "--if-needed" { ifNeeded = true }
+            if argument == "--accept-loss", action == "remove" {
+                acceptsLoss = true
+                return true
+            }
             guard !argument.hasPrefix("--") else { return argument == "--if-needed" }
             guard name == nil else { throw UsageError("'\(argument)' is an unexpected argument") }
             name = Int(argument) == nil ? argument : "node\(argument)"
             return true
         }
-        return try perform(action, name, ifNeeded: ifNeeded, nodes)
+        return try perform(action, name, ifNeeded: ifNeeded, acceptsLoss: acceptsLoss, nodes)
     }
 
     private static func perform(
-        _ action: String, _ name: String?, ifNeeded: Bool, _ nodes: NodeClient
+        _ action: String, _ name: String?, ifNeeded: Bool, acceptsLoss: Bool, _ nodes: NodeClient
     ) throws -> Int32 {
         if action == "status", name == nil { return try status(nodes) }
         if action == "create", name == nil { return try create(nodes) }
@@ -69,14 +76,18 @@ enum ClusterCommand {
         case "replace": return try replace(node, ifNeeded: ifNeeded, membership, nodes)
         case "remove":
             // Otherwise a repeated `remove node3` must not remove the node's replacement.
-            let leavers =
+            var leavers =
                 ifNeeded || pod != nil
                 ? membership.incarnations(of: node) : membership.all.filter { $0 == node }
+            // The loss of a replaced disk must not cost its successor.
+            if acceptsLoss, leavers.contains(where: membership.retiring.contains) {
+                leavers.removeAll { !membership.retiring.contains($0) }
+            }
             for leaver in leavers {
-                let others = try addingOtherMembers(nodes, besides: leaver, membership)
-                let code = try requestChange(others, "DELETE", leaver) {
-                    !($0.members + $0.learners).contains(leaver)
-                }
+                let code = try remove(
+                    leaver,
+                    acceptsLoss: acceptsLoss && !membership.isHealthySuccessor(leaver, of: node),
+                    membership, nodes)
                 guard code == 0 else { return code }
             }
             guard leavers.isEmpty else { return 0 }
@@ -86,6 +97,18 @@ enum ClusterCommand {
         default:
             let leader = membership.resolve(node)
             return try requestChange(nodes, "POST", leader, path: "/lead") { $0.leader == leader }
+        }
+    }
+
+    private static func remove(
+        _ leaver: String, acceptsLoss: Bool, _ membership: MembershipView, _ nodes: NodeClient
+    ) throws -> Int32 {
+        let others = try addingOtherMembers(nodes, besides: leaver, membership)
+        // An older node would refuse the parameter, and never waits for data anyway.
+        let isKnown = membership.clusterVersion.supports(.retirement)
+        let query = acceptsLoss && isKnown ? "?accept_loss=true" : ""
+        return try requestChange(others, "DELETE", leaver, path: query) {
+            !($0.members + $0.learners).contains(leaver)
         }
     }
 
@@ -125,7 +148,9 @@ enum ClusterCommand {
         let number = String(name.prefix { $0 != "." })
         /// The node's newest incarnation, even if it is already a learner.
         func newest(_ current: MembershipView) -> String? {
-            current.incarnations(of: number).compactMap(NodeID.init(name:)).max()?.description
+            current.incarnations(of: number).filter { !current.retiring.contains($0) }.compactMap(
+                NodeID.init(name:)
+            ).max()?.description
         }
         func voter(_ current: MembershipView) -> String? {
             current.incarnations(of: number).first(where: current.members.contains)
@@ -139,11 +164,24 @@ enum ClusterCommand {
         }
         // An earlier incarnation that was lost as a learner would block every change.
         for lost in membership.incarnations(of: number)
-        where lost != new && membership.learners.contains(lost) {
+        where lost != new && membership.joining.contains(lost) {
             let code = try requestChange(nodes, "DELETE", lost) { !$0.learners.contains(lost) }
             guard code == 0 else { return code }
         }
-        return try add(new, replacing: voter(membership), nodes)
+        let code = try add(new, replacing: voter(membership), nodes)
+        try reportRetiring(number, nodes)
+        return code
+    }
+
+    /// A replaced member stays if it may have the only good copy of some data.
+    private static func reportRetiring(_ number: String, _ nodes: NodeClient) throws {
+        guard let current = try MembershipView(nodes) else { return }
+        for old in current.incarnations(of: number) where current.retiring.contains(old) {
+            Output.error(
+                "parley: warning: \(old) no longer votes, but data may depend on its disk; see parley "
+                    + "blocks list. If that disk is lost, run: parley cluster remove \(old) --accept-loss"
+            )
+        }
     }
 
     /// Polls until `isReady` holds: a node with an empty disk asks to join a few seconds after it
@@ -314,29 +352,48 @@ enum ClusterCommand {
             usleep(200_000)
         } while NodeClient.now < deadline
         guard response.status == .accepted else { return response.reportFailure() }
-        var lastShown: MembershipView?
-        var stallDeadline = NodeClient.now + .seconds(60)
-        // A learner may take long to catch up. The change continues even if this command exits.
+        return try waitForChange(nodes, until: isDone)
+    }
+
+    /// A learner may take long to catch up, and the others to verify their data. The change continues
+    /// even if this command exits.
+    private static func waitForChange(_ nodes: NodeClient, until isDone: (MembershipView) -> Bool)
+        throws -> Int32
+    {
+        var (last, shown) = (MembershipView?.none, MembershipView?.none)
+        var (stallDeadline, printAt) = (NodeClient.now + .seconds(60), NodeClient.now)
         while NodeClient.now < stallDeadline {
-            if let current = try MembershipView(nodes),
-                current.summary != lastShown?.summary || current.blocksSent != lastShown?.blocksSent
-            {
-                if current.summary != lastShown?.summary { Output.line(current.summary) }
-                stallDeadline = NodeClient.now + .seconds(60)
-                lastShown = current
+            if let current = try MembershipView(nodes) {
+                if current.summary != last?.summary || current.blocksSent != last?.blocksSent {
+                    stallDeadline = NodeClient.now + .seconds(60)
+                }
+                last = current
+                // The counts of a verification change all the time.
+                let isCounting =
+                    !current.retiring.isEmpty && current.retiring == shown?.retiring
+                    && !isDone(current)
+                if current.summary != shown?.summary, !isCounting || printAt <= NodeClient.now {
+                    Output.line(current.summary)
+                    (shown, printAt) = (current, NodeClient.now + .seconds(2))
+                }
+                if isDone(current) { return 0 }
             }
-            if let lastShown, isDone(lastShown) { return 0 }
             usleep(100_000)
         }
         Output.error("parley: no progress for a minute; the change continues in the background")
-        guard let lastShown else { return 3 }
-        for learner in lastShown.learners where !lastShown.reachable.contains(learner) {
+        guard let last else { return 3 }
+        for learner in last.joining where !last.reachable.contains(learner) {
             Output.error(
                 "parley: all changes wait until \(learner) has caught up, but it is unreachable. If it is permanently "
                     + "lost, run: parley cluster remove \(learner)")
         }
-        for leaver in lastShown.leavers {
+        for leaver in last.leavers {
             Output.error("parley: to keep \(leaver) as a member, run: parley cluster add \(leaver)")
+        }
+        for leaver in last.retiring {
+            Output.error(
+                "parley: to remove \(leaver) although data may depend on it, run: parley cluster "
+                    + "remove \(leaver) --accept-loss")
         }
         return 3
     }

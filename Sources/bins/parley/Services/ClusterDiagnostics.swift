@@ -23,6 +23,8 @@ struct ClusterDiagnostics {
     let report: DoctorCommand.Report
     private var nodes: [Node] = []
     private var timeZones = TimeZoneCheck()
+    /// By node.
+    private var damagedImages: [String: Int64] = [:]
     /// The count and total duration of each node's log syncs since it started.
     private var disks: [(name: String, server: HTTPClient, count: Int64, seconds: Double)] = []
 
@@ -73,13 +75,16 @@ struct ClusterDiagnostics {
             of: server, expiry: reader.int64("certificate_expiry_timestamp_seconds") ?? 0)
         // All nodes have the same sources.
         if node.report.role == "leader" { report.warnAboutSources(reader) }
-        guard let damaged = reader.int64("damaged_blocks"), damaged > 0 else { return }
+        let damaged = (reader.int64("damaged_blocks") ?? 0) + (reader.int64("damaged_images") ?? 0)
+        guard damaged > 0 else { return }
         do {
-            try BlockReport(server.requestWithToken("GET", "/blocks", within: .seconds(5)))
-                .diagnose(into: report)
+            let found = try BlockReport(
+                server.requestWithToken("GET", "/blocks", within: .seconds(5)))
+            found.diagnose(into: report)
+            damagedImages[node.name] = found.images.damaged
         } catch {
             report.warn(
-                "damaged blocks at \(node.name): \(damaged)",
+                "damaged blocks and images at \(node.name): \(damaged)",
                 "It did not say which ones. Try again.")
         }
     }
@@ -269,11 +274,19 @@ struct ClusterDiagnostics {
         } else {
             report.ok("all \(members.count) members are up")
         }
-        for (name, count) in mostRecent.report.missingImages {
+        // Damaged images have findings of their own.
+        for (name, count) in mostRecent.report.missingImages where count > damagedImages[name] ?? 0
+        {
             report.warn(
-                "images missing at \(name): \(count)",
-                "It is fetching them from its peers. Do not replace another disk until it has them."
+                "images missing at \(name): \(count - (damagedImages[name] ?? 0))",
+                "It asks its peers for them while it runs. Do not replace another disk until it has them."
             )
+        }
+        for name in mostRecent.report.names("retiring") {
+            report.warn(
+                "\(name) is being removed, and data may still depend on it",
+                "Keep its disk until this succeeds: "
+                    + report.command("parley cluster remove \(name)"))
         }
         for name in mostRecent.report.names("newcomers") {
             report.warn(

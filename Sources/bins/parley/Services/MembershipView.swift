@@ -4,7 +4,10 @@ import Glibc
 /// nothing yet.
 struct MembershipView {
     let members: [String]
+    /// They include those that are `retiring`.
     let learners: [String]
+    /// The removed members that stay while data may depend on them.
+    let retiring: [String]
     let newcomers: [String]
     /// The members that are marked for removal.
     let leavers: [String]
@@ -20,6 +23,7 @@ struct MembershipView {
     let reachable: [String]
     /// False if only newcomers responded.
     let isKnown: Bool
+    let clusterVersion: UInt32
 
     init?(_ nodes: NodeClient) throws {
         let deadline = NodeClient.now + nodes.timeout
@@ -51,14 +55,19 @@ struct MembershipView {
         reachable = report.names("connected") + [report.name ?? ""]
         members = report.names("members")
         learners = report.names("learners")
+        retiring = report.names("retiring")
         // Some members may not know of a newcomer yet.
         newcomers = Set(reports.flatMap { $0.names("newcomers") }).sorted()
         leavers = report.names("leavers")
         blocker = reports.lazy.compactMap { $0.text("change_waits") }.first
         leader = report.leader ?? ""
+        clusterVersion = UInt32(clamping: report.number("cluster_version") ?? 0)
         missingImages = report.missingImages
         blocksSent = reports.reduce(0) { $0 + ($1.number("blocks_sent") ?? 0) }
     }
+
+    /// The learners that catch up in order to vote.
+    var joining: [String] { learners.filter { !retiring.contains($0) } }
 
     var all: [String] {
         members + learners + newcomers.filter { !(members + learners).contains($0) }
@@ -80,6 +89,11 @@ struct MembershipView {
         reachable.contains(name) && members.contains(name)
     }
 
+    /// True for node3.2, if it runs and votes, and the operator has named only node3.
+    func isHealthySuccessor(_ member: String, of name: String) -> Bool {
+        member != name && isReachableMember(member)
+    }
+
     /// True if the member is reachable and still fetching images.
     func lacksImages(_ name: String) -> Bool {
         isReachableMember(name) && missingImages.contains { $0.name == name }
@@ -87,7 +101,8 @@ struct MembershipView {
 
     var summary: String {
         var parts = ["\(members.joined(separator: ", ")) vote"]
-        if !learners.isEmpty { parts.append("\(learners.joined(separator: ", ")) learns") }
+        if !joining.isEmpty { parts.append("\(joining.joined(separator: ", ")) learns") }
+        if !retiring.isEmpty { parts.append("\(retiring.joined(separator: ", ")) retires") }
         if !newcomers.isEmpty {
             parts.append("\(newcomers.joined(separator: ", ")) asks to join")
         }

@@ -226,7 +226,7 @@ struct Route: Sendable {
             headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "member.remove": Route(
             method: "DELETE", path: "/members/{node}",
-            query: [],
+            query: ["accept_loss"],
             headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "member.lead": Route(
             method: "POST", path: "/members/{node}/lead",
@@ -395,6 +395,10 @@ struct Route: Sendable {
         "block.give_up": Route(
             method: "POST", path: "/blocks/give-up",
             query: ["block"],
+            headers: [], takesKey: false, isShareable: false),
+        "block.give_up_image": Route(
+            method: "POST", path: "/blocks/give-up-image",
+            query: ["image"],
             headers: [], takesKey: false, isShareable: false),
         "node.metrics": Route(
             method: "GET", path: "/metrics",

@@ -1,0 +1,210 @@
+import Glibc
+
+/// The directory with a node's image files. One thread uses it.
+///
+/// ```
+/// .3f2a.image         the file that the node reads and writes
+/// 3f2a_cat.png        a human-readable hard link, added once the image is complete
+/// ```
+///
+/// The naming lets the node recognize its files, so it never touches others in the same directory.
+/// No file stays open after a `sync`, because that would hide its deletion.
+final class ImageDirectory {
+    private let path: String
+    private var descriptor: Int32
+    /// Nil if no other node can be using the directory.
+    private let markers: SharerMarkers?
+    /// The images that have files, each with the name of its human-readable link if it has one.
+    private var names: [String: String?] = [:]
+    /// Readable names that are not links to an internal file, by the ID with which they begin. A copy
+    /// of the directory may have left out the hidden files.
+    private var separateFiles: [String: String] = [:]
+    /// The files with writes that are not synced yet.
+    private var unsynced: [(id: String, descriptor: Int32)] = []
+    private var hasNewNames = false
+    private let writer = DirectWriter()
+
+    /// Many small images would otherwise leave no inode for the next log segment.
+    private static let reservedInodes = 256
+    private static let maxUnsyncedFiles = 16
+
+    /// Opens the directory, creating it if necessary.
+    ///
+    /// - Parameter user: This node, if others may share the directory.
+    init(path: String, user: DirectorySharer?) throws(StartError) {
+        descriptor = Self.open(path)
+        guard descriptor >= 0, access(path, R_OK | W_OK | X_OK) == 0 else {
+            let reason = errnoMessage(errno)
+            if descriptor >= 0 { Glibc.close(descriptor) }
+            throw StartError("the image directory \(path) cannot be used: \(reason) (SHARED_DIR)")
+        }
+        self.path = path
+        markers = user.map { SharerMarkers(in: path, own: $0) }
+    }
+
+    private static func open(_ path: String) -> Int32 {
+        // Errors are ignored: opening the directory reports them.
+        try? FileExecutor.makeDirectories(path)
+        return Glibc.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    }
+
+    func close() { Glibc.close(descriptor) }
+
+    /// A write is durable only after the next `sync`. If it fails, `errno` says why.
+    func perform(_ step: ImageFileStep) -> ImageFileResult {
+        switch step {
+        case .write(let id, let offset, let bytes):
+            return write(bytes, to: id, at: Int(offset)) ? .done : .failed
+        case .read(let id, let offset, let count):
+            let other = separateFiles[id] ?? names[id] ?? nil
+            let bytes =
+                read(file(of: id), offset, count)
+                ?? other.flatMap { read("\(path)/\($0)", offset, count) }
+            return bytes.map { .bytes($0, hash: sha256($0)) } ?? .failed
+        case .hash(let id, let offset, let count):
+            return read(file(of: id), offset, count).map { .bytes([], hash: sha256($0)) } ?? .failed
+        case .probe(let id, let length):
+            let isPresent = status(of: file(of: id)).map { $0.st_size >= length } ?? false
+            let hasLostName = (names[id] ?? nil).map { status(of: "\(path)/\($0)") == nil } ?? false
+            return .probed(
+                isPresent: isPresent, hasLostName: hasLostName, sharers: markers?.others() ?? [])
+        case .assignName(let id, let name): return assignName(id, name) ? .done : .failed
+        case .remove(let id):
+            if let index = unsynced.firstIndex(where: { $0.id == id }) {
+                Glibc.close(unsynced.remove(at: index).descriptor)
+            }
+            let others = [
+                names.removeValue(forKey: id) ?? nil, separateFiles.removeValue(forKey: id),
+            ]
+            for case let name? in others { unlink("\(path)/\(name)") }
+            unlink(file(of: id))
+            return .done
+        case .list:
+            guard findFiles() else { return .failed }
+            let unnamed = names.filter { $0.value == nil }
+            return .names(names.keys.sorted(), unnamed: unnamed.keys.sorted())
+        }
+    }
+
+    private func file(of id: String) -> String { "\(path)/\(ImageName.internalName(of: id))" }
+
+    private func status(of path: String) -> stat? {
+        var status = stat()
+        return stat(path, &status) == 0 ? status : nil
+    }
+
+    private func read(_ path: String, _ offset: UInt64, _ count: UInt64) -> [UInt8]? {
+        let file = Glibc.open(path, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { return nil }
+        defer { Glibc.close(file) }
+        return readAll(Int(count), from: file, at: Int(offset))
+    }
+
+    // MARK: Writing
+
+    private func write(_ bytes: [UInt8], to id: String, at offset: Int) -> Bool {
+        let size = status(of: file(of: id))?.st_size
+        // A repair in place takes no space.
+        guard size ?? 0 >= offset + bytes.count || hasFreeSpace else { return false }
+        var file = unsynced.first { $0.id == id }?.descriptor ?? -1
+        if file < 0 {
+            file = Glibc.open(self.file(of: id), O_RDWR | O_CREAT | O_CLOEXEC, 0o640)
+            guard file >= 0 else { return false }
+            unsynced.append((id, file))
+        }
+        if size == nil || names[id] == nil { hasNewNames = true }
+        if names[id] == nil { names[id] = .some(nil) }
+        return bytes.withUnsafeBytes { writer.write($0, to: file, at: offset) }
+    }
+
+    /// Images must leave space for the log, which may be on the same disk. Admission control does not
+    /// cover the copies that a node fetches.
+    private var hasFreeSpace: Bool {
+        var disk = statvfs()
+        guard fstatvfs(descriptor, &disk) == 0 else { return true }
+        let margin = DiskUsage.imageMargin(capacity: Int(clamping: disk.f_blocks * disk.f_frsize))
+        let lacksInodes = disk.f_favail < min(Self.reservedInodes, Int(clamping: disk.f_files / 4))
+        guard disk.f_bavail * disk.f_frsize < margin || lacksInodes else { return true }
+        errno = ENOSPC
+        return false
+    }
+
+    var isSyncDue: Bool { unsynced.count >= Self.maxUnsyncedFiles }
+
+    /// Returns the images whose writes may not be durable, and why.
+    func sync() -> (failed: [String], error: Int32?) {
+        var (failed, error) = ([String](), Int32?.none)
+        let files = exchange(&unsynced, with: [])
+        for (id, file) in files {
+            if fdatasync(file) != 0 { (failed, error) = (failed + [id], errno) }
+            Glibc.close(file)
+        }
+        // A readable name alone is not worth a sync: it is assigned again if it gets lost.
+        guard hasNewNames, !files.isEmpty else { return (failed, error) }
+        guard fsync(descriptor) == 0 else { return (files.map(\.id), errno) }
+        hasNewNames = false
+        return (failed, error)
+    }
+
+    // MARK: Names
+
+    /// Hard-links a complete image under a human-readable name, with an extension that matches its
+    /// content. On a file system without hard links the image gets no such name.
+    private func assignName(_ id: String, _ name: String) -> Bool {
+        let internalPath = file(of: id)
+        guard let own = status(of: internalPath) else { return false }
+        // Another node that shares the directory may have created the link.
+        func isLinked(_ name: String) -> Bool {
+            let other = status(of: "\(path)/\(name)")
+            return other?.st_ino == own.st_ino && other?.st_dev == own.st_dev
+        }
+        if let existing = names[id] ?? nil, isLinked(existing) { return true }
+        let start = read(internalPath, 0, UInt64(min(12, own.st_size))) ?? []
+        let new = ImageName.file(of: id, name, startingWith: start)
+        if link(internalPath, "\(path)/\(new)") != 0, !isLinked(new) {
+            // Copying the directory, or deleting the internal name, has left a separate file.
+            let part = "\(internalPath).part"
+            var other = stat()
+            guard lstat("\(path)/\(new)", &other) == 0, other.st_mode & S_IFMT == S_IFREG,
+                other.st_size == own.st_size, link(internalPath, part) == 0,
+                rename(part, "\(path)/\(new)") == 0
+            else { return false }
+        }
+        (names[id], separateFiles[id]) = (new, nil)
+        return true
+    }
+
+    /// Finds the node's image files and their human-readable links. The directory itself may have
+    /// been deleted or replaced.
+    @discardableResult
+    func findFiles() -> Bool {
+        let reopened = Self.open(path)
+        guard reopened >= 0 else { return false }
+        Glibc.close(exchange(&descriptor, with: reopened))
+        guard let entries = listDirectory(path) else { return false }
+        var idsByInode: [UInt: String] = [:]
+        var others: [(UInt, String)] = []
+        (names, separateFiles) = ([:], [:])
+        for (file, name) in entries {
+            if let id = ImageName.id(of: name) {
+                idsByInode[file] = id
+                names[id] = .some(nil)
+            } else {
+                others.append((file, name))
+            }
+        }
+        // The name must match as well: on some file systems all files have the same inode number.
+        for (file, name) in others {
+            guard let end = name.firstIndex(of: "_") else { continue }
+            let id = String(name[..<end])
+            if idsByInode[file] == id {
+                names[id] = name
+            } else if names[id] == nil {
+                separateFiles[id] = name
+            }
+        }
+        // A process that was killed may have left files whose names are not durable.
+        hasNewNames = true
+        return true
+    }
+}

@@ -1,0 +1,129 @@
+import Glibc
+
+/// Performs the steps on an `ImageDirectory` in order, on a dedicated thread.
+///
+/// The steps that are queued together share their syncs. The log has a separate thread and separate
+/// files.
+final class ImageStore: @unchecked Sendable {
+    // `steps`, `results`, `failure` and `isStopping` are guarded by the monitor; the thread owns
+    // the rest.
+
+    private let monitor = Monitor()
+    private var thread = pthread_t()
+    private var steps: [(UInt64, ImageFileStep)] = []
+    private var results: [(UInt64, ImageFileResult)] = []
+    /// The image bytes in `results`. Guarded by the monitor.
+    private var resultBytes = 0
+    /// At this limit the thread waits for the loop, because the disk may be faster than the
+    /// clients.
+    private static let maximumResultBytes = 8 << 20
+    /// The `errno` of a failed write, until the loop's thread has reported it.
+    private var failure: Int32?
+    private var isStopping = false
+    private let loop: Loop
+    private var waker: Waker!
+    private let directory: ImageDirectory
+    /// The results that follow a write which is not synced yet. Those of writes name their image.
+    private var held: [(number: UInt64, result: ImageFileResult, written: String?)] = []
+    /// The images are on the same file system as the data directory.
+    let sharesDataDisk: Bool
+
+    /// Opens the directory, creating it if necessary. The closures are called on the loop's thread.
+    init(
+        loop: Loop, path: String, dataPath: String, user: DirectorySharer,
+        onFailure: @escaping (String) -> Void,
+        onResult: @escaping (UInt64, ImageFileResult) -> Void
+    ) throws(StartError) {
+        directory = try ImageDirectory(path: path, user: path == dataPath + "/images" ? nil : user)
+        var (own, data) = (stat(), stat())
+        sharesDataDisk =
+            stat(path, &own) == 0 && stat(dataPath, &data) == 0 && own.st_dev == data.st_dev
+        self.loop = loop
+        waker = loop.addWaker { [unowned self] in
+            let (done, failure) = monitor.locked {
+                if exchange(&resultBytes, with: 0) >= Self.maximumResultBytes { monitor.signal() }
+                return (exchange(&results, with: []), self.failure.take())
+            }
+            if let failure { onFailure(errnoMessage(failure)) }
+            for (number, result) in done { onResult(number, result) }
+        }
+        thread = startThread("images") { self.run() }
+    }
+
+    /// Queues a step for the thread.
+    func perform(_ number: UInt64, _ step: ImageFileStep) {
+        monitor.locked { steps.append((number, step)) }
+        monitor.signal()
+    }
+
+    /// Lets the thread finish its queue, then joins it.
+    func stop() {
+        monitor.locked { isStopping = true }
+        monitor.signal()
+        pthread_join(thread, nil)
+        loop.retireWaker()
+    }
+
+    /// True if the directory contains a node's image files.
+    static func hasImages(in path: String) -> Bool {
+        (listDirectory(path) ?? []).contains { ImageName.id(of: $0.name) != nil }
+    }
+
+    // MARK: On the thread
+
+    private func run() {
+        directory.findFiles()
+        while let steps = next() {
+            for (number, step) in steps { performNow(number, step) }
+            sync()
+        }
+        directory.close()
+    }
+
+    /// Waits for steps and returns all that are queued; `nil` when the thread should exit.
+    private func next() -> [(UInt64, ImageFileStep)]? {
+        monitor.locked {
+            while steps.isEmpty {
+                if isStopping { return nil }
+                monitor.wait()
+            }
+            return exchange(&steps, with: [])
+        }
+    }
+
+    private func performNow(_ number: UInt64, _ step: ImageFileStep) {
+        let result = directory.perform(step)
+        var written: String?
+        if case .write(let id, _, _) = step {
+            if result == .done { written = id } else { record(errno) }
+        }
+        guard written != nil || !held.isEmpty else { return report([(number, result)]) }
+        held.append((number, result, written))
+        // A client or a member waits for these bytes.
+        let hasBytes = if case .bytes(let bytes, _) = result { !bytes.isEmpty } else { false }
+        if hasBytes || directory.isSyncDue { sync() }
+    }
+
+    private func sync() {
+        let (failed, error) = directory.sync()
+        if let error { record(error) }
+        guard !held.isEmpty else { return }
+        report(
+            exchange(&held, with: []).map {
+                ($0.number, $0.written.map(failed.contains) == true ? .failed : $0.result)
+            })
+    }
+
+    private func record(_ error: Int32) { monitor.locked { failure = error } }
+
+    private func report(_ done: [(UInt64, ImageFileResult)]) {
+        monitor.locked {
+            results += done
+            for case (_, .bytes(let bytes, _)) in done { resultBytes += bytes.count }
+        }
+        waker.wake()
+        monitor.locked {
+            while resultBytes >= Self.maximumResultBytes, !isStopping { monitor.wait() }
+        }
+    }
+}

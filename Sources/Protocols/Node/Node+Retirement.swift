@@ -1,0 +1,91 @@
+/// Keeps a member until no data depends on it. See `Retirements`.
+extension Node {
+    /// Called periodically: verifies this node's copies, and tells the leader how far that is.
+    mutating func continueRetirements() {
+        guard !core.state.learners.isEmpty || !core.maintenance.retirements.leavers.isEmpty else {
+            return
+        }
+        let (own, leavers) = (core.configuration.id, retiringMembers)
+        if leavers.contains(own), !core.maintenance.retirements.leavers.contains(own) {
+            core.emit(.note(.retiring))
+            for connection in core.clients.connections { drop(connection, .serviceRestart) }
+        }
+        core.maintenance.retirements.update(leavers: leavers)
+        guard !leavers.isEmpty, core.raft.isVoter, core.session != nil,
+            !core.storage.condition.isIncomplete
+        else { return }
+        if verifiedCount == nil,
+            core.maintenance.retirements.beginVerification(
+                wasExhaustive: core.storage.scrub.isExhaustive)
+        {
+            core.stepStorage(.verifyBlocks)
+            core.withContext { agents.images.verify(&$0) }
+        }
+        if core.maintenance.retirements.isVerified { core.stepStorage(.saveRepairs) }
+        for leaver in leavers { sendReport(on: leaver) }
+    }
+
+    /// Nil unless blocks or images are being verified.
+    private var verifiedCount: Int? {
+        let (blocks, pieces) = (core.storage.scrub.verifiedCount, agents.images.scrub.verifiedCount)
+        return blocks == nil && pieces == nil ? nil : (blocks ?? 0) + (pieces ?? 0)
+    }
+
+    private mutating func sendReport(on leaver: NodeID) {
+        guard let leader = core.raft.leader else { return }
+        let awaited =
+            core.storage.blockCount(awaitedFrom: leaver)
+            + core.withContext { agents.images.pieceCount(awaitedFrom: leaver, $0) }
+        let isVerified = core.maintenance.retirements.isVerified
+        let report = RetirementReport(
+            leaver: leaver, verifiedCount: isVerified ? nil : UInt64(verifiedCount ?? 0),
+            awaitedCount: UInt64(awaited))
+        if leader == core.configuration.id {
+            core.maintenance.retirements.record(report, from: leader)
+        } else if core.peering.accepts(leader) {
+            core.emit(.send(leader, .retirementReport(report)))
+        }
+    }
+
+    /// See `MembershipView.lastHolders`.
+    mutating func findLastHolders() -> [NodeID] {
+        let rows = core.desiredMembers?.rows.filter { $0.desiredState == .leaves } ?? []
+        // A demoted member may stay for long, and the voters' reports cover all images.
+        return rows.filter { !data(dependingOn: $0.id, searchesLog: !$0.isDemoted).isEmpty }
+            .map(\.id)
+    }
+
+    /// A replacement is never refused: the old member retires instead, if data depends on it.
+    mutating func refusal(ofRemoval info: RequestInfo) -> Rejection? {
+        for message in info.messages where message.service == Members.number {
+            guard let leaver = message.removedMember else { continue }
+            if !data(dependingOn: leaver).isEmpty { return .limit(.lastCopy) }
+        }
+        return nil
+    }
+
+    /// What this node knows to have no good copy, unless this absent member has one.
+    package func data(dependingOn absent: NodeID, searchesLog: Bool = true) -> DependentData {
+        guard state.effectiveVersion.supports(.retirement), state.incarnation(of: absent) != nil,
+            absent != configuration.id, !core.peering.accepts(absent)
+        else { return DependentData() }
+        return DependentData(
+            blocks: core.storage.blocks(dependingOn: absent, state),
+            images: agents.images.images(
+                dependingOn: absent, searchesLog: searchesLog, AgentContext(core)))
+    }
+}
+
+package struct DependentData: Equatable, Sendable {
+    package var blocks: [BlockName] = []
+    package var images: [String] = []
+
+    package var isEmpty: Bool { blocks.isEmpty && images.isEmpty }
+}
+
+extension ServiceMessage {
+    /// The member that this command removes without accepting a loss.
+    package var removedMember: NodeID? {
+        command(to: Members.self) == .remove ? NodeID(name: key) : nil
+    }
+}

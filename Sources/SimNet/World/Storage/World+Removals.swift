@@ -1,0 +1,109 @@
+/// When faults have destroyed copies, and since when members have been leaving.
+struct RemovalHistory: Sendable {
+    /// When a leader first made each member a learner again.
+    fileprivate var demotedAt = SortedMap<NodeID, Int64>()
+    fileprivate var imageDamagedAt = SortedMap<TextKey, Int64>()
+    fileprivate var packsDamagedAt = Int64.min
+    fileprivate var diskLostAt = Int64.min
+    /// The blocks whose last good copies have left with a member, through no fault of the cluster.
+    fileprivate(set) var lostBlocks: [BlockName] = []
+
+    mutating func recordDamage(to image: TextKey, at now: Int64) { imageDamagedAt[image] = now }
+    mutating func recordPackDamage(at now: Int64) { packsDamagedAt = now }
+    mutating func recordLostDisk(at now: Int64) { diskLostAt = now }
+}
+
+// A member leaves only when no data depends on it.
+extension World {
+    /// Judges the memberships that a leader appends.
+    mutating func checkRemovals(in entries: [Entry], _ host: Int) {
+        guard nodes[host].raft.role == .leader else { return }
+        for entry in entries where entry.kind == .membership && entry.term == nodes[host].raft.term
+        {
+            guard let next = try? MembershipPayload(decoding: entry.payload) else { continue }
+            let staying = (next.members + next.learners).map(\.id)
+            for id in next.learners.map(\.id)
+            where nodes[host].members.contains(id) && !removals.demotedAt.contains(id) {
+                removals.demotedAt[id] = now
+            }
+            let members = memberHosts(of: host)
+            let remaining = members.filter { staying.contains(hosts[$0].id) }
+            for leaver in members where !remaining.contains(leaver) {
+                checkRemoval(of: leaver, remaining: remaining, leader: host)
+            }
+        }
+    }
+
+    /// Data may leave with a member if the operator has accepted that, if a fault has struck after
+    /// the others began to verify, or if the member was down and the leader knew of no such data.
+    private mutating func checkRemoval(of leaver: Int, remaining: [Int], leader: Int) {
+        let (id, node) = (hosts[leaver].id, nodes[leader])
+        let blocks = lastBlocks(at: leaver, remaining: remaining)
+        removals.lostBlocks += blocks
+        guard node.state.effectiveVersion.supports(.retirement),
+            node.core.desiredMembers?[id]?.acceptsLoss != true
+        else { return }
+        let demotedAt = removals.demotedAt[id]
+        let mustVerify = demotedAt != nil || node.connectedMembers.contains(id)
+        let since = demotedAt ?? .max
+        guard removals.diskLostAt < since else { return }
+        let knownBlocks = node.core.damagedBlocks(limit: 100).filter { $0.possibleHolders == [id] }
+        for name in blocks
+        where mustVerify ? removals.packsDamagedAt < since : knownBlocks.map(\.name).contains(name)
+        {
+            fail(
+                MembershipChecker.name, "\(id) leaves with the last good copy of the block \(name)")
+        }
+        let knownImages = node.imageReport(limit: 100).items.filter { $0.possibleHolders == [id] }
+        let voters = remaining.filter { node.members.contains(hosts[$0].id) }
+        for (key, image) in images(atRiskWith: leaver) {
+            let isLast =
+                !isIntact(image, key.text, on: remaining)
+                && isIntact(image, key.text, on: remaining + [leaver])
+            let isVerified = mustVerify && removals.imageDamagedAt[key] ?? .min < since
+            if isLast, isVerified || knownImages.map(\.id).contains(key.text) && !mustVerify {
+                fail(
+                    MembershipChecker.name,
+                    "\(id) leaves with the last good copy of the image \(key.text)")
+            }
+            let copies = voters.count { isIntact(image, key.text, on: [$0]) }
+            if isVerified, removals.imageDamagedAt.contains(key), copies <= voters.count / 2,
+                isIntact(image, key.text, on: [leaver])
+            {
+                fail(
+                    MembershipChecker.name,
+                    "\(id) leaves before a majority has repaired \(key.text)")
+            }
+        }
+    }
+
+    /// The names under which the remaining hosts store the blocks that only the leaver can read.
+    private mutating func lastBlocks(at leaver: Int, remaining: [Int]) -> [BlockName] {
+        guard let first = remaining.first, !hosts[first].packs.struck.isEmpty else { return [] }
+        for host in remaining + [leaver] { updatePackDamage(host) }
+        return nodes[first].state.storedBlocks.flatMap { place -> [BlockName] in
+            let unreadable = remaining.compactMap { host -> BlockName? in
+                guard let own = nodes[host].state.storedBlock(at: place),
+                    nodes[host].state.isEvicted(own),
+                    hosts[host].packs.unreadable.contains(own.name)
+                else { return nil }
+                return own.name
+            }
+            return unreadable.count == remaining.count && hasGoodCopy(of: place.name, leaver)
+                ? unreadable : []
+        }
+    }
+
+    /// A leaver whose disk has failed a read may have said that it has no copy.
+    private func images(atRiskWith leaver: Int) -> [(key: TextKey, value: Image)] {
+        let newest = nodes.indices.max {
+            nodes[$0].state.applied.index < nodes[$1].state.applied.index
+        }
+        guard !imageChecks.clients.isEmpty, let newest else { return [] }
+        let images = nodes[newest].state.images
+        return images.table.values.filter { key, _ in
+            isSimulatedImage(key.text) && images[key.text] != nil
+                && !hosts[leaver].images.misread.contains(key.text)
+        }
+    }
+}
