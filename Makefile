@@ -99,7 +99,7 @@ load-test: ### load every HTTP route of the local nodes with locust
 bench-peers: ### compare Parley with NATS, Redis, RabbitMQ, etcd and others: ROUNDS=5, PART=servers,tmpfs,library,lean,celery,memory; OTHER_NODE=file adds another build
 	@scripts/benchmarks/bench-peers
 
-bench-node: ### measure Parley alone: PART=threads, growth, history, storage, packs, sources, export, inbox or builds
+bench-node: ### measure Parley alone: PART=threads, growth, history, storage, copies, packs, sources, export, inbox or builds
 	@scripts/benchmarks/bench-node
 
 bench-instructions: ### count instructions and allocations per request: LOADS=chat,queue, ACCESS=open, KEEP=dir, TABLE=check or write
