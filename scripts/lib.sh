@@ -123,6 +123,27 @@ use_requirements() {
 # use_tools [PACKAGE...]: the same with all Python tools.
 use_tools() { use_requirements Tests/Python/requirements.txt "$@"; }
 
+# Puts promtool into .tools, unless it is on the PATH. Installing its package would start Prometheus on
+# port 9090, which nodes use, so the package is only unpacked.
+use_promtool() {
+    local bin=$root/.tools/bin package=prometheus download
+    [[ ! -x $bin/promtool ]] && ! command -v promtool >/dev/null || return 0
+    command -v dpkg-query >/dev/null || {
+        warn "this system has no dpkg; make sure that promtool is installed"
+        return
+    }
+    if ! apt-cache show prometheus &>/dev/null; then
+        if ((EUID == 0)); then quietly apt-get update; else quietly sudo apt-get update; fi
+    fi
+    # Newer releases have a package for it alone.
+    [[ -z $(apt-cache search --names-only '^promtool$') ]] || package=promtool
+    say "Unpacking promtool from the package $package, into .tools"
+    download=$(mktemp -d)
+    (cd "$download" && quietly apt-get download "$package" && dpkg -x ./*.deb .)
+    install -D "$download/usr/bin/promtool" "$bin/promtool"
+    rm -r "$download"
+}
+
 products=(parley-node parley parley-sim parley-bench)
 
 # SwiftPM does not run Plugins/WriteCommit when it reuses the plan of the previous build.

@@ -1,4 +1,4 @@
-// The cluster: its members and links, and its load.
+// The cluster: its findings, its members and links, and its load.
 
 import { ParleyError } from "../javascript/index.js";
 import { chart } from "./chart.js";
@@ -6,13 +6,16 @@ import { h } from "./dom.js";
 import { bytes, pluralize, duration, number } from "./format.js";
 import { latency, recent } from "./metrics.js";
 import { nodeDetails } from "./node-details.js";
-import { addresses, answering } from "./nodes.js";
+import { addresses, answering, statuses } from "./nodes.js";
 import { link } from "./page.js";
 import { badge, card, table, tiles } from "./parts.js";
 import { drawTopology, readTopology } from "./topology.js";
 
 /** @typedef {import("./topology.js").Topology} Topology */
 /** @typedef {import("./metrics.js").Rates} Rates */
+/** @typedef {import("./nodes.js").Finding} Finding */
+
+const SEVERITIES = ["notice", "warning", "critical"];
 
 /**
  * The page polls the nodes continuously, so this view sends no requests of its own.
@@ -42,6 +45,7 @@ function overview(topology) {
   const blocker = leader?.status?.change_waits;
   return [
     blocker && h("p.notice.warn", {}, h("b", {}, "A membership change is waiting: "), blocker, "."),
+    findings(),
     h("div.overview", {},
       card("Members", summary, drawTopology(topology, (now?.entries ?? 0) >= 1)),
       throughput(now),
@@ -50,6 +54,30 @@ function overview(topology) {
     card("Nodes", "Lag counts the committed entries that a node has not applied",
       nodeTable(topology)),
   ];
+}
+
+/** Findings with the same name and subject are shown once, in the words of the most severe. */
+function findings() {
+  /** @param {Finding} finding */
+  const rank = ({ severity, active }) => 2 * SEVERITIES.indexOf(severity) + Number(active);
+  const reports = statuses()
+    .flatMap(({ node, findings = [] }) => findings.map((finding) => ({ ...finding, node })))
+    .sort((a, b) => rank(b) - rank(a) || a.node.localeCompare(b.node));
+  /** @type {Map<string, typeof reports>} */
+  const groups = new Map();
+  for (const report of reports) {
+    const key = `${report.name} ${report.subject}`;
+    groups.set(key, [...(groups.get(key) ?? []), report]);
+  }
+  return groups.size > 0 && card("Findings", "What the nodes have found themselves",
+    h("ul.findings", {}, [...groups].map(([key, group]) => {
+      const [{ severity, facts, remedy }] = group;
+      const tone = severity === "critical" ? "bad" : severity === "warning" ? "warn" : "plain";
+      return h("li", { key },
+        h("p", {}, badge(severity, tone), " ", h("b", {}, facts)),
+        h("p", {}, remedy),
+        h("p.note", {}, `Reported by ${group.map((each) => each.node).sort().join(", ")}`));
+    })));
 }
 
 /** @param {Rates | undefined} now */

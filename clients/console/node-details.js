@@ -16,9 +16,11 @@ export function nodeDetails(name) {
   const samples = [...address.meter.samples].filter(([metric, value]) =>
     !/^queue_|_bucket\{/.test(metric) && (value > 0 || !metric.startsWith("rare_paths"))
   );
+  // The cluster view has the findings in full.
+  const status = { ...address.status, findings: address.status.findings?.map(({ name }) => name) };
   return h("div.halves.tops", {},
     card("Status", h("a", { href: `${address.url}/openapi.yaml` }, "HTTP API"),
-      pairs("Field", Object.entries(address.status).map(([field, value]) => [
+      pairs("Field", Object.entries(status).map(([field, value]) => [
         field.replaceAll("_", " "),
         field === "time" ? new Date(Number(value)).toISOString() : text(value),
       ]))),
@@ -38,7 +40,7 @@ const pairs = (title, rows) =>
  * @returns {string}
  */
 function text(value) {
-  if (value === null) return "–";
+  if (value === null || value === undefined) return "–";
   if (typeof value === "boolean") return value ? "yes" : "no";
   if (Array.isArray(value)) return value.map(text).join(", ") || "–";
   if (typeof value === "object") return Object.values(value).map(text).join(": ");

@@ -5,6 +5,17 @@ import { access, checkUnauthorized, statusOf } from "./access.js";
 import { Meter } from "./metrics.js";
 
 /**
+ * Something that a node has found wrong with itself or its cluster.
+ * @typedef {object} Finding
+ * @property {string} name
+ * @property {string} subject
+ * @property {string} severity
+ * @property {boolean} active
+ * @property {string} facts
+ * @property {string} remedy
+ */
+
+/**
  * The response to `GET /cluster`.
  * @typedef {object} Status
  * @property {string} node
@@ -22,6 +33,7 @@ import { Meter } from "./metrics.js";
  * @property {number} applied_index
  * @property {number} cluster_version
  * @property {boolean} ready
+ * @property {Finding[]} [findings] Older nodes have none.
  */
 
 const token = () => access.token || undefined;

@@ -130,6 +130,38 @@ def test_every_view_outlives_the_node_that_served_the_page(
     console.inspect("node")
 
 
+def test_findings_are_shown_once_and_as_text(own_cluster: Cluster, new_console: Opener) -> None:
+    def as_older_node(route: Route) -> None:
+        response = route.fetch()
+        view = {name: value for name, value in response.json().items() if name != "findings"}
+        route.fulfill(response=response, json=view)
+
+    add_dead_letters(own_cluster, "mail", 3)
+    source = {"rooms": "tea", "events": ["message"], "limit": 1}
+    own_cluster.call("PUT", f"/queue/bot/sources/{quote(MARKUP, '')}", source)
+    room = create_room(own_cluster, "tea")
+    for _ in range(3):
+        own_cluster.call("POST", f"/rooms/{room}/messages", {"username": "ann", "content": "hi"})
+    console = new_console(own_cluster)
+    page = console.page
+    console.open("/cluster")
+    dead_letters = page.locator(".findings li").filter(has_text="workers gave up")
+    expect(dead_letters.locator("p")).to_have_text(
+        [
+            "warning workers gave up on 3 jobs",
+            "Read their errors, and then retry or purge them.",
+            "Reported by node1, node2, node3",
+        ]
+    )
+    console.sees(f"the source {MARKUP} of queue bot", within=".findings")
+    console.inspect("findings")
+
+    page.route("**/cluster", as_older_node)
+    expect(page.locator(".findings")).to_have_count(0)
+    expect(console.row(f"node{own_cluster.leader()}")).to_contain_text("leader")
+    page.unroute_all(behavior="ignoreErrors")
+
+
 def test_the_listed_addresses_are_the_http_ports(cluster: Cluster) -> None:
     for node in NODES:
         listed = cluster.call("GET", "/cluster", node=node)["urls"]

@@ -3,6 +3,36 @@ rule_files: [alerts.yml]
 evaluation_interval: 15s
 
 tests:
+  - name: two nodes have the same critical finding, which pages once; a brief one does not
+    interval: 15s
+    input_series:
+      - {series: 'parley_finding{instance="a", name="member_duplicated", severity="critical", subject="node3"}', values: "1x8 stale"}
+      - {series: 'parley_finding{instance="b", name="member_duplicated", severity="critical", subject="node3"}', values: "1x8 stale"}
+      - {series: 'parley_finding{instance="a", name="cluster_full", severity="critical"}', values: "_ _ 1 1 1 stale"}
+    alert_rule_test:
+      - {eval_time: 45s, alertname: ParleyCritical}
+      - eval_time: 1m
+        alertname: ParleyCritical
+        exp_alerts:
+          - exp_labels: {severity: page, name: member_duplicated, subject: node3}
+            exp_annotations: {summary: "Users are affected: member_duplicated node3. Run parley doctor."}
+      - {eval_time: 3m, alertname: ParleyCritical}
+
+  - name: a warning raises a ticket, even if the node that reports it changes; a notice raises nothing
+    interval: 1m
+    input_series:
+      - {series: 'parley_finding{instance="a", name="member_unreachable", severity="warning", subject="node3"}', values: "1x5 stale"}
+      - {series: 'parley_finding{instance="b", name="member_unreachable", severity="warning", subject="node3"}', values: "_x5 1x10"}
+      - {series: 'parley_finding{instance="a", name="disk_slow", severity="notice", subject="node1"}', values: "1x15"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: ParleyWarning}
+      - eval_time: 11m
+        alertname: ParleyWarning
+        exp_alerts:
+          - exp_labels: {severity: ticket, name: member_unreachable, subject: node3}
+            exp_annotations: {summary: "A node has found member_unreachable node3. Run parley doctor."}
+      - {eval_time: 11m, alertname: ParleyCritical}
+
   - name: two of three nodes do not serve, one of them for it is gone
     interval: 15s
     input_series:

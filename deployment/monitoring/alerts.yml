@@ -3,6 +3,21 @@
 groups:
   - name: parley
     rules:
+      # These two cover everything that the nodes find themselves. parley doctor has the facts and the remedies.
+      - alert: ParleyCritical
+        expr: max by (name, subject) (parley_finding{severity="critical"})
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Users are affected: {{ $labels.name }} {{ $labels.subject }}. Run parley doctor."
+
+      - alert: ParleyWarning
+        expr: max by (name, subject) (parley_finding{severity="warning"})
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A node has found {{ $labels.name }} {{ $labels.subject }}. Run parley doctor."
+
       - alert: ParleyUnavailable
         expr: (sum(parley_ready) or vector(0)) * 2 <= count(up{job="parley"}) or absent(up{job="parley"})
         for: 30s

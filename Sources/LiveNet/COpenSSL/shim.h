@@ -39,6 +39,14 @@ static inline int parley_tls13_only(SSL_CTX *context)
     return SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
 }
 
+// An intermediate certificate of a server; NULL after the last one.
+static inline X509 *parley_chain_certificate(SSL_CTX *context, int index)
+{
+    STACK_OF(X509) *chain = NULL;
+    SSL_CTX_get0_chain_certs(context, &chain);
+    return index < sk_X509_num(chain) ? sk_X509_value(chain, index) : NULL;
+}
+
 // Idle connections keep no buffers.
 static inline void parley_release_buffers(SSL_CTX *context)
 {

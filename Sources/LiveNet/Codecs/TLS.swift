@@ -51,9 +51,15 @@ public final class TLSContext {
 
     deinit { SSL_CTX_free(raw) }
 
-    /// That of a server's certificate.
+    /// That of a server's certificate, together with the intermediate ones that it presents.
     package var expiry: CertificateExpiry? {
-        SSL_CTX_get0_certificate(raw).map(CertificateExpiry.init(of:))
+        guard let own = SSL_CTX_get0_certificate(raw) else { return nil }
+        var (expiry, index) = (CertificateExpiry(of: own), Int32(0))
+        while let issuer = parley_chain_certificate(raw, index) {
+            expiry.include(issuer: CertificateExpiry(of: issuer))
+            index += 1
+        }
+        return expiry
     }
 
     /// The file with the system's CA certificates; nil if there is none, or SSL_CERT_FILE names one.

@@ -51,8 +51,11 @@ struct FailureExplainer {
         {
             // A bulk may still fail as a whole, for another reason.
             if let limit = reached?[position], limit.info.error == error {
-                return limit == .lastCopy
-                    ? node.cause(ofRefusedRemoval: request, from: connection) : FailureCause(limit)
+                switch limit {
+                case .lastCopy: return node.cause(ofRefusedRemoval: request, from: connection)
+                case .jobMemory, .jobDisk: return node.cause(ofBlockedWork: request, limit)
+                default: return FailureCause(limit)
+                }
             }
             return node.cause(of: error, for: request, from: connection)
         }

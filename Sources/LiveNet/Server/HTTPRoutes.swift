@@ -69,7 +69,7 @@ extension LiveNode {
     nonisolated(unsafe) private static let routes = [
         Route(declaration: NodeRoutes.confirmBackup) { node, _, _, _ in node.confirmBackup() },
         Route(declaration: NodeRoutes.greeting) { node, request, _, _ in node.greeting(request) },
-        Route(declaration: NodeRoutes.health) { node, _, _, _ in node.health() },
+        Route(declaration: NodeRoutes.health) { node, _, _, _ in node.liveness() },
         Route(declaration: NodeRoutes.ready) { node, _, _, _ in node.ready() },
         Route(declaration: NodeRoutes.cluster) { node, request, _, _ in node.cluster(request) },
         Route(declaration: NodeRoutes.create) { node, _, _, _ in node.create() },
@@ -114,7 +114,7 @@ extension LiveNode {
     }
 
     /// 200 as long as the process could serve requests, given a leader.
-    private func health() -> HTTPResponse {
+    private func liveness() -> HTTPResponse {
         if node.notReady == .diskStalled, !isWaitingForSpace {
             return problem(.serviceUnavailable, "Not healthy", text(of: .diskStalled))
         }
@@ -167,6 +167,9 @@ extension LiveNode {
             "\(settings.node) is being removed. Keep it running: it exits once the other members "
                 + "have verified their copies, and have fetched what they need from it."
         case .noLeader: "There is no leader: a majority of the members must reach each other."
+        case .behind:
+            "This node is too far behind the leader to answer in time, or was a moment ago. Check its "
+                + "link to the leader, its disk and its CPU."
         case .noSession: "This node has no session with the leader yet."
         case .checkingPeers:
             "This restored node is checking that no peer belongs to a live cluster."
@@ -203,6 +206,8 @@ extension LiveNode {
 
     private func cluster(_ request: HTTPRequest) -> HTTPResponse {
         let urls = AllowedOrigins.addresses(settings.publicURLs, requestHost: request.host)
+        checkSources(loop.now)
+        checkHealth()
         return NodeRoutes.view.response((self, urls))
     }
 

@@ -1,11 +1,3 @@
-extension NodeID {
-    /// The command that an operator runs to add the node. A node with a new directory must replace
-    /// its former entry, which would otherwise count as an unreachable member.
-    public var joinCommand: String {
-        "parley cluster " + (formerDirectory == nil ? "add \(self)" : "replace node\(number)")
-    }
-}
-
 /// Log lines for the node's operator.
 extension LiveNode {
     /// Warns at startup if the limit on open files is low.

@@ -9,15 +9,6 @@ extension LiveNode {
         ]
     }
 
-    /// True if there is no space for a write of 128 bytes, even by a caller who holds nothing.
-    var isStorageFull: Bool {
-        var core = node.core
-        let write = RequestInfo(
-            caller: TextKey(""), growth: .full, size: NodeCore.commandOverhead + 128)
-        let load = core.load(of: write.caller)
-        return core.admission.checkSpace(write, load)?.info.error == .stateFull
-    }
-
     /// Logs each pool that is nearly exhausted, once a minute.
     func checkPools(_ now: Instant) {
         guard now >= poolsCheckedAt + Self.poolCheckInterval else { return }

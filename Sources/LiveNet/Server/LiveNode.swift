@@ -29,6 +29,8 @@ public final class LiveNode: PeerLinkOwner {
     private let descriptorLimit: DescriptorLimit
     var logLimiter = LogRateLimiter()
     var hasWarnedOfMissingKey = false
+    var health = Health()
+    var healthCheckedAt = Instant.zero
     var poolsCheckedAt = Instant.zero
     /// When the last warning about each pool was logged.
     var poolWarnings: [String: Instant] = [:]
@@ -308,7 +310,13 @@ public final class LiveNode: PeerLinkOwner {
         step(.peerUp(peer))
     }
 
-    package func linkDown(_ peer: NodeID) { step(.peerDown(peer)) }
+    package func linkDown(_ peer: NodeID) {
+        // A link may come and go between two periodic checks.
+        let mayCheck = exitReason == nil && !isPerforming
+        if mayCheck { checkHealth() }
+        step(.peerDown(peer))
+        if mayCheck { checkHealth() }
+    }
 
     package func receive(_ message: ByteReader, from peer: NodeID) throws {
         step(.peer(peer, try PeerMessage(decoding: message)))
@@ -375,6 +383,7 @@ public final class LiveNode: PeerLinkOwner {
             // A leader sends the new entry in this iteration, together with its other messages.
             if proposes, let next = node.deadline, next <= loop.now { step(.tick) }
             checkPools(now)
+            if now - healthCheckedAt >= Health.period { checkHealth() }
             if trimmer.isDue(now) { trimmer.check(stateBytes: withNode { $0.state.byteCount }) }
         }
         links.onDeadline(now)

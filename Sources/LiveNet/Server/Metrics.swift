@@ -55,7 +55,7 @@ extension LiveNode {
                 "state_limit_bytes", settings.limits.stateBytes,
                 "The state size at which writes are refused."),
             Metric(
-                "storage_full", isStorageFull ? 1 : 0,
+                "storage_full", node.exhaustedStorage == nil ? 0 : 1,
                 "1 while even small writes of every caller are refused for lack of space."),
             Metric("ready", node.isReady ? 1 : 0, "1 while the node serves."),
             Metric("raft_term", node.raft.term.rawValue, "The current Raft term."),
@@ -98,10 +98,10 @@ extension LiveNode {
         return [
             Metric(
                 "certificate_expiry_timestamp_seconds", expiry?.time ?? 0,
-                "When the certificate for clients expires; 0 without one."),
+                "When the first certificate in the chain for clients expires; 0 without one."),
             Metric(
                 "certificate_expiring", expiry?.isNear == true ? 1 : 0,
-                "1 once less than 14 days and a quarter of the certificate's lifetime are left."),
+                "1 once less than 14 days and a quarter of its lifetime are left for any of them."),
         ]
     }
 
@@ -249,6 +249,9 @@ extension LiveNode {
         text += sources.skipped
         begin("source_skipping", "gauge", "1 if a source has had gaps in the last minute, and why.")
         text += sources.skipping
+        begin(
+            "finding", "gauge", "1 for each of the node's findings, by name, severity and subject.")
+        text += findingSamples
         let now = loop.now
         text += QueueMetrics.text { first in
             withNode { $0.answer(.queues(.list, first), at: now) }?.answer(of: Queues.self)

@@ -108,6 +108,9 @@ enum NodeRoutes {
         $0.member("urls", "The addresses at which browsers reach the nodes.") { $0.urls }
         $0.include(membership) { $0.live }
         $0.include(progress) { $0.live }
+        $0.list("findings", of: finding, "What is wrong, the most severe first.") {
+            $0.live.health.findings
+        }
     }
     private static let membership = Shape<LiveNode> {
         $0.member("learners", "The members that do not vote: those that catch up, and `retiring`.")
@@ -176,6 +179,21 @@ enum NodeRoutes {
         }
         $0.member("ready", "It is ready to serve.") { $0.node.isReady }
         $0.member("access", "Its setting `ACCESS`.") { "\($0.settings.access)" }
+    }
+    private static let finding = Shape<Finding> {
+        $0.member("name", "Its kind, such as `cluster_full`.") { $0.name.rawValue }
+        $0.member("subject", "The node, pool, limit or source that it is about; may be empty.") {
+            $0.subject
+        }
+        $0.member("severity", "`critical` if users are affected, `warning` or `notice`.") {
+            $0.severity.rawValue
+        }
+        $0.member("active", "False if it is gone for the moment, but keeps returning.") {
+            $0.isActive
+        }
+        $0.member("facts", "What the node has found.") { $0.facts }
+        $0.member("remedy", "What to do about it.") { $0.remedy }
+        $0.optional("command", "The command with which `remedy` ends.") { $0.command }
     }
     private static let missingImages = Shape<(id: NodeID, count: Int)> {
         $0.member("node", "The name of a node.") { $0.id }

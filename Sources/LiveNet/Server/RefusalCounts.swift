@@ -8,13 +8,20 @@ struct RefusalCounts {
         counts[limit] = ((counts[limit]?.total ?? 0) + 1, now)
     }
 
+    /// The limits that have refused anything, each with the time since it last did.
+    func all(at now: Instant) -> [(limit: Limit, total: Int, age: Interval, queue: String?)] {
+        guard !counts.isEmpty else { return [] }
+        return Limit.allCases.compactMap { limit in
+            counts[limit].map { (limit, $0.total, now - $0.lastAt, blockedQueues[limit]) }
+        }
+    }
+
     func write(to writer: inout JSONWriter, at now: Instant) {
-        let reached = Limit.allCases.compactMap { limit in counts[limit].map { (limit, $0) } }
-        writer.field("refusals", objects: reached) { writer, item in
-            writer.field("limit", item.0.rawValue)
-            if let queue = blockedQueues[item.0] { writer.field("queue", queue) }
-            writer.field("total", item.1.total)
-            writer.field("seconds_ago", (now - item.1.lastAt).milliseconds / 1_000)
+        writer.field("refusals", objects: all(at: now)) { writer, item in
+            writer.field("limit", item.limit.rawValue)
+            if let queue = item.queue { writer.field("queue", queue) }
+            writer.field("total", item.total)
+            writer.field("seconds_ago", item.age.milliseconds / 1_000)
         }
     }
 

@@ -91,6 +91,9 @@ public struct AgentContext {
             && state.payloadBlock(number).map { core.storage.isDamaged($0.name) } == true
     }
 
+    package var diskPressure: DiskPressure { core.storage.diskPressure }
+    package func hasRoomToRepack(bytes: Int) -> Bool { core.storage.hasRoomToRepack(bytes: bytes) }
+
     // MARK: Clients
 
     @inline(__always) public var clients: Clients { _read { yield core.clients } }
@@ -121,6 +124,7 @@ public struct AgentContext {
     package var storageLimit: Limit {
         stateLimit < configuration.limits.stateBytes ? .disk : .state
     }
+    package var isHeadroomInUse: Bool { core.admission.isHeadroomInUse(stateBytes: state.byteCount) }
     package var imageQuota: UInt64 { core.imageQuota }
     package var sourceAllowance: Int { core.admission.sourceAllowance(stateBytes: state.byteCount) }
     package func admitsSources(of creator: TextKey?) -> Bool {

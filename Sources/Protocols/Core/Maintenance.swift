@@ -25,6 +25,8 @@ package struct Maintenance: Equatable, Sendable {
     package var retirements = Retirements()
     /// The number of the node's last request that announces a member.
     var announcement: UInt64?
+    /// The number of the node's last request that records a member's disk.
+    var diskRecord: UInt64?
     /// The number of the node's last `expireSessions` request.
     var expiry: UInt64?
     /// When the leader must next propose `expireSessions`.
@@ -135,11 +137,20 @@ extension NodeCore {
             stepRaft(.propose(.checkpoint, payload: checkpoint.encoded()))
         }
         raiseVersion()
+        recordDisks()
         var marks = MarkSet()
         let event = maintenance.membership.nextStep(
             membershipView(lastHolders: lastHolders), &marks)
         merge(marks)
         if let event { stepRaft(event) }
+    }
+
+    private mutating func recordDisks() {
+        if let request = maintenance.diskRecord, requests.commands.contains(request) { return }
+        guard session != nil, !maintenance.isDraining,
+            let (member, budget) = storage.nextDiskRecord(state, at: now)
+        else { return }
+        maintenance.diskRecord = submit(.service(.member(member, .recordDisk(budget))))
     }
 
     /// Raises the cluster version once all members have supported a newer one for `upgradeDelay`.

@@ -18,6 +18,7 @@ extension NodeCore {
                 rewriteBytes: info.changedBlocks.totalLength,
                 payloadBlocks: info.payloadBlocks, retries: info.retries,
                 createsRoom: info.createsRoom,
+                isJobWork: info.isJobWork && state.effectiveVersion.supports(.markedJobWork),
                 endsWait: endsWait,
                 replyForm: replyForm, deadline: now + configuration.limits.requestTimeout))
         propose(number)

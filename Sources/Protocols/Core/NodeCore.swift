@@ -42,6 +42,7 @@ public struct NodeCore: Equatable, Sendable {
     /// When the state last advanced, or the node started.
     package var appliedAt: Instant
     package var freshness = Freshness()
+    package var lag = LagMonitor()
     /// The cluster time of this node's newest command, or of the opening of its session.
     package var clock: ClockReading?
     private var out = Outbox<NodeEffect>()

@@ -52,14 +52,14 @@ package struct ProposalBuffer: Equatable, Sendable {
     }
 
     mutating func add(
-        _ operation: Operation, _ header: RequestNumbering, by caller: String?, _ new: EntryClaims,
-        at now: Instant
+        _ operation: Operation, _ header: RequestNumbering, by caller: String?, isJobWork: Bool,
+        _ new: EntryClaims, at now: Instant
     ) {
         if count == 0 {
             writer.write(byte: Command.sharedFormat)
             since = now
         }
-        Command.write(header, caller: caller, operation, to: &writer)
+        Command.write(header, caller: caller, isJobWork: isJobWork, operation, to: &writer)
         count += 1
         claims.grants += new.grants
         if !new.keys.isEmpty { claims.keys += new.keys }
@@ -82,16 +82,18 @@ extension NodeCore {
         else {
             flushProposals()
             let pending = requests.commands[existing: number]
-            let command = Command(
+            var command = Command(
                 session: header.session, sequence: header.sequence,
                 acknowledgedBelow: header.acknowledgedBelow, operation: rest ?? pending.operation,
                 caller: namesCaller ? pending.caller?.text : nil)
+            command.isJobWork = pending.isJobWork
             return stepRaft(.propose(.command, payload: command.encoded()))
         }
         if !proposals.hasRoom(for: claims) { flushProposals() }
         requests.withCommand(number) {
             proposals.add(
-                $0.operation, header, by: namesCaller ? $0.caller?.text : nil, claims, at: now)
+                $0.operation, header, by: namesCaller ? $0.caller?.text : nil,
+                isJobWork: $0.isJobWork, claims, at: now)
         }
         if proposals.count >= limit { flushProposals() }
     }

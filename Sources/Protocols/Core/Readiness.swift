@@ -28,9 +28,11 @@ public enum NotReady: Equatable, Sendable {
     case noLeader
     /// Its session is not open yet.
     case noSession
-    /// Another program has filled its disk. It still serves requests until its preallocated space
-    /// is used up, and then counts as stalled.
+    /// Another program has filled its disk, and a majority has space. It still serves requests until
+    /// its preallocated space is used up, and then counts as stalled.
     case diskFull
+    /// It gets or applies the leader's entries too late to answer requests in time, or did so recently.
+    case behind
 
     /// True for conditions that do not clear quickly. Meanwhile the node learns of no commits, so
     /// it cannot tell its clients the outcome of their requests.
@@ -40,7 +42,7 @@ public enum NotReady: Equatable, Sendable {
             .fetchingBlocks, .entryStalled, .checkingPeers, .secondCluster, .outdatedCopy,
             .retiring:
             true
-        case .draining, .noLeader, .noSession, .diskFull: false
+        case .draining, .noLeader, .noSession, .diskFull, .behind: false
         }
     }
 }
@@ -49,6 +51,7 @@ extension NodeCore {
     /// See `NodeEvent.paused`.
     package mutating func onPaused(for pause: Interval, at now: Instant) {
         raft.extendTimeouts(by: pause, at: now)
+        lag.exclude(pause)
     }
 
     /// Logs when the disk stalls and when it recovers.

@@ -53,6 +53,8 @@ public struct RequestInfo: Equatable, Sendable {
     /// One of its messages is for a service that operators use.
     package var isAdministrative = false
     package var createsRoom = false
+    /// It, or an operation of its bulk, was admitted only because it is `JobWork`.
+    package var isJobWork = false
     /// It is a query that needs permission to write.
     package var requiresWriteAccess = false
     package var idempotencyKey: String?

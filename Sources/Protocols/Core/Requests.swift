@@ -27,6 +27,8 @@ public struct PendingCommand: Equatable, Sendable {
     var payloadBlocks: [UInt64] = []
     package var retries: UInt8 = 0
     var createsRoom = false
+    /// See `Command.isJobWork`.
+    var isJobWork = false
     /// It cancels a command that was waiting.
     package var endsWait = false
     package var replyForm = ReplyForm.service
@@ -47,6 +49,8 @@ package struct PendingRead: Equatable, Sendable {
         indirect case retry(ClientRequest, from: ConnectionID)
         /// An agent continues, after the blocks of this query are loaded.
         case notifyAgent(loading: ServiceMessage? = nil)
+        /// See `LagMonitor`.
+        case probe
     }
 
     package let purpose: Purpose
@@ -63,7 +67,7 @@ package struct PendingRead: Equatable, Sendable {
         switch purpose {
         case .answer(_, let client), .retry(_, let client): client
         case .deliver(let late): late.command.client
-        case .notifyAgent: nil
+        case .notifyAgent, .probe: nil
         }
     }
 

@@ -49,6 +49,8 @@ public enum Mark: UInt8, CaseIterable, Sendable {
     case workDelayed, diskLimitHit, rewriteDelayed, applyAwaitedRoom
     // Copies
     case voterRetired, imageRepaired, imageGivenUp
+    // Space and health
+    case payloadsRepacked, diskRecorded, fellBehind
 }
 
 /// A set of marks that iterates in declaration order.

@@ -22,8 +22,8 @@ extension MemberAgent: ServiceAgent {
         switch message.command(to: Members.self) {
         case .remove?, .removeAcceptingLoss?: leaver = NodeID(name: message.key)
         case .add(let replaced)?: leaver = replaced
-        // Only nodes may announce.
-        case .announce?: return .invalidRequest
+        // These are only for nodes.
+        case .announce?, .recordDisk?: return .invalidRequest
         case .lead?, nil: leaver = nil
         }
         guard let leaver else { return nil }

@@ -88,11 +88,12 @@ extension Node {
     }
 
     /// Judges again the commands that have waited for the node's session. They were admitted against
-    /// an old state, which may lack a revocation or the data that has filled it since. The clients
-    /// of doubtful commands are told to retry.
+    /// an old state, which may lack a revocation, a smaller disk, or the data that has filled it since.
+    /// The clients of doubtful commands are told to retry.
     mutating func reviewEarlyCommands() {
-        guard core.configuration.access == .closed else { return }
-        let isNearlyFull = core.needsLedger(adding: 0)
+        let isClosed = core.configuration.access == .closed
+        let isNearlyFull = core.needsLedger(adding: core.requests.bytes)
+        guard isClosed || isNearlyFull else { return }
         for (number, pending) in core.requests.commands where !pending.mayHaveHappened {
             guard let client = pending.client else { continue }
             if isNearlyFull || !core.clients.isOpen(client) || core.hasLostAccess(client) {

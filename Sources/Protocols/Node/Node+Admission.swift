@@ -77,7 +77,7 @@ extension Node {
         core.withContext {
             agents.resolve(&candidate.request, &candidate.info, from: connection, &$0)
         }
-        let result = verdict(on: candidate.request, candidate.info, load, from: connection)
+        let result = verdict(on: candidate.request, &candidate.info, load, from: connection)
         if !candidate.users.isEmpty, case .admit = result {
             core.admission.chargeWrites(to: candidate.users, core.now)
         }
@@ -86,18 +86,18 @@ extension Node {
 
     @inline(never)  // Inlined, it would copy the request.
     private mutating func verdict(
-        on request: ClientRequest, _ info: RequestInfo, _ load: NodeLoad,
+        on request: ClientRequest, _ info: inout RequestInfo, _ load: NodeLoad,
         from connection: ConnectionID
     ) -> Verdict {
         if core.withContext({ agents.handleIfExempt(request, from: connection, &$0) }) {
             return .handled
         }
-        return rejection(of: request, info, load, from: connection).map(Verdict.refuse) ?? .admit
+        return rejection(of: request, &info, load, from: connection).map(Verdict.refuse) ?? .admit
     }
 
     /// The checks that do not depend on the token.
     private mutating func rejection(
-        of request: ClientRequest, _ info: RequestInfo, _ load: NodeLoad,
+        of request: ClientRequest, _ info: inout RequestInfo, _ load: NodeLoad,
         from connection: ConnectionID
     ) -> Rejection? {
         if let limit = core.admission.checkConnection(connection, cost: info.cost, core.now) {
@@ -113,13 +113,15 @@ extension Node {
         if core.clients.refusesRequests(of: connection) || notReady?.lasts == true {
             return .error(.unavailable)
         }
+        // Without a leader, requests wait for the election.
+        if core.lag.isOverdue, notReady == .behind { return .error(.unavailable) }
         // Older members could not apply it. A node that has not applied the log yet assumes the
         // oldest version, which every cluster supports.
         if info.since > core.state.effectiveVersion { return .error(.unavailable) }
         if let limit = core.admission.checkRequests(info, load) { return .limit(limit) }
         if let limit = core.admission.checkSpace(info, load),
             !core.state.services.hasAnswered(info),
-            let limit = checkHeadroom(after: limit, info, load, from: connection)
+            let limit = checkHeadroom(after: limit, &info, load, from: connection)
         {
             return .limit(limit)
         }
@@ -139,9 +141,10 @@ extension Node {
     mutating func catchUp(
         for request: ClientRequest, _ info: RequestInfo, _ connection: ConnectionID
     ) {
+        var info = info
         // A deferred request counts against the limits like any other.
         let load = core.load(of: info.caller, agentRequests: agents.chat.waitingCount)
-        if let rejection = rejection(of: request, info, load, from: connection) {
+        if let rejection = rejection(of: request, &info, load, from: connection) {
             return core.refuse(request, rejection, to: connection)
         }
         core.mark(.accessJudgedAgain)

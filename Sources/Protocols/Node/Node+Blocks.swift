@@ -38,6 +38,7 @@ extension Node {
                 guard !isLoaded else { continue }
                 reportDamage(to: core.requests.commands[number]?.client)
                 abandon(number)
+            case .repack: core.withContext { agents.repacking.onBlockRead(isLoaded: isLoaded, &$0) }
             // These look again by themselves.
             case .entry, .outbox, .call, .sweep: break
             }

@@ -70,6 +70,7 @@ extension Node {
             guard case .receive(let options)? = grant.command(to: Queues.self) else { continue }
             total.precedingJobs += options.count
         }
+        if candidate.info.isJobWork { total.isJobWork = true }
         total.deliveryWork += candidate.info.deliveryWork
         total.work = min(total.work + candidate.info.work, 2 * core.state.limits.workPerEntry)
         if candidate.info.growth != .none { total.size += candidate.info.size }

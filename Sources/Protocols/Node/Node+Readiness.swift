@@ -17,7 +17,10 @@ extension Node {
         }
         if raft.leader == nil { return .noLeader }
         if core.session == nil { return .noSession }
-        return core.storage.disk.isFull ? .diskFull : nil
+        if core.lag.isBehind, core.lag.term == raft.term { return .behind }
+        // If most disks are full, clients need these nodes to read and to delete.
+        let isAvoidable = core.storage.disk.isFull && core.storage.disk.limits.hasHealthyMajority
+        return isAvoidable ? .diskFull : nil
     }
 
     public var isReady: Bool { notReady == nil }

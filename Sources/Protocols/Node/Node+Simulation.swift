@@ -37,6 +37,6 @@ extension Node {
 }
 
 extension Agents {
-    fileprivate var schedules: ScheduleAgent { rest.rest.rest.first }
-    fileprivate var reviews: QueueReviewAgent { rest.rest.rest.rest.rest }
+    fileprivate var schedules: ScheduleAgent { rest.rest.rest.rest.first }
+    fileprivate var reviews: QueueReviewAgent { rest.rest.rest.rest.rest.rest }
 }

@@ -26,6 +26,7 @@ extension Node {
         core.sendClusterStatus()
         releaseWaiters()
         core.maintainSession()
+        core.monitorLag()
         core.announceMembers()
         core.withContext { agents.runPeriodicWork(&$0) }
         core.proposePending(before: core.now - core.configuration.limits.proposalRetry)
@@ -116,6 +117,7 @@ extension Node {
                 core.emit(.reply(client, request.failure(.unavailable)))
             }
         case .notifyAgent: core.withContext { agents.chat.onReadFailed(number, &$0) }
+        case .probe: break
         }
     }
 

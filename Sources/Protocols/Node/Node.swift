@@ -193,10 +193,10 @@ public struct Node: Machine {
             core.appliedAt = core.now
             // Large entries, such as batches, use more of the budget.
             budget -= 1 + entry.payload.count >> 9
-            let (version, stateBytes) = (core.state.clusterVersion, core.state.byteCount)
+            let version = core.state.clusterVersion
             let isMetered = core.needsLedger(adding: entry.payload.count)
             var report = core.state.apply(entry, into: &effects, isMetered: isMetered)
-            updateHeadroom(report.stateChanges, stateBytesBefore: stateBytes)
+            updateHeadroom(report.stateChanges)
             core.admission.updateLedger(report.stateChanges, isMetered: isMetered)
             if version == FirstVersion.number, core.state.clusterVersion != version {
                 // Version 1 refuses a current snapshot, whereas it would silently skip newer
@@ -260,10 +260,12 @@ public struct Node: Machine {
             {
                 core.session = opened
                 core.calibrateClock()
+                core.stepStorage(.memberCaughtUp)
                 reviewEarlyCommands()
                 core.proposePending(before: core.now)
+            } else {
+                core.stepStorage(.memberCaughtUp)
             }
-            core.stepStorage(.memberCaughtUp)
         case .nodeSessionEnded(_, let ended):
             if ended == core.session {
                 loseSession()
@@ -343,6 +345,7 @@ public struct Node: Machine {
                 }
             case .retry(let request, let client): onRequest(request, from: client, isCaughtUp: true)
             case .notifyAgent: core.withContext { agents.chat.onReadReady(number, &$0) }
+            case .probe: core.onProbeAnswered(number)
             }
         }
         core.maintenance.scheduleResume(core.now)
@@ -361,8 +364,10 @@ public struct Node: Machine {
             : core.state.openSession(
                 of: core.configuration.id, boot: core.configuration.boot)
         if core.session != nil, core.session != restored { loseSession() }
-        if core.session == nil, restored != nil { reviewEarlyCommands() }
-        core.session = restored
+        if exchange(&core.session, with: restored) == nil, restored != nil {
+            core.stepStorage(.memberCaughtUp)
+            reviewEarlyCommands()
+        }
         if restored != nil { core.calibrateClock() }
         // The state has the outcomes of requests decided within the snapshot. Propose the rest
         // again.

@@ -29,7 +29,9 @@ public enum Services {
 typealias Agents = AgentPair<
     ChatAgent, AgentPair<ImageAgent, AgentPair<MemberAgent, QueueAgents>>
 >
-typealias QueueAgents = AgentPair<ScheduleAgent, AgentPair<JobAgent, QueueReviewAgent>>
+typealias QueueAgents = AgentPair<
+    RepackAgent, AgentPair<ScheduleAgent, AgentPair<JobAgent, QueueReviewAgent>>
+>
 
 extension Agents {
     @inline(__always) var chat: ChatAgent {
@@ -39,6 +41,10 @@ extension Agents {
     @inline(__always) var images: ImageAgent {
         _read { yield rest.first }
         _modify { yield &rest.first }
+    }
+    @inline(__always) var repacking: RepackAgent {
+        _read { yield rest.rest.rest.first }
+        _modify { yield &rest.rest.rest.first }
     }
 }
 

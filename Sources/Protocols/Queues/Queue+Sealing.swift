@@ -3,6 +3,8 @@ struct QueueBlocks: Sendable {
     struct Use: Sendable {
         /// How many payloads the block has left.
         var count = 0
+        /// Their size. A payload that spans several blocks counts fully in each.
+        var bytes = 0
         /// These include the numbers of all jobs whose body, or result, is in the block. They are
         /// narrower after a snapshot is restored, so no result may depend on their bounds.
         var bodies: ClosedRange<UInt64>?
@@ -23,6 +25,7 @@ struct QueueBlocks: Sendable {
         for block in span.blocks {
             var use = uses[block] ?? Use()
             use.count += change
+            use.bytes += change * span.length
             if isResult { extend(&use.results) } else { extend(&use.bodies) }
             uses[block] = use.count > 0 ? use : nil
             if use.count == 0 { unused.append(block) }

@@ -136,8 +136,8 @@ struct Queue: Equatable, Sendable {
             releaseJobs(through: time, &entry)
             answer = .ran(job: nil)
         case .schedule, .unschedule, .runSchedule, .putSource, .deleteSource, .runSource,
-            .allowSourceJobs:
-            preconditionFailure("Queues applies the commands for schedules and sources")
+            .allowSourceJobs, .repack:
+            preconditionFailure("Queues applies the commands for schedules, sources and blocks")
         }
         if Queues.isSuccess(answer) { deliver(&entry, &work) }
         return .done(answer)

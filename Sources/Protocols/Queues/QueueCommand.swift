@@ -61,6 +61,8 @@ public enum QueueCommand: Wire {
     /// Like `extend`, for a worker that waits for room. The job's time limit does not shorten this
     /// lease, and counts from now for later ones.
     case extendBlocked(QueueReceipt, Interval)
+    /// Moves payloads from a block to a new one. Only the leader proposes this.
+    case repack(block: UInt64, [MovedPayload])
 
     /// The first byte of `receive`.
     static let receiveKind: UInt8 = 1
@@ -90,7 +92,7 @@ public enum QueueCommand: Wire {
         case .deleteSource(let id, _): return .deleteSource(id)
         case .send, .acknowledge, .giveBack, .extend, .revive, .purge, .purgeDead,
             .refund, .cancelJob, .retryJob, .awaitJob, .configure, .unschedule, .runSchedule,
-            .cancelNamed, .releaseJobs, .runSource, .allowSourceJobs:
+            .cancelNamed, .releaseJobs, .runSource, .allowSourceJobs, .repack:
             return self
         }
     }
@@ -133,6 +135,7 @@ public enum QueueCommand: Wire {
             writer.write(kind: 9, receipt)
             writer.write(kind: addedFieldsMarker, result)
         case .extendBlocked(let receipt, let time): writer.write(kind: 25, receipt, time)
+        case .repack(let block, let payloads): writer.write(kind: 26, block, payloads)
         }
     }
 
@@ -169,6 +172,7 @@ public enum QueueCommand: Wire {
         case 23: self = .runSource(try reader.read(), try reader.read())
         case 24: self = .allowSourceJobs(try reader.read())
         case 25: self = .extendBlocked(try reader.read(), try reader.read())
+        case 26: self = .repack(block: try reader.read(), try reader.read())
         default: throw .malformed
         }
     }

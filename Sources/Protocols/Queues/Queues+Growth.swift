@@ -16,6 +16,30 @@ extension Queues {
         return table.read(TextKey(name)) { $0.isCurrent(receipt) } == true ? .held : .lost
     }
 
+    /// How many jobs receives would get now, without waiting.
+    package func deliverableCount(in name: String) -> Int {
+        table.read(TextKey(name)) { queue in
+            guard queue.consumers.isEmpty, queue.index.hasNext else { return 0 }
+            // The time is unknown here, so all recorded deliveries count against the rate.
+            return min(queue.view(at: .zero).ready, queue.control.throttle.allowance(at: .zero))
+        } ?? 0
+    }
+
+    /// What takes room in a queue, as a sentence for a worker that cannot add to it.
+    package func contents(of name: String, at time: ClusterTime) -> String {
+        let queue = table[TextKey(name)] ?? Queue()
+        let expiry = queue.deduplications.firstExpiry.map { max($0.key.time - time, .zero) }
+        let seconds = ((expiry?.milliseconds ?? 0) + 999) / 1_000
+        let parts = [
+            (queue.messages.count - queue.index.dead.count, "unfinished jobs"),
+            (queue.index.dead.count, "dead letters"),
+            (queue.finished.count, "finished jobs that are kept"),
+            (queue.deduplications.count, "dedup IDs, of which the first expires in \(seconds) s"),
+        ].filter { $0.0 > 0 }.map { "\($0) \($1)" }
+        return
+            "The queue \(name) holds \(parts.isEmpty ? "nothing" : parts.joined(separator: ", "))"
+    }
+
     /// By how much a send or an acknowledgment changes the state in memory, and the state together
     /// with its packs. Nil for other commands.
     package func growth(of command: QueueCommand, in name: String) -> (memory: Int, total: Int)? {

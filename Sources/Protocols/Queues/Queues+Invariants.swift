@@ -138,7 +138,9 @@ extension Queue {
         let uses = blocks?.value.uses ?? OrderedMap()
         check(
             "a block's payloads are counted",
-            uses.elementsEqual(used.uses) { $0.key == $1.key && $0.value.count == $1.value.count })
+            uses.elementsEqual(used.uses) {
+                ($0.key, $0.value.count, $0.value.bytes) == ($1.key, $1.value.count, $1.value.bytes)
+            })
         check("a payload keeps its block", used.uses.allSatisfy { store.blocks.contains($0.key) })
         for ((_, actual), (_, narrowest)) in zip(uses, used.uses) {
             check(

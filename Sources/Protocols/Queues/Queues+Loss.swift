@@ -26,7 +26,7 @@ extension Queues {
 }
 
 extension Queue {
-    fileprivate func users(of block: UInt64, name: String) -> PayloadUsers? {
+    func users(of block: UInt64, name: String) -> PayloadUsers? {
         guard let use = blocks?.value.uses[block] else { return nil }
         func find(
             _ range: ClosedRange<UInt64>?, in table: MessageTable,

@@ -41,6 +41,9 @@ extension Queues {
         case .unschedule(let id), .deleteSource(let id, _), .cancelNamed(let id):
             try ensure(TextRules.hasValidNameLength(id), "id must have 1 to 255 bytes")
         case .runSchedule(_, let run): guard run.isValid else { throw .nodesOnly }
+        case .repack(_, let payloads):
+            let size = payloads.reduce(0) { $0 + $1.bytes.count }
+            guard size <= maximumSnapshotChunk else { throw .nodesOnly }
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .releaseJobs, .runSource,
             .allowSourceJobs, .complete(_, nil):
             break
@@ -74,7 +77,7 @@ extension Queues {
             try ensure(
                 !TextRules.hasASCIIControl(definition.rooms),
                 "rooms must have no control characters")
-        case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs: throw .nodesOnly
+        case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs, .repack: throw .nodesOnly
         case .acknowledge, .giveBack, .refund, .revive, .purge, .purgeDead, .fail, .cancelJob,
             .retryJob, .awaitJob, .configure, .unschedule, .cancelNamed, .deleteSource,
             .complete(_, nil):
@@ -122,7 +125,7 @@ extension Queues {
         case .revive, .purge, .purgeDead, .configure: return true
         case .cancelNamed(let job): return holds { !$0.index.jobs(named: job).isEmpty }
         case .awaitJob, .schedule, .runSchedule, .releaseJobs, .putSource, .deleteSource,
-            .runSource, .allowSourceJobs:
+            .runSource, .allowSourceJobs, .repack:
             return false
         }
     }
@@ -148,6 +151,7 @@ extension Queues {
         case .acknowledge, .extend, .revive, .purge: return traits
         case .giveBack, .cancelNamed, .releaseJobs, .deleteSource: break
         case .purgeDead: traits.since = purgeDeadSince
+        case .repack: traits.since = ClusterFeature.repacking.version
         case .refund: traits.since = refundSince
         case .extendBlocked: traits.since = ClusterFeature.blockedJobs.version
         case .complete, .completeIfRoom, .fail, .report:
@@ -176,7 +180,7 @@ extension Queues {
             .always
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .unschedule, .awaitJob, .configure,
             .schedule, .runSchedule, .cancelNamed, .releaseJobs, .putSource, .deleteSource,
-            .runSource, .allowSourceJobs:
+            .runSource, .allowSourceJobs, .repack:
             .never
         }
     }

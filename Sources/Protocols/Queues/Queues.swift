@@ -131,6 +131,10 @@ public struct Queues: Service {
             guard entry.version.supports(.sourceAllowance) else { throw .malformed }
             if followsRooms { sources.allowance = count }
             return .done(.ran(job: nil))
+        case .repack(let block, let moved):
+            guard entry.version.supports(.repacking) else { throw .malformed }
+            repack(moved, from: block, of: name, &entry)
+            return .done(.ran(job: nil))
         case .runSource(let id, let status):
             return .done(runSource(Pair(name, TextKey(id)), status, &entry, &work))
         default:

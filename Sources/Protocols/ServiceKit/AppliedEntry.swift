@@ -15,6 +15,8 @@ public struct AppliedEntry: Sendable {
     public package(set) var ticket: Ticket
     /// The caller whose token authorized the command; see `Command.caller`.
     public package(set) var caller: String?
+    /// See `Command.isJobWork`. Results do not depend on it.
+    package var isJobWork = false
     public let limits: StateLimits
     public package(set) var effects = EntryEffects()
     /// The rare paths that were taken.
@@ -174,7 +176,8 @@ extension AppliedEntry {
         stateChanges.append(
             StateChange(
                 service: service, keys: keys(), bytes: bytes, isTransient: isTransient(),
-                caller: caller ?? sourceCreator, sourceCreator: sourceCreator))
+                caller: caller ?? sourceCreator, sourceCreator: sourceCreator, isJobWork: isJobWork)
+        )
     }
 }
 
@@ -191,6 +194,7 @@ package struct StateChange: Equatable, Sendable {
     package var caller: String?
     /// Set for the jobs of a source.
     package var sourceCreator: String?
+    package var isJobWork = false
 }
 
 extension StateChange {

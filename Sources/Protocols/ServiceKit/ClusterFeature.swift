@@ -127,6 +127,12 @@ public struct ClusterFeature: Sendable {
     public static let retirement = Self(version: 24)
     /// Members report the pieces of images that they lack. Before, no image counts as unrecoverable.
     public static let imageRepair = Self(version: 24)
+    /// The jobs that are left in a block can move to a smaller one. Before, they keep all of it.
+    public static let repacking = Self(version: 25)
+    /// The log records the smaller disks. Before, a restarted node knows only the connected ones.
+    public static let recordedDisks = Self(version: 25)
+    /// A command says that it may use the headroom. Before, nobody is charged for its share.
+    public static let markedJobWork = Self(version: 25)
 }
 
 extension UInt32 {

@@ -95,6 +95,11 @@ public struct PayloadStore: Equatable, Sendable {
         return payload
     }
 
+    /// How much removing a block would free at this time: nothing while it is kept for answers.
+    package func releasableBytes(of number: UInt64, at time: ClusterTime) -> Int {
+        blocks.read(number) { $0.keptUntil <= time ? $0.length : 0 } ?? 0
+    }
+
     // MARK: Changes by the log
 
     /// Adds bytes under the numbers from `nextBlock` on.

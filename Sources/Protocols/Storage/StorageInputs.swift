@@ -6,6 +6,8 @@ package protocol StoredState {
     var imageBytes: (stored: Int, declared: Int) { get }
     /// How often the state has erased something, and the entry that last did; zero if unknown.
     var erasures: (count: UInt64, last: LogIndex) { get }
+    /// What the log says that the member's disk can hold.
+    func recordedDisk(of member: NodeID) -> DiskBudget?
     func makeEncoder() -> StateEncoder
 
     /// Takes time linear in the state.

@@ -96,7 +96,9 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     package var requiredVersion: UInt32 {
         guard let request = pending?.request else { return minVersion }
         let parts = request.operations.flatMap { [$0] + ($0.batch?.commands ?? []) }
-        return parts.reduce(max(minVersion, Services.since(request.service))) {
+        // A batch belongs to no service.
+        let since = request.batch == nil ? Services.since(request.service) : Locks.since
+        return parts.reduce(max(minVersion, since)) {
             max($0, Services.traits(of: $1).since)
         }
     }

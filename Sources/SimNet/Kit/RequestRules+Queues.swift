@@ -55,7 +55,7 @@ extension RequestRules {
                 && (1...maxNameBytes).contains(id.utf8.count)
         case .unschedule(let id), .deleteSource(let id, _), .cancelNamed(let id):
             return (1...maxNameBytes).contains(id.utf8.count)
-        case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs: return false
+        case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs, .repack: return false
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob: return true
         }
     }

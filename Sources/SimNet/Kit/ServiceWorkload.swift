@@ -94,6 +94,8 @@ public struct WorkloadOptions: Equatable, Sendable {
     package var repeatsWithChanges = false
     /// Operators remove one member after another.
     package var removesMembers = false
+    /// Jobs are large enough to fill a disk, and what their handlers cache never expires.
+    package var fillsDisk = false
     /// Whether some of its values and messages are long. Services store those in other ways.
     package var variesSizes = false
     /// Whether the client also sends unusual requests, such as boundary values and made-up tokens.

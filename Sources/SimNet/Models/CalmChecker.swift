@@ -1,5 +1,5 @@
-/// Until the first fault, a cluster keeps its leader. A request to transfer the leadership is carried
-/// out only once.
+/// Until the first fault, a cluster keeps its leader, and no load makes a node fall behind. A request
+/// to transfer the leadership is carried out only once.
 package struct CalmChecker: Checker {
     package static let name = "calm"
     /// How many steps were checked before the first fault.
@@ -24,6 +24,9 @@ package struct CalmChecker: Checker {
             term == settledTerm && nodes[host].raft.leader != nil,
             "\(nodes[host].configuration.id) gives up the leader of term \(settledTerm.rawValue), "
                 + "although there was no fault")
+        try Self.require(
+            !nodes[host].core.lag.isBehind,
+            "\(nodes[host].configuration.id) is not ready, although there was no fault")
     }
 
     /// A leader acts on an operator's transfer request. Only one term may act on each request.

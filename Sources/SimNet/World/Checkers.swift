@@ -34,6 +34,7 @@ public struct Checkers: Sendable {
     private var jobProposals = JobProposalChecker()
     private var presence: PresenceChecker
     private var readiness = ReadinessChecker()
+    private var loadBalancer = LoadBalancerChecker()
     private var access = AccessChecker()
     private var isolation = IsolationChecker()
     private var failover = FailoverChecker()
@@ -83,7 +84,7 @@ public struct Checkers: Sendable {
             electionSafety, termAndVote, leaderAppendOnly, logMatching, leaderCompleteness,
             stateMachineSafety, committedDurable, stateAgreement, restore, memory, clusterTime,
             freshReads, copyAge, expiry, jobProposals, presence, calm, readiness, access, isolation,
-            failover, conversation, invariants, rollback,
+            failover, conversation, invariants, rollback, loadBalancer,
         ]
         return first.map { (type(of: $0).name, $0.exercised) } + [
             (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
@@ -201,6 +202,11 @@ public struct Checkers: Sendable {
         }
         try muted.filter(modelChecker?.checkChat(id, node.pointer, event, effects))
         try muted.filter(readiness.stepped(id, node.pointer, event, localTime: localTime))
+        if event.isTick {
+            try muted.filter(
+                loadBalancer.ticked(
+                    id, node.pointer, committed: committed.last, localTime: localTime))
+        }
         try muted.filter(access.stepped(id, node.pointer, event, effects, at: localTime))
         try muted.filter(isolation.stepped(id, node.pointer, effects))
         try muted.filter(failover.stepped(id, node.pointer, event, localTime: localTime))
@@ -305,6 +311,7 @@ public struct Checkers: Sendable {
         copyAge.crashed(id)
         presence.crashed(id)
         readiness.crashed(id)
+        loadBalancer.crashed(id)
         access.crashed(id)
         isolation.crashed(id)
         failover.crashed(id)

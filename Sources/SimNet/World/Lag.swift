@@ -5,6 +5,18 @@
 //
 // The node can still send, so the snapshot also decides the commands of its own clients.
 extension Plan {
+    /// Heartbeats keep arriving at the busy host, but like its entries, they are late.
+    static func slowLink(_ options: Options) -> [PlannedFault] {
+        guard options.load.linkDelay > .zero, !options.ablation.excludes(.linkClogged) else {
+            return []
+        }
+        let chaos = options.duration - options.settling
+        let rule = MessageRule.delay(
+            to: Load.busyHost, by: options.load.linkDelay,
+            lasting: .milliseconds(chaos.milliseconds * 3 / 4))
+        return [PlannedFault(at: .milliseconds(chaos.milliseconds / 5), .rule(rule))]
+    }
+
     /// Each cut ends soon after a multiple of the period, when the ballast is written.
     static func lags(_ options: Options, seed: UInt64) -> [PlannedFault] {
         let period = options.load.lagPeriod.milliseconds

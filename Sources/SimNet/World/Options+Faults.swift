@@ -43,7 +43,7 @@ extension Plan {
         var plan = draw(options.faultOptions, seed: seed, after: after)
         let scripted =
             lags(options, seed: seed) + outage(options, seed: seed) + rollout(options)
-            + replacement(options) + lastCopies(options, seed: seed)
+            + replacement(options) + lastCopies(options, seed: seed) + slowLink(options)
         plan.faults += scripted.filter { $0.at >= after }
         plan.sortByTime()
         return plan

@@ -91,6 +91,8 @@ public struct Load: Equatable, Sendable {
     package var combinesRequests = false
     /// How often `busyHost` falls behind and needs a snapshot; zero for never.
     package var lagPeriod = Interval.zero
+    /// By how much the messages to `busyHost` are delayed for a while; zero for not at all.
+    package var linkDelay = Interval.zero
     /// When `busyHost` loses its disk and then serves clients as a learner; zero for never.
     package var replacementAt = Interval.zero
     static let busyHost = 0
@@ -313,7 +315,7 @@ extension Options: CustomStringConvertible {
         }
         add("pace", "aimed-at", "last-copy")
         add("work-per-entry", "slice", "work-unit", "caller-work")
-        add("rate", "short-history", "hot-spot", "sources", "combined", "lag")
+        add("rate", "short-history", "hot-spot", "sources", "combined", "lag", "link-delay")
         add("archive", "stream", "backlog-jobs", "fill", "replacement", "upgrades-from", "rollout")
         add("capacity", "large-disk", "page", "outage", "ends-full", "backups")
         if load.pipelines > 0 { add("pipelines", "state-limit") }

@@ -3,8 +3,9 @@ extension Workload {
     static func pipelines(
         from first: Int, _ run: Options, _ nodes: [NodeID], _ seed: UInt64
     ) -> [SimClient] {
+        let feature: ClusterFeature = run.disks.areSmall ? .repacking : .jobs
         let simulation = ServiceSimulation(
-            Queues.number, minVersion: Queues.jobsSince, PipelineWorkload.self)
+            Queues.number, minVersion: feature.version, PipelineWorkload.self)
         return (first..<first + run.load.pipelines).map { number in
             var options = WorkloadOptions()
             options.keys = ["pipeline \(number)", "successors \(number)"]
@@ -13,6 +14,7 @@ extension Workload {
                 run.load.pace, run.load.clientTimeout(options.timeout)
             )
             (options.fillBytes, options.usesSession) = (run.limits.stateBytes, false)
+            options.fillsDisk = run.disks.areSmall
             return .service(
                 ServiceClient(
                     simulation, id: ClientID(number), nodes: nodes, options: options,

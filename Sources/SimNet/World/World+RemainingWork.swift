@@ -96,6 +96,9 @@ extension World {
                 applied - nodes[host].state.applied.index, committed - nodes[host].raft.commitIndex)
             found += work("starts of \(id)", isUp ? 0 : 1)
             found += work("entries that \(id) is behind", lag)
+            // Until it has a new session, the users of its previous boot stay in their rooms.
+            let isUnready = [.behind, .noSession].contains(nodes[host].notReady)
+            found += work("the readiness of \(id)", isUnready ? 1 : 0)
             // In a stalled node, their number rises and falls for as long as clients retry.
             found += work("a backlog of requests at \(id)", min(1, nodes[host].pendingCount))
             found += work(

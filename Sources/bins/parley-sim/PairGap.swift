@@ -39,7 +39,7 @@ struct PairGap: Sendable {
             reason: "only nodes create it",
             rows: [
                 "runSchedule", "runSource", "allowSourceJobs", "releaseJobs", "putSource+creator",
-                "putSource+group",
+                "putSource+group", "repack", "recordDisk",
                 "+moderated", "+firstRun", schedule + "+creator",
             ]),
         PairGap(

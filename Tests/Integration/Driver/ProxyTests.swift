@@ -21,6 +21,7 @@ extension Live {
                 file.replace("\(host):800\(index + 1)", with: "127.0.0.1:\(node.ports.http)")
             }
             file.replace("listen 80;", with: "listen 127.0.0.1:\(port);")
+            file.replace("conf.d/parley.routes", with: package + "/deployment/nginx/parley.routes")
             let path = directory.path
             let folders = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
                 .map { "\($0)_temp_path \(path)/\($0);" }.joined(separator: " ")

@@ -246,3 +246,30 @@ def test_nginx_needs_a_name_with_the_users_ca() -> None:
     run("parley cluster renew --ca-key own.key --name all.example.org")
     assert "proxy_ssl_name all.example.org;" in files()["parley-tls.server"]
     assert "192.168." not in files()["parley.conf"]
+
+
+@pytest.mark.parametrize("hosts", ["10.0.0.1", "fd00::1 fd00::2 fd00::3"])
+@pytest.mark.parametrize("length", [0, 46, 47, 253])
+def test_nginx_loads_its_files_beside_a_default_site(hosts: str, length: int) -> None:
+    name = (("x" * 60 + ".") * 5)[: max(length - 4, 0)] + ".org"
+    run(f"parley cluster init {hosts}" + (f" --name {name}" if length else ""))
+    # A wildcard of another site would take precedence over a regular expression.
+    assert ("server_name ~" in files()["parley.conf"]) == (length > 46)
+    run("cp -r parley-cluster/nginx conf.d; sed -i /access_log/d conf.d/parley.conf")
+    # Only root may use the real ports, and the machine may lack IPv6.
+    run(
+        r"sed -Ei 's/listen \[::\]:/listen unix:six/; s/listen (80|443)/listen unix:port\1/' conf.d/*"
+    )
+    kinds = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+    folders = " ".join(f"{kind}_temp_path {kind};" for kind in kinds)
+    Path("nginx.conf").write_text(
+        f"pid pid; events {{}} http {{ access_log off; {folders} include conf.d/*.conf;\n"
+        "server { listen unix:port80 default_server; server_name _; } }\n"
+    )
+    assert "test is successful" in run("/usr/sbin/nginx -t -p . -e log -c nginx.conf")
+
+
+def test_callers_behind_nginx_have_rates_of_their_own() -> None:
+    run(INIT)
+    assert "\nRATE_LIMIT=0\n" in files()["node1.bundle"]
+    assert "\nCALLER_RATE_LIMIT=10000\n" in files()["node1.bundle"]

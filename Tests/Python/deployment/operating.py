@@ -139,8 +139,9 @@ def advice(network: Servers, finding: str, doctor: str = DOCTOR) -> str:
 
 
 def assert_no_findings(network: Servers, doctor: str = DOCTOR, members: int = 3) -> None:
-    """A busy machine makes disks look slow."""
-    lines = r"\A(?:ok .*\n|warning .* per write\n.*\n)+(?:No|0 bad).*\npassed"
+    """A busy machine makes disks look slow, and these tests restart the same servers often."""
+    tolerated = r" per write(?: \(this keeps returning\))?| keeps returning, and ended \d+ s ago\)"
+    lines = rf"\A(?:ok .*\n|warning .*(?:{tolerated})\n.*\n)+(?:No|0 bad).*\npassed"
     assert diagnosis(network, lines, doctor)[0].count(" is ready as ") == members
 
 

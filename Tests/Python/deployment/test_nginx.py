@@ -19,7 +19,7 @@ NGINX = Path("/usr/sbin/nginx")
 
 def write_settings(directory: Path, cluster: Cluster, plain: int, encrypted: int) -> None:
     (directory / "conf.d").mkdir()
-    for name in ["parley.conf", "parley-tls.server"]:
+    for name in ["parley.conf", "parley.routes", "parley-tls.server", "parley.tls"]:
         text = (ROOT / "deployment/nginx" / name).read_text()
         text = re.sub(r"192\.168\.1\.1(\d):\d+", lambda m: cluster.urls[int(m[1])][7:], text)
         text = text.replace("listen 80", f"listen 127.0.0.1:{plain}")

@@ -113,7 +113,7 @@ def test_a_node_with_a_damaged_log_goes_on_without_a_lost_member(network: Server
         offset = file.seek(content.rindex(b"load-"))
         file.write(bytes(len(content) - offset))
     network.run(systemctl("start", 1, 2))
-    assert "--accept-loss" in remedy(network, r"node1 .* is not ready(?=\n.*waits for node3,)")
+    assert "--accept-loss" in remedy(network, r"node1 is not ready(?=\n.*waits for node3,)")
     network.run(TROUBLE["accept-loss"])
     assert_served(network, 1, 2)
     assert "ACCEPT_LOSS" not in network.run(on(1, "cat /etc/parley/*.env"))

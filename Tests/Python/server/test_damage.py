@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from findings import assert_finding
 
 from cluster import NODES, PROGRAMS, Cluster, until
 from test_backlog import receive, send, snapshot
@@ -82,6 +83,7 @@ def test_history_that_is_lost_everywhere_is_reported_and_becomes_a_gap(
     until(lambda: all(metric(nodes, n, "unrecoverable_blocks") for n in NODES), "the gauges")
     room.change(nodes, {100: None})
     assert "of room archive" in failure(nodes, "doctor")
+    assert_finding(nodes, "unrecoverable_blocks", "critical")
 
     [block] = nodes.call("GET", "/blocks", node=1)["blocks"]
     assert block["contents"] in failure(nodes, "blocks", "give-up")
@@ -102,6 +104,7 @@ def test_a_block_is_not_given_up_while_a_member_may_have_it(nodes: Cluster, room
     until(lambda: metric(nodes, 2, "damaged_blocks"), "node 1 to ask node 2")
     said = failure(nodes, "blocks", "give-up", "--accept-loss", "--timeout", "2s")
     assert "node3 may still have a copy" in said
+    assert "of room archive" in assert_finding(nodes, "damaged_blocks", "warning")
     nodes.start(3)
     until(lambda: not any(metric(nodes, n, "damaged_blocks") for n in NODES), "the repairs")
     room.read(nodes, 1)

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from findings import assert_finding
 from test_isolation import FULL_SIZE, Caller, token
 
 from cluster import NODES, PROGRAMS, Cluster, until
@@ -156,8 +157,8 @@ def fill_with_foreign_file(cluster: Cluster, *nodes: int) -> None:
             except OSError as error:
                 if error.errno != errno.ENOSPC:
                     raise
-        status, reply = cluster.request("GET", "/ready", node=node)
-        return status == 503 and "is full" in reply["detail"]
+        findings = cluster.call("GET", "/cluster", node=node)["findings"]
+        return any(each["name"] == "disk_full" and each["active"] for each in findings)
 
     until(lambda: sum(map(is_reported, nodes)) == len(nodes), "the nodes to report full disks")
 
@@ -247,9 +248,14 @@ def test_data_can_be_deleted_after_another_program_has_filled_all_disks(nodes: C
         state_bytes = int(nodes.call("GET", "/metrics", node=node)["state_bytes"])
         return (directory / "ballast").stat().st_size >= for_log + state_bytes
 
+    # A node that is behind would have no room left for the jobs that it lacks.
+    for node in NODES:
+        nodes.call("GET", "/queues", node=node)
     until(lambda: all(map(has_ballast, NODES)), "the ballast to cover a snapshot")
     fill_with_foreign_file(nodes, *NODES)
     restart(nodes)
+    # Otherwise a load balancer would have no node for the deletions.
+    until(lambda: all(map(nodes.is_ready, NODES)), "the full nodes to be ready")
     assert settled(lambda: send_job(Caller(nodes, 1, nodes.access)))[0] == 507
     assert read(nodes, "/queue/reports/stats")["depth"] >= len(jobs)
     parley(nodes, "backup", str(nodes.directory / "backup"))
@@ -265,6 +271,7 @@ def test_the_others_continue_while_another_program_fills_one_disk(nodes: Cluster
     for _ in range(4):
         expect_writes(nodes, *(node for node in NODES if node != full))
     assert not nodes.is_ready(full)
+    assert_finding(nodes, "disk_full", "warning", node=full)
     (nodes.directory / f"node{full}/foreign").unlink()
     expect_writes(nodes, full)
 

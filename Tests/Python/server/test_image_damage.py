@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from findings import assert_finding
 from test_attachments import begin, send
 from test_damage import failure
 
@@ -79,6 +80,7 @@ def test_a_lost_image_is_named_and_needs_its_own_option(tmp_path: Path) -> None:
         assert (status, reply["limit"]) == (503, "damaged_data")
         findings = failure(nodes, "doctor")
         assert named in findings and "images missing" not in findings
+        assert_finding(nodes, "unrecoverable_images", "critical")
 
         operator, nodes.access = nodes.access, nodes.token("--read", "node*:")
         listed = failure(nodes, "blocks", "list", "--json")
@@ -126,6 +128,7 @@ def test_a_member_that_is_down_keeps_its_last_copy_until_the_loss_is_accepted(
     nodes.kill(3)
     damage(nodes, image, 1, 2)
     assert "node3 may have a copy" in failure(nodes, "blocks", "verify")
+    assert "upgrade node3" in assert_finding(nodes, "unavailable_images", "critical")
     refusal = failure(nodes, "cluster", "remove", "node3", "--if-needed")
     assert image in refusal and "--accept-loss" in refusal
     status, reply = nodes.request("DELETE", "/members/node3")
@@ -133,9 +136,11 @@ def test_a_member_that_is_down_keeps_its_last_copy_until_the_loss_is_accepted(
 
     shutil.rmtree(nodes.directory / "node3")
     nodes.start(3, wait=False)
+    assert "cluster replace node3" in assert_finding(nodes, "member_joining", "warning")
     command = [str(PROGRAMS / "parley"), "cluster", "replace", "node3", "--timeout", "60s"]
     replaced = subprocess.run(command, env=nodes.environment, capture_output=True, text=True)
     assert replaced.returncode == 0 and "remove node3 --accept-loss" in replaced.stderr
+    assert "cluster remove node3" in assert_finding(nodes, "member_retiring", "warning")
     parley(nodes, "cluster", "remove", "node3", "--accept-loss", "--if-needed")
     view = nodes.call("GET", "/cluster", node=nodes.leader())
     assert (view["members"], view["learners"]) == (["node1", "node2", "node3.2"], [])

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from findings import assert_finding
 from test_disks import mounted
 
 from cluster import NODES, Cluster, until
@@ -158,6 +159,7 @@ def test_stalled_members_wait_for_an_absent_one_and_let_it_lead(nodes: Cluster) 
     for node in (2, 3):
         wait_for_log(nodes, node, "start the absent members")
         assert "damaged block" in nodes.request_once("GET", "/ready", node=node)[1]["detail"]
+    assert_finding(nodes, "entry_stalled", "critical", node=2)
     nodes.start(1)
     for node in NODES:
         room.read(nodes, node)

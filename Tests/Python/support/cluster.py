@@ -13,7 +13,7 @@ import threading
 import time
 import urllib.error
 import urllib.request
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Self, TypeVar
 
@@ -94,6 +94,8 @@ class Cluster:
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
         self.urls = [self.url(node) for node in NODES]
         self.nodes = ",".join(self.urls)
+        #: A command that executes the node in its own process, such as prlimit.
+        self.launcher: Sequence[str] = ()
         #: A token that allows everything; empty if the nodes are open.
         self.access = self.token("--write", "*") if settings.get("ACCESS") == "closed" else ""
 
@@ -141,7 +143,10 @@ class Cluster:
             }
             with (self.directory / f"node{node}.log").open("ab") as log:
                 self._processes[node] = subprocess.Popen(
-                    [PROGRAMS / "parley-node"], env=variables, stdout=log, stderr=log
+                    [*self.launcher, PROGRAMS / "parley-node"],
+                    env=variables,
+                    stdout=log,
+                    stderr=log,
                 )
         if wait:
             what = f"nodes {nodes} to become ready; their logs are in {self.directory}"

@@ -37,6 +37,7 @@ SLOW_FILES = [
     "swift",
     "behaviors",
     "rejoin",
+    "findings",
     "celery",
     "outages",
     "jobs",

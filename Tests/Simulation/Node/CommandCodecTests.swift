@@ -10,9 +10,10 @@ struct CommandCodecTests {
     func roundTrip() throws {
         var prng = Prng(seed: 4)
         for _ in 0..<3_000 {
-            let command = Command(
+            var command = Command(
                 session: SessionID(prng.next() >> prng.below(64)), sequence: prng.next(),
                 acknowledgedBelow: prng.below(300), operation: randomOperation(&prng))
+            command.isJobWork = prng.chance(1, in: 2)
             #expect(try Command(decoding: command.encoded()) == command)
         }
     }

@@ -24,6 +24,10 @@ struct DiskSpaceTests {
     func blockedSnapshot() {
         var net = NodeNet.newest(3)
         let id = net.followers[0]
+        for other in [net.leader, net.followers[1]] {
+            net.step(other, .diskUsage(DiskUsage(capacity: 1 << 30, free: 1 << 30)))
+        }
+        net.deliver()
         var usage = DiskUsage(capacity: 1 << 30, free: 0)
         usage.isBlocked = true
         net.step(id, .diskUsage(usage))
@@ -34,6 +38,31 @@ struct DiskSpaceTests {
         net.step(id, .diskUsage(DiskUsage(capacity: 1 << 30, free: 1 << 29)))
         net.run(300, by: 20)
         #expect(net[id].notReady == nil)
+    }
+
+    @Test("a restarted node knows a smaller disk until that member has been absent for a minute")
+    func recordedDisk() {
+        var net = NodeNet.newest(3)
+        let (leader, small, restarted) = (net.leader, net.followers[0], net.followers[1])
+        func measure(_ ids: [UInt32], seconds: Int) {
+            for _ in 0..<seconds {
+                for id in ids {
+                    let size = id == small ? 8 << 20 : 1 << 30
+                    net.step(id, .diskUsage(DiskUsage(capacity: size, free: size)))
+                }
+                net.run(1_000, by: 50)
+            }
+        }
+        measure([leader, small, restarted], seconds: 2)
+        let limit = net[restarted].core.stateLimit
+        #expect(limit < 3 << 20 && net.marks.contains(.diskRecorded))
+        net.isolate(small)
+        net.restart(restarted)
+        measure([leader, restarted], seconds: 2)
+        #expect(net[restarted].core.stateLimit == limit)
+        measure([leader, restarted], seconds: 62)
+        #expect(
+            net[restarted].core.stateLimit > 100 << 20 && net[leader].core.stateLimit > 100 << 20)
     }
 
     /// Lets all nodes measure their disks ten times a second, and returns the successive leaders.

@@ -139,6 +139,39 @@ private struct HeadroomTests {
         #expect(node.error(FullNode.send(10, to: "e"), by: "cem") == nil)
     }
 
+    @Test("the caller who filled the cluster may send many waiting receives at once")
+    func waitingReceives() {
+        var net = NodeNet.closed(3) { $0.limits.stateBytes = 100_000 }
+        let client = net.connectUser("ann", write: ["*"])
+        while net.error(of: FullNode.send(1_000, to: "a"), client) == nil {}
+        let refusals = net.reachedLimits
+        var options = ReceiveOptions()
+        options.wait = .seconds(1)
+        for queue in ["a", "empty"] {
+            for _ in 0..<60 {
+                net.step(
+                    1, .request(client, .service(.queue(queue, .receive(options)), request: nil)))
+            }
+            net.run(1_500, by: 50)
+        }
+        #expect(net.reachedLimits == refusals)
+    }
+
+    @Test("a worker that waits for room is told what holds it")
+    func holders() throws {
+        var node = FullNode(.open)
+        let (count, refused) = try node.storeResults(in: "a")
+        var job = NewMessage(FullNode.json(1))
+        job.deduplicationID = "once"
+        let send = ServiceMessage.queue("d", .send(job))
+        #expect(node.error(send, for: refused) == nil)
+        let complete = QueueCommand.completeIfRoom(refused.receipt, result: FullNode.json(1))
+        let batch = ServiceMessage(Batch([.queue("a", complete), send]))
+        let text = node.net[1].cause(ofBlockedWork: .service(batch, request: nil), .jobMemory).text
+        #expect(text.contains("\(count) finished jobs that are kept. The queue d holds"))
+        #expect(text.hasSuffix("1 dedup IDs, of which the first expires in 300 s"))
+    }
+
     @Test("a pipeline drains a disk whose headroom another program has taken")
     func shrunkDisk() throws {
         var net = NodeNet.newest(1) {

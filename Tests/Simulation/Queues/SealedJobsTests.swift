@@ -85,6 +85,27 @@ struct SealedJobsTests {
         #expect(backlog.log.service.payloads.nextBlock == 0)
     }
 
+    @Test("repacking frees the room of finished jobs, and skips those that finish meanwhile")
+    func repack() throws {
+        var backlog = Backlog()
+        let ids = backlog.send(400)
+        for id in ids[..<60] where id % 4 != 0 { _ = backlog.log.apply(.cancelJob(id)) }
+        var position: Pair<TextKey, UInt64>?
+        let sparse = backlog.log.service.sparseBlocks(from: &position, limit: 9, at: .zero)
+        let block = try #require(sparse.first)
+        #expect(sparse.count == 1 && block.deadBytes > 45_000)
+        let command = backlog.log.service.command(repacking: block)
+        backlog.evict()
+        let before = backlog.log.service.payloadSizes.stored
+        _ = backlog.log.apply(.cancelJob(4))
+        for _ in 0..<2 { #expect(backlog.log.apply(command) == .ran(job: nil)) }
+        backlog.evict()
+        let freed = before - backlog.log.service.payloadSizes.stored
+        #expect(freed == block.deadBytes + Backlog.body(4).count)
+        let jobs = backlog.receive(30)
+        #expect(jobs.count == 30 && jobs.allSatisfy { $0.body == Backlog.body($0.receipt.message) })
+    }
+
     @Test(
         "a backlog is delivered intact, and its blocks are freed", .long,
         arguments: [1_000, 600_000])

@@ -45,6 +45,7 @@ struct FakeState: StoredState {
         return summary
     }
 
+    func recordedDisk(of member: NodeID) -> DiskBudget? { nil }
     func makeEncoder() -> StateEncoder {
         StateEncoder(at: point, Padding(count: encodedBytes)) {
             $0.item { $0.bytes += [BlockManifest.streamVersion] + Array(repeating: 0, count: 8) }

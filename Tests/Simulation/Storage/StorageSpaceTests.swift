@@ -29,6 +29,35 @@ struct StorageSpaceTests {
         node.expect(half, [.limitsChanged])
     }
 
+    @Test("a follower takes no more of a snapshot than fits, and starts over with the next one")
+    func oversizedTransfer() {
+        var node = StorageHarness()
+        func accepted(of count: Int, at index: UInt64) -> Int {
+            let point = SnapshotPoint(index: LogIndex(index), term: Term(1))
+            let bytes = [UInt8](repeating: 0, count: 64 << 10)
+            return (0..<count).prefix {
+                node.storage.fits(SnapshotChunk(point: point, number: $0, count: count, bytes: bytes))
+            }.count
+        }
+        node.expect(.measured(free: 3 << 20), [.limitsChanged])
+        #expect(accepted(of: 100, at: 50) == 32)
+        var usage = DiskUsage(capacity: 1 << 30, free: 1 << 20)
+        (usage.files, usage.unfinished) = (2 << 20, 2 << 20)
+        node.expect(.diskUsage(usage), [.limitsChanged])
+        #expect(accepted(of: 20, at: 60) == 20)
+    }
+
+    @Test("a leader replaces the snapshot that it sends once the state has shrunk to half")
+    func shrunkState() {
+        var node = StorageHarness()
+        (node.log.isSendingSnapshot, node.state.otherBytes) = (true, 20 << 20)
+        node.expect(.restored(bytes: 30 << 20), [])
+        node.expect(.measured(free: 1 << 30), [.limitsChanged])
+        node.state.otherBytes = 10 << 20
+        node.expect(.measured(free: 1 << 30), [.limitsChanged, .disk(.closeSegment), .proposeEntry])
+        node.expect(.measured(free: 1 << 30), [.limitsChanged])
+    }
+
     @Test("the smallest disk limits the state for a minute, and the log for two seconds")
     func budgets() {
         var node = StorageHarness()

@@ -50,7 +50,7 @@ extension QueueEdge {
             let body = sourceDefinition.json(definition)
             return HTTPRequest(.put, "queue", name, "sources", id, body: body)
         case .deleteSource(let id, _): return HTTPRequest(.delete, "queue", name, "sources", id)
-        case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs: return nil
+        case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs, .repack: return nil
         }
     }
 

@@ -192,6 +192,11 @@ package struct Admission: Equatable, Sendable {
             end: min(memoryForJobs, disks.stateForJobs))
     }
 
+    /// A node that has restarted may have forgotten what workers have added.
+    func isHeadroomInUse(stateBytes: Int) -> Bool {
+        !headroom.isEmpty || stateBytes > bounds.start + bounds.size / 2
+    }
+
     /// What workers have added does not count against the reserve.
     private mutating func withoutHeadroom(_ used: Int) -> Int {
         headroom.isEmpty || !isClosed ? used : max(used - headroom.taken(used: used, bounds), 0)
@@ -236,26 +241,26 @@ package struct Admission: Equatable, Sendable {
         return checkLog(info, load, room: disks.logForGrowth)
     }
 
-    /// Call it for each entry, before `updateLedger`.
-    ///
-    /// The log does not say which commands were admitted as `JobWork`. They are those that grow a
-    /// state which was already full for their caller.
+    /// Judges a receive with a wait again that `checkSpace` has refused. Receiving is what frees room,
+    /// and takes none unless it has to wait. So receives in flight do not count against their caller's
+    /// share, and those that will find a job do not need that share at all.
+    package mutating func checkSpace(
+        forWaitingReceive info: RequestInfo, _ load: NodeLoad, deliverable: Int
+    ) -> Limit? {
+        var alone = load
+        alone.caller.pendingBytes = 0
+        let limit = load.caller.pending < deliverable ? nil : checkGrowth(info, alone)
+        return limit ?? checkLog(info, load, room: disks.log)
+    }
+
+    /// Call it for each entry, with the size of the state after it.
     package mutating func updateHeadroom(
-        _ changes: [StateChange], stateBytesBefore before: Int, after: Int,
-        destination: (ServiceKey) -> ServiceKey
+        _ changes: [StateChange], stateBytes: Int, destination: (ServiceKey) -> ServiceKey
     ) {
         guard !changes.isEmpty || !headroom.isEmpty else { return }
-        let floor = bounds.floor
-        guard after > floor else { return headroom = Headroom() }
-        let share = Reserve.share(used: withoutHeadroom(before), limit: stateLimit)
-        for change in changes where change.bytes < 0 || !change.isTransient && before >= floor {
+        guard stateBytes > bounds.floor else { return headroom = Headroom() }
+        for change in changes where change.bytes < 0 || change.isJobWork && !change.isTransient {
             let caller = isClosed ? change.caller.map(TextKey.init) : nil
-            // An ordinary request may turn out somewhat larger than the share that admitted it.
-            if change.bytes > 0, let caller,
-                max(ledger.holdings(of: caller).bytes, change.bytes / 2) < share
-            {
-                continue
-            }
             let key = change.keys.first.map { destination(ServiceKey(change.service, $0)) }
             headroom.record(change, to: key, by: caller)
         }

@@ -139,13 +139,14 @@ private let infos: [Limit: Limit.Info] = [
         cause:
             "The cluster is full, and the job's workers have used up their share of the headroom in memory",
         remedy:
-            "The workers wait. Delete data, shorten keep and ttl, or raise STATE_LIMIT on all nodes."
+            "The workers wait, and log what holds the room. Delete data, shorten keep and ttl, or raise STATE_LIMIT on all nodes."
     ),
     .jobDisk: .init(
         error: .stateFull,
         cause:
             "The cluster is full, and the job's workers have used up their share of the headroom on disk",
-        remedy: "The workers wait. Delete data, shorten keep and ttl, or enlarge the smallest disk."
+        remedy:
+            "The workers wait, and log what holds the room. Delete data, shorten keep and ttl, or enlarge the smallest disk."
     ),
     .compaction: .init(
         error: .overloaded,

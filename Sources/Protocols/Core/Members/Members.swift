@@ -38,6 +38,7 @@ public struct Members: TableService {
     public static func traits(of command: MemberCommand) -> CommandTraits {
         var traits = CommandTraits(growsState: false)
         if command == .removeAcceptingLoss { traits.since = ClusterFeature.retirement.version }
+        if case .recordDisk = command { traits.since = ClusterFeature.recordedDisks.version }
         return traits
     }
 
@@ -83,6 +84,12 @@ public struct Members: TableService {
             guard entry.version.supports(.retirement) else { throw .malformed }
             markForRemoval(id)
             update(id) { $0.acceptsLoss = true }
+        case .recordDisk(let budget):
+            guard entry.version.supports(.recordedDisks) else { throw .malformed }
+            guard var row = known else { return .done(.unknown) }
+            row.disk = budget
+            set(row)
+            entry.marks.insert(.diskRecorded)
         case .lead:
             guard var row = known else { return .done(.unknown) }
             // The leader transfers leadership after it has applied this entry.
@@ -163,6 +170,8 @@ public struct MemberRow {
     package internal(set) var isDemoted = false
     /// The operator does not want its removal to wait for data that may depend on it.
     package internal(set) var acceptsLoss = false
+    /// What its disk can hold, for the nodes that have not heard from it since they started.
+    package internal(set) var disk: DiskBudget?
 }
 
 extension MemberRow: ExpiringValue {
@@ -172,12 +181,15 @@ extension MemberRow: ExpiringValue {
 
     /// Precedes the fields of cluster version 24, if any is set. It is no `DesiredState`.
     private static let addedFieldsMarker: UInt8 = 0x40
+    /// The same for `disk`.
+    private static let diskMarker: UInt8 = 0x41
 
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: id, incarnation, address)
         if isDemoted || acceptsLoss {
             writer.write(kind: Self.addedFieldsMarker, isDemoted, acceptsLoss)
         }
+        if let disk { writer.write(kind: Self.diskMarker, disk) }
         writer.write(fields: desiredState, leadsFrom)
     }
 
@@ -189,6 +201,11 @@ extension MemberRow: ExpiringValue {
             isDemoted = try reader.read()
             acceptsLoss = try reader.read()
             guard isDemoted || acceptsLoss else { throw .malformed }
+        }
+        ahead = reader
+        if try ahead.byte() == Self.diskMarker {
+            reader = ahead
+            disk = try DiskBudget(from: &reader)
         }
         desiredState = try reader.read()
         leadsFrom = try reader.read()
@@ -207,6 +224,8 @@ public enum MemberCommand: Wire {
     case removeAcceptingLoss
     /// Transfers leadership to the node.
     case lead
+    /// From the leader: records what the node's disk can hold, or that it no longer limits the others.
+    case recordDisk(DiskBudget?)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -215,6 +234,7 @@ public enum MemberCommand: Wire {
         case .remove: writer.write(byte: 2)
         case .lead: writer.write(byte: 3)
         case .removeAcceptingLoss: writer.write(byte: 4)
+        case .recordDisk(let budget): writer.write(kind: 5, budget)
         }
     }
 
@@ -225,6 +245,7 @@ public enum MemberCommand: Wire {
         case 2: self = .remove
         case 3: self = .lead
         case 4: self = .removeAcceptingLoss
+        case 5: self = .recordDisk(try reader.read())
         default: throw .malformed
         }
     }

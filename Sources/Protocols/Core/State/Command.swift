@@ -10,6 +10,8 @@ public struct Command: Equatable, Sendable {
     public var operation: Operation
     /// See `Access.caller`. Nil without a token, and for a node's own commands.
     public var caller: String?
+    /// Its node has admitted it as `JobWork`, so what it adds counts against the `Headroom`.
+    package var isJobWork = false
 
     public static let callerSince = ClusterFeature.callers.version
 

@@ -4,17 +4,19 @@
 /// command has exactly one encoding.
 ///
 /// ```
-/// format (2) · session · sequence · acknowledgedBelow · [6 · caller] · kind of operation · its fields
+/// format (2) · session · sequence · acknowledgedBelow · [6 · caller] · [9] · kind of operation · its fields
 /// ```
 ///
-/// A shared entry is the byte 3, followed by several service commands in this encoding.
+/// The 9 marks the work of jobs. A shared entry is the byte 3, followed by several service commands in
+/// this encoding.
 extension Command {
     public static let formatVersion: UInt8 = 2
     /// The first byte of a shared entry.
     package static let sharedFormat: UInt8 = 3
     public static let sharingSince = ClusterFeature.sharedEntries.version
-    /// Precedes the caller; no operation has this kind.
+    /// No operation has these kinds.
     private static let callerTag: UInt8 = 6
+    private static let jobWorkTag: UInt8 = 9
 
     public func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 24 + (caller?.utf8.count ?? 0) + operation.encodedSize)
@@ -25,11 +27,11 @@ extension Command {
     package func write(to writer: inout ByteWriter) {
         let header = RequestNumbering(
             session: session, sequence: sequence, acknowledgedBelow: acknowledgedBelow)
-        Command.write(header, caller: caller, operation, to: &writer)
+        Command.write(header, caller: caller, isJobWork: isJobWork, operation, to: &writer)
     }
 
     package static func write(
-        _ header: RequestNumbering, caller: String?, _ operation: Operation,
+        _ header: RequestNumbering, caller: String?, isJobWork: Bool, _ operation: Operation,
         to writer: inout ByteWriter
     ) {
         writer.bytes.append(atMost: 1 + 3 * ByteCursor.varintLimit) {
@@ -39,7 +41,16 @@ extension Command {
             $0.put(varint: header.acknowledgedBelow)
         }
         if let caller { writer.write(kind: Command.callerTag, caller) }
+        if isJobWork { writer.write(byte: jobWorkTag) }
         operation.write(to: &writer)
+    }
+
+    /// Reads the mark of `isJobWork`, if one precedes the operation.
+    @inline(__always)
+    static func isJobWork(in reader: inout ByteReader) -> Bool {
+        guard !reader.isAtEnd, reader.bytes[reader.offset] == jobWorkTag else { return false }
+        try? reader.skip(1)
+        return true
     }
 
     /// Reads the caller, if one precedes the operation. A repeated one is not decoded again.
@@ -63,11 +74,13 @@ extension Command {
         var reader = ByteReader(bytes)
         let header = try RequestNumbering(ofCommand: &reader)
         let caller = try Command.caller(from: &reader)
+        let isJobWork = Command.isJobWork(in: &reader)
         let operation = try Operation(from: &reader)
         try reader.finish()
         self.init(
             session: header.session, sequence: header.sequence,
             acknowledgedBelow: header.acknowledgedBelow, operation: operation, caller: caller)
+        self.isJobWork = isJobWork
     }
 
     /// The commands in the payload of a command entry, which may be shared.
@@ -76,12 +89,13 @@ extension Command {
             return (try? Command(decoding: payload)).map { [$0] } ?? []
         }
         var commands: [Command] = []
-        try? forEach(sharing: payload) { header, caller, command in
+        try? forEach(sharing: payload) { header, caller, isJobWork, command in
             commands.append(
                 Command(
                     session: header.session, sequence: header.sequence,
                     acknowledgedBelow: header.acknowledgedBelow,
                     operation: .service(ServiceMessage(copying: command)), caller: caller))
+            commands[commands.count - 1].isJobWork = isJobWork
         }
         return commands
     }
@@ -89,16 +103,18 @@ extension Command {
     /// Visits the commands of a shared entry. Throws at the first that is not a service command.
     @inline(__always)
     static func forEach(
-        sharing payload: [UInt8], _ body: (RequestNumbering, String?, EncodedCommand) -> Void
+        sharing payload: [UInt8],
+        _ body: (RequestNumbering, _ caller: String?, _ isJobWork: Bool, EncodedCommand) -> Void
     ) throws(DecodeError) {
         var reader = ByteReader(payload, in: 1..<payload.count)
         var (command, caller) = (EncodedCommand(in: payload), nil as String?)
         while !reader.isAtEnd {
             let header = try RequestNumbering(ofCommand: &reader)
             caller = try Command.caller(from: &reader, previous: caller)
+            let isJobWork = Command.isJobWork(in: &reader)
             guard try reader.byte() == Operation.serviceKind else { throw .malformed }
             try command.read(from: &reader)
-            body(header, caller, command)
+            body(header, caller, isJobWork, command)
         }
     }
 }

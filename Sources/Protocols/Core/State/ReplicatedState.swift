@@ -209,6 +209,7 @@ public struct ReplicatedState: Equatable, Sendable {
         if entry.version.supports(.callers) {
             entry.caller = try? Command.caller(from: &reader)
         }
+        entry.isJobWork = entry.version.supports(.markedJobWork) && Command.isJobWork(in: &reader)
         var operation = try? Operation(from: &reader)
         if !reader.isAtEnd { operation = nil }
         if case .openNodeSession(let node, let incarnation, let boot, let at) = operation {
@@ -225,13 +226,14 @@ public struct ReplicatedState: Equatable, Sendable {
     private mutating func applySharedEntry(_ payload: [UInt8], _ entry: inout AppliedEntry) {
         guard entry.version.supports(.sharedEntries) else { return }
         entry.marks.insert(.entryShared)
-        try? Command.forEach(sharing: payload) { header, caller, command in
+        try? Command.forEach(sharing: payload) { header, caller, isJobWork, command in
             // Commands other than batches are cheap, and a client may rely on their order.
             if command.service == 0, entry.stopsIfWorkIsSpent() {
                 return entry.unfinished.append(header.ticket)
             }
             entry.ticket = header.ticket
             entry.caller = caller
+            entry.isJobWork = isJobWork
             run(&entry) { $0.executeOnce(header, command, &$1) }
         }
     }

@@ -55,7 +55,7 @@ extension ReplicatedState {
             return services.blocks(readByAnswer: command.answered(answer)) {
                 storage.isUnavailable($0, self)
             }
-        case .retry, .notifyAgent(nil): return []
+        case .retry, .notifyAgent(nil), .probe: return []
         }
     }
 

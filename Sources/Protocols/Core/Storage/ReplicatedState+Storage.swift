@@ -15,6 +15,10 @@ extension ReplicatedState: StoredState {
 
     package var erasures: (count: UInt64, last: LogIndex) { (erasureCount, rooms.lastErasure) }
 
+    package func recordedDisk(of member: NodeID) -> DiskBudget? {
+        services.state(of: Members.self)?[member]?.disk
+    }
+
     /// About how many rooms and blocks one slice of `historyBlocks` visits.
     private static let sliceCount = 4_096
 

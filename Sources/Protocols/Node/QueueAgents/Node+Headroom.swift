@@ -2,11 +2,19 @@
 extension Node {
     /// The limit that still refuses a request which has reached `limit`; nil if it is admitted.
     mutating func checkHeadroom(
-        after limit: Limit, _ info: RequestInfo, _ load: NodeLoad, from connection: ConnectionID
+        after limit: Limit, _ info: inout RequestInfo, _ load: NodeLoad,
+        from connection: ConnectionID
     ) -> Limit? {
-        guard info.growth == .full, !info.messages.isEmpty,
+        guard let first = info.messages.first,
             let queues = core.state.services.state(of: Queues.self)
         else { return limit }
+        if info.growth == .transient, info.maxWait > .zero,
+            case .receive? = first.command(to: Queues.self)
+        {
+            let jobs = queues.deliverableCount(in: first.key)
+            return core.admission.checkSpace(forWaitingReceive: info, load, deliverable: jobs)
+        }
+        guard info.growth == .full else { return limit }
         let (job, access) = (core.clients.jobs[connection], core.clients.access(of: connection))
         let isHandler = job?.isPlausible(in: queues, for: access, mode: core.configuration.access)
         var queue = isHandler == true ? job?.queue : nil
@@ -35,21 +43,34 @@ extension Node {
         if let result, result == .jobMemory || result == .jobDisk {
             core.emit(.note(.workerBlocked(queue: queue, result)))
         }
+        info.isJobWork = result == nil
         return result
     }
 
-    /// Without a queue there are no workers, so only concurrent producers can have exceeded a limit.
-    /// The entries that a node replays may have been admitted under a higher limit.
-    mutating func updateHeadroom(_ changes: [StateChange], stateBytesBefore: Int) {
-        var changes = changes
-        if !changes.isEmpty,
-            core.session == nil || core.state.services.state(of: Queues.self)?.count == 0
-        {
-            changes.removeAll { $0.bytes > 0 }
-        }
+    mutating func updateHeadroom(_ changes: [StateChange]) {
         core.admission.updateHeadroom(
-            changes, stateBytesBefore: stateBytesBefore, after: core.state.byteCount,
-            destination: \.headroomDestination)
+            changes, stateBytes: core.state.byteCount, destination: \.headroomDestination)
+    }
+
+    /// Tells a worker that waits for room what holds the shares to which its request adds.
+    package func cause(ofBlockedWork request: ClientRequest?, _ limit: Limit) -> FailureCause {
+        guard case .service(let message, _)? = request,
+            let queues = core.state.services.state(of: Queues.self)
+        else { return FailureCause(limit) }
+        var holders: [String] = []
+        for command in message.operations.flatMap({ $0.batch?.commands ?? [$0] }) {
+            let holder: String
+            switch command.command(to: Queues.self) {
+            case .send?, .completeIfRoom?:
+                holder = queues.contents(of: command.key, at: core.state.stamp)
+            case nil where Services.traits(of: command).growsState:
+                let service = Services.scope(of: command.service)
+                holder = "Data of the kind \(service) holds its room until it expires or is deleted"
+            default: continue
+            }
+            if holders.count < 3, !holders.contains(holder) { holders.append(holder) }
+        }
+        return FailureCause(limit, text: ([limit.message] + holders).joined(separator: ". "))
     }
 }
 

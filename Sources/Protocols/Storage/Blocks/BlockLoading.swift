@@ -16,6 +16,8 @@ package enum BlockWaiter: Comparable, Sendable {
     case call(ConnectionID)
     /// The sweep, which writes a block again that has grown since it was evicted.
     case sweep
+    /// The leader, which moves the remaining jobs out of a block.
+    case repack
 }
 
 /// How a wait for blocks has ended.

@@ -68,6 +68,15 @@ extension DiskBudget: Wire {
     }
 }
 
+/// How close the data is to what the tightest of the members' disks allows.
+package enum DiskPressure: Sendable {
+    case none
+    /// Four fifths of it are used.
+    case high
+    /// Some writes are refused, or are about to be.
+    case full
+}
+
 /// What the tightest of the members' disks allows, in bytes.
 package struct DiskLimits: Equatable, Sendable {
     package var state = Int.max

@@ -22,7 +22,9 @@ package struct DiskSpace: Equatable, Sendable {
     /// This node's `DiskBudget.bytes` when it last had the whole margin free.
     fileprivate var roomyBudget: Int?
     /// The latest budget of each member, including this node.
-    fileprivate var reports = SortedMap<NodeID, Report>()
+    var reports = SortedMap<NodeID, Report>()
+    /// The time of the first measurement.
+    fileprivate(set) var measuredSince: Instant?
     /// The size of the entries and of the leader's snapshots that were written since the last
     /// compaction for space; at first, unknown.
     var writtenBytes = DiskUsage.maxBytes
@@ -30,6 +32,7 @@ package struct DiskSpace: Equatable, Sendable {
     fileprivate var blockBytes = 0
     var dead = DeadBlocks()
     var sizing = SnapshotSizing()
+    var transfer = TransferSize()
     /// The files of the last compaction may still take space until then.
     var deletingUntil = Instant.zero
     /// The local snapshot in progress is no purge, so it may free nothing: followers may still need
@@ -41,7 +44,7 @@ package struct DiskSpace: Equatable, Sendable {
     fileprivate var handover: Handover?
 
     /// A member's budget outlasts its restart, but a member that is gone must not limit the others.
-    fileprivate static let budgetLife = Interval.seconds(60)
+    static let budgetLife = Interval.seconds(60)
     fileprivate static let logRoomLife = Interval.seconds(2)
     /// A node that is cramped for this long cannot help itself, so it must not hold up the others.
     fileprivate static let crampedLimit = Interval.seconds(5)
@@ -84,12 +87,14 @@ extension NodeStorage {
             disk.deletingUntil = now + .seconds(1)
         }
         disk.usage = usage
+        disk.measuredSince = disk.measuredSince ?? now
         disk.blockedAt = usage.isBlocked ? disk.blockedAt ?? now : nil
         disk.isFull = usage.isBlocked || budget.isOverrun && usage.free < budget.margin / 2
         onDiskBudget(budget, of: configuration.id, state)
         yieldLeadershipIfFull()
         measureSnapshotIfShort(state)
         compactIfShort(usage, room: room, logRoom: budget.logRoom)
+        replaceOversizedSnapshot(usage)
         for peer in peers.connected { sendDiskBudget(to: peer) }
     }
 
@@ -165,8 +170,10 @@ extension NodeStorage {
         }
         var limits = DiskLimits(hasHealthyMajority: healthy > voters.count / 2)
         limits.allowance = max(usage.logBallast / 256, DiskLimits.minAllowance)
-        for (member, report) in disk.reports where voters.contains(member) {
-            let budget = report.budget.without(blockBytes: blockBytes)
+        for member in voters {
+            let report = disk.reports[member]
+            guard let whole = report?.budget ?? state.recordedDisk(of: member) else { continue }
+            let budget = whole.without(blockBytes: blockBytes)
             // Like any other failure of a minority, this must not stop the cluster.
             if budget.isOverrun, limits.hasHealthyMajority { continue }
             let limit =
@@ -179,7 +186,7 @@ extension NodeStorage {
                 let margin = DiskUsage.imageMargin(capacity: budget.capacity)
                 limits.images = min(limits.images ?? .max, budget.room(imageBytes: margin))
             }
-            guard now - report.at <= DiskSpace.logRoomLife else { continue }
+            guard let report, now - report.at <= DiskSpace.logRoomLife else { continue }
             // The other half is for what has been written since the measurement.
             limits.log = min(limits.log, budget.logRoom / 2)
             limits.logForGrowth = min(limits.logForGrowth, (budget.logRoom - budget.margin / 2) / 2)
@@ -254,6 +261,20 @@ extension NodeStorage {
         let packIndex = usage.files / 1_024
         let kept = usage.logBallast + packIndex + (isWritingSnapshot ? snapshotReserve : 0)
         return (usage.available - kept) / 2 - writes.flatMap(\.names).totalLength
+    }
+
+    package var diskPressure: DiskPressure {
+        guard disk.limits.state < .max else { return .none }
+        if summary.byteCount >= Reserve.start(limit: disk.limits.state) { return .full }
+        // A byte in a pack takes a third of the space that a byte of the state does.
+        let stored = blockBytes / 3
+        let start = Reserve.meteringStart(limit: disk.limits.state + stored)
+        return summary.byteCount + stored >= start ? .high : .none
+    }
+
+    /// Repacked jobs take space in the log, in memory and in a new block before the old one is freed.
+    package func hasRoomToRepack(bytes: Int) -> Bool {
+        bytes <= disk.limits.logForGrowth && !isEvictingExcess
     }
 
     /// Rewriting a block that has grown takes more space than it saves in the next snapshot.
@@ -333,8 +354,9 @@ extension NodeStorage {
         case .append(let request) where !request.entries.isEmpty:
             if budget.logRoom == 0, isDeleting { return false }
             return !budget.isLogShort || !isCompacting
-        case .snapshotChunk:
-            return budget.logRoom >= budget.margin + footprint || !isCompacting && !isDeleting
+        case .snapshotChunk(let chunk):
+            let isFree = !isCompacting && !isDeleting
+            return (budget.logRoom >= budget.margin + footprint || isFree) && fits(chunk)
         default: return true
         }
     }

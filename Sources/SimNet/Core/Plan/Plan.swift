@@ -232,4 +232,8 @@ public struct MessageRule: Equatable, Sendable {
     ) -> MessageRule {
         MessageRule(effect: .delay(delay), kind: kind, from: host, lasting: lasting)
     }
+
+    package static func delay(to host: Int, by delay: Interval, lasting: Interval) -> MessageRule {
+        MessageRule(effect: .delay(delay), kind: .any, to: host, lasting: lasting)
+    }
 }

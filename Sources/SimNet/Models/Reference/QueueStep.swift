@@ -38,6 +38,9 @@ struct QueueStep {
         case .allowSourceJobs(let count):
             (sourceAllowance, movesTimers) = (count, false)
             return .done(.ran(job: nil))
+        case .repack:
+            movesTimers = false
+            return .done(.ran(job: nil))
         case .runSource(let id, let status): return runSource(TextKey(id), status)
         case .cancelNamed(let name):
             let jobs = queue.jobs(named: name)

@@ -1,7 +1,8 @@
 /// Fills the cluster with jobs, and then runs handlers that write, as the libraries' workers do.
 ///
 /// No handler needs more room than it frees, at least once its data has expired. So when faults have
-/// stopped, the backlog must reach zero, although the producer takes whatever becomes free.
+/// stopped, the backlog must reach zero, although the producer takes whatever becomes free. Priorities,
+/// groups and delays make the jobs finish in another order than the one in which they are stored.
 package struct PipelineWorkload: ServiceWorkload {
     private enum Handler: CaseIterable {
         /// A smaller job, in one batch with the acknowledgment.
@@ -12,6 +13,7 @@ package struct PipelineWorkload: ServiceWorkload {
     private let options: WorkloadOptions
     private var handler: Handler?
     private var job: QueueReceipt?
+    private var jobBytes = 0
     private var hasWritten = false
     private var wasRefused = false
     private var wasFull = false
@@ -34,7 +36,9 @@ package struct PipelineWorkload: ServiceWorkload {
     package mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng)
         -> ServiceMessage
     {
-        let handler = self.handler ?? prng.pick(Handler.allCases)
+        let handler =
+            self.handler
+            ?? prng.pick(Handler.allCases + (options.fillsDisk ? [.caches, .caches] : []))
         (self.handler, handledJob) = (handler, nil)
         if turn != nil || isQuiescing || wasFull && prng.chance(1, in: 40) {
             turn = (turn ?? 0) + 1
@@ -61,7 +65,11 @@ package struct PipelineWorkload: ServiceWorkload {
     }
 
     private func newJob(_ name: String, _ handler: Handler, _ prng: inout Prng) -> NewMessage {
-        var new = NewMessage(options.message(name.padded(toAbout: 600, &prng)))
+        let size = options.fillsDisk ? 2_500 : 600
+        var new = NewMessage(options.message(name.padded(toAbout: size, &prng)))
+        new.priority = prng.int(in: 0..<3)
+        if prng.chance(1, in: 4) { new.options.group = prng.pick(["a", "b"]) }
+        if prng.chance(1, in: 8) { new.delay = .milliseconds(Int64(prng.int(in: 1..<4_000))) }
         new.attempts = Queues.attempts.upperBound
         if handler == .returnsResult { new.options.keep = .seconds(1) }
         return new
@@ -72,7 +80,9 @@ package struct PipelineWorkload: ServiceWorkload {
     {
         let acknowledgment = ServiceMessage.queue(queue, .acknowledge([job]))
         let successor = ServiceMessage.queue(nextQueue, .send(NewMessage(options.message(name))))
-        let value = options.value(name + String(repeating: ".", count: 900))
+        let value = options.value(
+            name + String(repeating: ".", count: options.fillsDisk ? jobBytes / 8 : 900))
+        let life: Interval? = options.fillsDisk ? nil : .seconds(1)
         switch handler {
         case .commits: return ServiceMessage(Batch([acknowledgment, successor]))
         case .returnsResult: return .queue(queue, .completeIfRoom(job, result: value))
@@ -80,7 +90,7 @@ package struct PipelineWorkload: ServiceWorkload {
             guard !hasWritten else { return acknowledgment }
             handledJob = JobLease(queue: queue, message: job.message, delivery: job.delivery)
             return handler == .sends
-                ? successor : .cache(name, .put(value, ifVersion: nil, life: .seconds(1)))
+                ? successor : .cache(name, .put(value, ifVersion: nil, life: life))
         }
     }
 
@@ -95,11 +105,13 @@ package struct PipelineWorkload: ServiceWorkload {
         if case .stopped(0, let reason)? = answer.batchAnswer { answer = reason }
         guard answer.key == queue else { return answer.batchAnswer == nil }
         switch answer.answer(of: Queues.self) {
-        case .received(let jobs)?: (job, hasWritten) = (jobs[0].receipt, false)
+        case .received(let jobs)?:
+            (job, jobBytes, hasWritten) = (jobs[0].receipt, jobs[0].body?.count ?? 0, false)
         case .acknowledged?: (job, finishCount) = (nil, finishCount + 1)
         case .stale?: job = nil
         case .empty?: isEmpty = true
-        case .state(let view)?: isSatisfied = isQuiescing && view.ready + view.taken == 0
+        case .state(let view)?:
+            isSatisfied = isQuiescing && view.ready + view.taken + view.delayed == 0
         case .sent?, .extended?: break
         default: return false
         }

@@ -173,7 +173,7 @@ extension QueueCommand {
             [receipt]
         case .send, .receive, .revive, .purge, .purgeDead, .cancelJob, .retryJob, .awaitJob,
             .configure, .schedule, .unschedule, .runSchedule, .cancelNamed, .releaseJobs,
-            .putSource, .deleteSource, .runSource, .allowSourceJobs:
+            .putSource, .deleteSource, .runSource, .allowSourceJobs, .repack:
             []
         }
     }

@@ -144,7 +144,7 @@ extension QueueWorkload {
                 .configure(QueueSettingsChange(per: RequestRules.ratePeriods.outlier(&prng))),
                 .awaitJob(1, wait: prng.pick([.zero, wait])), .runSchedule("shared", run),
                 .unschedule(""), .cancelNamed(""), .runSource("a", .active),
-                .releaseJobs(through: time),
+                .releaseJobs(through: time), .repack(block: 0, []),
                 .putSource("", SourceDefinition(rooms: "")),
             ])
         default:

@@ -10,7 +10,7 @@ extension Promises {
         backup: A backup restores the state that its node had applied when the backup began.
         blocks: The packs have every block that a node needs, and keep no dead or damaged one.
         bulk-order: The operations of a bulk take effect in order, and each write has a version of its own.
-        calm: Until the first fault, a cluster keeps its leader. A request to transfer the leadership is carried out only once.
+        calm: Until the first fault, a cluster keeps its leader, and no load makes a node fall behind. A request to transfer the leadership is carried out only once.
         chat: All clients see a room's messages in the same order, without gaps or duplicates, and an acknowledged message is never lost (total order broadcast, Hadzilacos & Toueg 1994).
         cluster-time: Cluster time, which drives the expiry of sessions and leases, never runs ahead of real time, never decreases, and advances while there is a leader.
         codec: A valid message decodes to what was encoded, and an invalid one is refused.
@@ -52,6 +52,7 @@ extension Promises {
         mirror: A mirror has the messages of its host's room in the same order, and a private room has no mirror.
         peer-fault: A node accepts the messages of a correct member, and rejects forged ones.
         presence: Only members and watchers of a room receive its messages, and an idle member is removed once and not too early.
+        ready: A load balancer can rely on what the nodes say about their readiness:
         recovery: A node starts from a healthy directory, refuses a damaged one, and reads back what it wrote.
         redis-copy: The copy in Redis catches up with the queues, whatever happens to Redis, and preserves the lists of other programs.
         restored: A state that is restored from a snapshot equals the original.

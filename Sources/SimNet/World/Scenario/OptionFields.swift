@@ -225,6 +225,7 @@ public struct OptionField: Sendable {
         OptionField("hot-spot", \.load.hasHotSpot),
         OptionField("combined", \.load.combinesRequests),
         OptionField("lag", \.load.lagPeriod),
+        OptionField("link-delay", \.load.linkDelay),
         OptionField("shared-users", \.load.sharesUsers),
         OptionField("erratic-chat", \.load.hasErraticChat),
         OptionField("chat-updates", \.load.hasChatUpdates),

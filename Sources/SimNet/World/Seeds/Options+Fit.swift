@@ -37,11 +37,12 @@ extension Options {
         if disks.isFirstLarge { disks.endFull = false }
         // A full cluster must drain without an operator, so it has no other clients that store data.
         let hasOtherWriters = load.lagPeriod + load.replacementAt > .zero || load.changesMembers
-        if bytes || disks.areSmall || hasOtherWriters {
+        if bytes || hasOtherWriters {
             (load.pipelines, limits.stateBytes) = (0, NodeLimits.production.stateBytes)
         }
         if load.pipelines > 0 {
-            (undersizedStateBytes, state.jobBlockBytes) = (0, Self.unreachedJobBlockBytes)
+            undersizedStateBytes = 0
+            state.jobBlockBytes = disks.areSmall ? 8 << 10 : Self.unreachedJobBlockBytes
         }
         // Uploads and a greedy caller need many requests in a short time.
         if load.stretch > 1 {
@@ -108,6 +109,8 @@ extension Options {
 
     /// Clients must be able to finish once the faults have stopped.
     private mutating func fitWork() {
+        // A member that waits for its budget would be removed as idle, and pay for another catch-up.
+        if limits.inactivityTimeout > .zero { limits.workUnit = NodeLimits().workUnit }
         if !usesPacks {
             (limits.workUnit, state.itemsPerSlice) = (
                 NodeLimits().workUnit, StateLimits().itemsPerSlice

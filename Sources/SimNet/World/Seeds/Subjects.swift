@@ -322,6 +322,15 @@ extension Subject {
                 20% @messages
                 """),
         Subject(
+            "slow-link", "A follower gets everything, but too late to serve its clients.",
+            weight: 2, mixes: [.swarm, .network],
+            partners: "registers cache locks chat",
+            reaches: "fellBehind requestTimedOut",
+            draws: """
+                nodes 3; link-delay 500ms..2500ms; request-timeout 900ms..3s; for 8s; pace 4
+                25% transfer 4s..12s
+                """),
+        Subject(
             "members", "Operators add, remove and replace members, also while leaders change.",
             weight: 5, mixes: [.swarm, .bytes, .members],
             partners: "everything images registers cache",
@@ -445,6 +454,16 @@ extension Subject {
                 25% ends-full yes
                 33% outage 6s..18s
                 33% @restarts | diskSlow 2s..14s | diskStall 2s..14s
+                """),
+        Subject(
+            "disk-backlog", "Jobs that finish out of order fill disks that nobody enlarges.",
+            weight: 2, mixes: [.swarm, .disk],
+            partners: "queues",
+            reaches: "diskLimitHit payloadsRepacked",
+            draws: """
+                @packs; capacity 400K..500K; pipelines 1..2; for 10s; settling 2.5s; pace 4
+                50% large-disk yes
+                50% @restarts
                 """),
         Subject(
             "outages", "Crashes, pauses and partitions are frequent.",

@@ -114,10 +114,10 @@ extension World {
     /// Admission control must prevent this, unless something that it does not control took the space.
     private mutating func onLackOfSpace(_ host: Int) {
         note { "\($0.hosts[host].id) waits for space" }
-        // A node that restarts forgets the budget of a member that is away. The budget of a
-        // learner, which restarts to get its ID, does not count either.
-        let wasForgotten = options.disks.isFirstLarge && hosts.contains { $0.boot > Boot(1) }
-        if wasForgotten, percentNeeded(host) > 100 {
+        // In an older cluster, a node that restarts forgets the budget of a member that is away.
+        // The budget of a learner, which restarts to get its ID, does not count in any.
+        let isUncounted = options.upgrades || hosts[host].id.formerDirectory != nil
+        if options.disks.isFirstLarge, isUncounted, percentNeeded(host) > 100 {
             hosts[host].outgrownBelow = checkers.lastCommitted.next
         }
         let isOutgrown = nodes[host].state.applied.index < hosts[host].outgrownBelow
@@ -155,7 +155,8 @@ extension World {
         let isOutgrown =
             nodes[host].raft.log.start.index < hosts[host].outgrownBelow
             && environment.hosts[host].disk.freeBytes == 0
-        if isOperatorAddingSpace,
+        let mustDrain = options.load.pipelines > 0 && !isOutgrown
+        if isOperatorAddingSpace, !mustDrain,
             isOutgrown || percentNeeded(host) > (isLate ? 30 : Self.fittingPercent)
         {
             enlargeDisk(host)

@@ -11,6 +11,6 @@ const char *build_commit(void);
 const char *build_version(void);
 
 /// The files of deployment/ that `parley cluster init` adapts to a cluster.
-const char *template_nginx(void);
+const char *template_nginx_routes(void);
 const char *template_nginx_tls(void);
 const char *template_alerts(void);

@@ -70,64 +70,21 @@ struct BlockReport {
     var isVerifying: Bool { verified != nil || images.verified != nil }
     var hasDamage: Bool { damaged + images.damaged > 0 }
 
-    private func examples(_ items: [Item], of count: Int64) -> String {
-        let named = items.prefix(3).map(\.contents)
-        return (["\(count)"] + named + (count > named.count ? ["see parley blocks list"] : []))
-            .joined(separator: "; ")
+    /// True if the finding counts items of this report.
+    static func describes(_ finding: Finding.Name) -> Bool {
+        [.damagedBlocks, .unrecoverableBlocks, .unavailableImages, .unrecoverableImages]
+            .contains(finding)
     }
 
-    /// Adds the findings of `parley doctor`.
-    func diagnose(into report: DoctorCommand.Report) {
-        diagnoseBlocks(into: report)
-        if images.unrecoverable > 0 {
-            let lost = images.listed.filter(\.possibleHolders.isEmpty)
-            report.bad(
-                "unrecoverable images at \(node): \(examples(lost, of: images.unrecoverable))",
-                "No member has a good copy. If you have no other, accept the loss: "
-                    + report.command("parley blocks give-up --accept-image-loss"))
+    /// The first items that the finding counts, to be appended to its facts.
+    func examples(for finding: Finding.Name) -> String {
+        let isAboutBlocks = finding == .damagedBlocks || finding == .unrecoverableBlocks
+        let isLost = finding == .unrecoverableBlocks || finding == .unrecoverableImages
+        let items = (isAboutBlocks ? blocks : images.listed).filter {
+            $0.possibleHolders.isEmpty == isLost
         }
-        if case let count = images.unavailable - images.unrecoverable, count > 0 {
-            let others = images.listed.filter { !$0.possibleHolders.isEmpty }
-            let holders = Set(others.flatMap(\.possibleHolders)).sorted().joined(separator: ", ")
-            report.bad(
-                "unavailable images at \(node): \(examples(others, of: count))",
-                "No connected member has sent a good copy. Start or upgrade \(holders.isEmpty ? "all members" : holders)."
-            )
-        }
-        if images.damaged > images.unavailable {
-            report.warn(
-                "damaged images at \(node): \(images.damaged - images.unavailable)",
-                "It asks the other members for copies. Check its disk, and run: "
-                    + report.command("parley blocks verify"))
-        }
-    }
-
-    private func diagnoseBlocks(into report: DoctorCommand.Report) {
-        if unrecoverable > 0 {
-            let lost = blocks.filter(\.possibleHolders.isEmpty)
-            report.bad(
-                "unrecoverable blocks at \(node): \(examples(lost, of: unrecoverable))",
-                // A stalled node cannot give a block up.
-                stalledEntry != nil
-                    ? "No member has a good copy."
-                    : "No member has a good copy. Restore a backup, or accept the loss: "
-                        + report.command("parley blocks give-up --accept-loss")
-            )
-        }
-        if damaged > unrecoverable {
-            let others = blocks.filter { !$0.possibleHolders.isEmpty }
-            report.warn(
-                "damaged blocks at \(node): \(examples(others, of: damaged - unrecoverable))",
-                "It repairs them once it reaches a member with a copy. Check its disk, and run: "
-                    + report.command("parley blocks verify")
-            )
-        }
-        if let stalledEntry {
-            report.bad(
-                "\(node) cannot apply entry \(stalledEntry), which needs a damaged block",
-                "It catches up from any member that has applied the entry. If none has, make a new cluster with parley restore "
-                    + "--accept-loss. docs/Troubleshooting.md has the commands, under 'An entry cannot be applied'."
-            )
-        }
+        let named =
+            items.prefix(3).map(\.contents) + (items.count > 3 ? ["see parley blocks list"] : [])
+        return named.map { "; \($0)" }.joined()
     }
 }

@@ -22,7 +22,7 @@ extension DoctorCommand.Report {
                 + "systemd-timesyncd on all machines.")
     }
 
-    /// - Parameter expiry: That of the node's own certificate, in seconds since 1970.
+    /// - Parameter expiry: That of the chain that the node presents, in seconds since 1970.
     func checkCertificate(of server: HTTPClient, expiry: Int64) {
         func problem(at time: WallTime) -> String? {
             var strict = server
@@ -59,7 +59,7 @@ extension DoctorCommand.Report {
             return bad(
                 "the certificate of \(address) is not accepted: \(cause)",
                 cause.contains("expired")
-                    ? Self.renewal
+                    ? Finding.renewal
                     : "PARLEY_CA must name its authority, and the certificate this host.")
         }
         guard let refusal = error as? AccessRefusal else {

@@ -6,10 +6,10 @@ enum DoctorCommand {
         usage: parley doctor [--node ADDR] [--json]
                parley doctor --here [--settings FILE] [--flag value ...]
 
-        Checks all members, also those that --node leaves out: whether each is ready, which is the
-        leader, whether they reach each other, whether strict clients accept their certificates,
-        whether a limit is near, and whether their clocks or versions differ. Each line that is not
-        ok says what to do. Exits with 1 if a line is bad.
+        Shows the findings of all members, also of those that --node leaves out. It adds what no node
+        can tell by itself: which members are down, whether strict clients accept their certificates,
+        and whether their clocks or versions differ. Each line that is not ok says what to do. Exits
+        with 1 if a line is bad.
 
         With --here, checks this machine for a node started with the same environment and flags:
         settings, ports, other members, keys and disk. Run it before the first start.
@@ -52,10 +52,8 @@ enum DoctorCommand {
         var isJSON = false
         /// The nodes that a recommended command must name; none if it finds them by itself.
         var urls: [String] = []
-        private var findings: [(level: Level, message: String, remedy: String)] = []
+        private var findings: [(level: Level, message: String, remedy: String, name: String?)] = []
 
-        static let renewal =
-            "Replace the files TLS_CERT and TLS_KEY, which the node then reloads. If you installed it from a bundle, run parley cluster renew beside the directory parley-cluster, and install the bundles again."
         static let replacement =
             "Replace the certificate or its CA. If you installed it from a bundle, run parley cluster renew --new-ca, install the bundles again, and give all clients the new ca.crt."
 
@@ -86,14 +84,19 @@ enum DoctorCommand {
         func warnAboutCertificate(of node: String, _ expiry: CertificateExpiry) {
             add(
                 expiry.isPast ? .bad : .warning, "the certificate of \(node) \(expiry)",
-                Self.renewal)
+                Finding.renewal)
         }
 
-        private func add(_ level: Level, _ message: String, _ remedy: String) {
-            findings.append((level, message, remedy))
+        /// - Parameter name: That of the node's finding which the line shows.
+        func add(_ level: Level, _ message: String, _ remedy: String, name: String? = nil) {
+            // All nodes report what concerns the whole cluster.
+            guard name == nil || !findings.contains(where: { $0.message == message }) else {
+                return
+            }
+            findings.append((level, message, remedy, name))
             guard !isJSON else { return }
-            let name = level.rawValue + String(repeating: " ", count: 9 - level.rawValue.count)
-            Output.line(name + Output.sanitized(message))
+            let label = level.rawValue + String(repeating: " ", count: 9 - level.rawValue.count)
+            Output.line(label + Output.sanitized(message))
             if !remedy.isEmpty { Output.line("         " + Output.sanitized(remedy)) }
         }
 
@@ -109,6 +112,7 @@ enum DoctorCommand {
                     writer.field("level", finding.level.rawValue)
                     writer.field("what", finding.message)
                     writer.field("cure", finding.remedy)
+                    if let name = finding.name { writer.field("finding", name) }
                     writer.endObject()
                 }
                 writer.endArray()

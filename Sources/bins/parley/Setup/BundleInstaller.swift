@@ -63,7 +63,14 @@ struct BundleInstaller {
             !peer.isLoopback && peer.hasAddress { $1.ai_family == AF_INET6 }
         }
         let added = NodeBundle.ipv6Settings.filter { usesIPv6 && present[$0.key] == nil }
-        return added.merging(bundle.settings) { $1 }
+        var wanted = added.merging(bundle.settings) { $1 }
+        // The operator's own rate limits stay, also with --update-settings.
+        for name in ["RATE_LIMIT", "CALLER_RATE_LIMIT"] where present[name] != nil {
+            wanted[name] = nil
+        }
+        // Otherwise the callers' limit follows from that of the connections.
+        if let rate = present["RATE_LIMIT"], Int(rate) != 0 { wanted["CALLER_RATE_LIMIT"] = nil }
+        return wanted
     }
 
     /// The variables that the unit reads from its two files.

@@ -114,6 +114,8 @@ struct ClusterDirectory {
         let settings = [
             "PEERS": servers.peers, "CLUSTER_KEY": key, "ACCESS": "closed", "TLS_REQUIRED": "1",
             "TLS_CERT": "\(tls)/node.crt", "TLS_KEY": "\(tls)/node.key",
+            // Behind nginx, many callers share a connection, so only their own rates may be limited.
+            "RATE_LIMIT": "0", "CALLER_RATE_LIMIT": "\(NodeLimits.production.callerRate)",
             // The backup service reads the same file.
             "PARLEY_CA": "\(tls)/ca.crt", "PARLEY_HTTP_NODES": servers.urls("https", port: 8000),
         ]

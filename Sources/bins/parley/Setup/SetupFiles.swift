@@ -84,11 +84,3 @@ enum SetupFiles {
         }
     }
 }
-
-extension String {
-    /// The string as one word of a shell command.
-    var shellQuoted: String {
-        allSatisfy { $0.isLetter || $0.isNumber || "/.,:_-".contains($0) }
-            ? self : "'" + map { $0 == "'" ? "'\\''" : String($0) }.joined() + "'"
-    }
-}

@@ -59,21 +59,8 @@ struct ToolConfiguration {
                 "The files for nginx are not written: they need a DNS name that all certificates have (--name)."
             )
         }
-        let tls = String(cString: template_nginx_tls()).split(separator: "\n\n").dropFirst()
-            .joined(separator: "\n\n").replacing("/etc/nginx/", with: "conf.d/")
-        let toNodes = """
-
-            # The connections to the nodes.
-            proxy_ssl_protocols TLSv1.3;
-            proxy_ssl_verify on;
-            proxy_ssl_verify_depth 5;
-            proxy_ssl_trusted_certificate conf.d/parley-ca.crt;
-            proxy_ssl_name \(shared.text);
-
-            """
-        try write(
-            ["parley.conf": nginxRoutes(serving: hosts), "parley-tls.server": tls + toNodes],
-            into: "nginx")
+        let nginx = NginxConfiguration(nodes: bundles.map(\.host), names: hosts, nodeName: shared)
+        try write(nginx.files, into: "nginx")
         guard let identity else { return }
         let (key, chain) = ("\(path)/nginx/parley.key", "\(path)/nginx/parley.crt")
         // The operator may have provided them.
@@ -82,30 +69,6 @@ struct ToolConfiguration {
         }
         try SetupFiles.write(identity.key.pem, to: key)
         try SetupFiles.write(identity.chainPEM, to: chain, mode: 0o644)
-    }
-
-    /// The template's lines for its first node are repeated for each of ours.
-    private func nginxRoutes(serving hosts: [HostName]) -> String {
-        let ports: [(example: String, real: UInt16)] = [
-            ("192.168.1.10:8081", 8080), ("192.168.1.10:8001", 8000),
-        ]
-        let lines = String(cString: template_nginx())
-            .split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
-            .flatMap { line -> [String] in
-                guard line.contains("server 192.168.1.") else { return [line] }
-                guard let port = ports.first(where: { line.contains($0.example) }) else {
-                    return []
-                }
-                return bundles.map {
-                    line.replacing(port.example, with: $0.host.endpoint(port.real).description)
-                }
-            }
-        return lines.joined(separator: "\n")
-            .replacing(", with the addresses of your nodes", with: ", with the files beside it")
-            .replacing("proxy_pass http:", with: "proxy_pass https:")
-            // Without that file, nginx must not start: it would not verify the nodes.
-            .replacing("parley-*.server", with: "parley-tls.server")
-            .replacing("chat.example.com", with: hosts.map(\.text).joined(separator: " "))
     }
 
     private func write(_ files: [String: String], into name: String) throws {

@@ -111,10 +111,14 @@ extension StepState {
             return queue(.send(message))
         }
         node.fill(size, named)
+        let moved = (1...512).map {
+            MovedPayload(job: UInt64($0), isResult: false, bytes: Array("{}".utf8))
+        }
         return [
             .ask("replace", named),
             .ask("look up") { .queues(.named("k\($0)"), "q") },
             .ask("cancel") { queue(.cancelNamed("k\($0)")) },
+            .submit("repack", queue(.repack(block: 0, moved))),
             .submit("all are due", queue(.releaseJobs(through: due))),
         ]
     }

@@ -1,0 +1,88 @@
+/// A load balancer can rely on what the nodes say about their readiness:
+///
+/// - A follower that lets requests time out, because it lacks what was committed before they arrived,
+///   is not ready.
+/// - A node that has fallen behind stays out for at least a request timeout.
+/// - Neither full disks nor slow followers take all nodes out.
+package struct LoadBalancerChecker: Checker {
+    package static let name = "ready"
+    /// How often a node was checked that was out, or had to be.
+    package private(set) var exercised = 0
+
+    private struct Record: Sendable {
+        var term = Term.zero
+        /// What was committed at each of the node's recent ticks, by its clock.
+        var commits: [(at: Instant, index: LogIndex)] = []
+        var oldestRequest: Instant?
+        /// When a request timed out, and what was committed before it arrived.
+        var failure: (at: Instant, needed: LogIndex)?
+        var behindSince: Instant?
+        var isDiskFull = false
+        /// Since when all nodes have been out, as far as this one has run.
+        var allOutSince: Instant?
+    }
+
+    private var records = PerNode(Record())
+
+    /// A node needs up to three of its periods to notice, and so do the others.
+    private static let gracePeriod = Interval.milliseconds(1_100)
+    /// A node that does not tick for longer was paused, which does not count against it.
+    private static let maxGap = Interval.milliseconds(300)
+
+    package init() {}
+
+    package mutating func ticked(
+        _ id: NodeID, _ node: UnsafePointer<Node>, committed: LogIndex, localTime now: Instant
+    ) throws(Violation) {
+        let (reason, term, isLeader, timeout) = node.withNode {
+            (
+                $0.notReady, $0.raft.term, $0.raft.role == .leader,
+                $0.configuration.limits.requestTimeout
+            )
+        }
+        var record = records[id]
+        defer { records[id] = record }
+        let isPaused = record.commits.last.map { now - $0.at > Self.maxGap } == true
+        if isPaused || term != record.term || node.withNode({ $0.core.session == nil }) {
+            record = Record(term: term)
+        }
+        if let arrival = record.oldestRequest, now - arrival >= timeout, record.failure == nil {
+            record.failure = record.commits.last { $0.at <= arrival }.map { (now, $0.index) }
+        }
+        record.oldestRequest = Node.waitingSince(node)
+        if record.commits.last.map({ now - $0.at >= .milliseconds(40) }) ?? true {
+            record.commits.removeAll { now - $0.at > timeout + Self.maxGap }
+            record.commits.append((now, committed))
+        }
+        if let (at, needed) = record.failure {
+            if node.pointee.state.applied.index >= needed {
+                record.failure = nil
+            } else if now - at > Self.gracePeriod, !isLeader {
+                exercised += 1
+                try Self.require(
+                    reason != nil,
+                    "\(id) is ready, although requests time out because it lacks entry \(needed.rawValue)"
+                )
+            }
+        }
+        if reason == .behind {
+            exercised += 1
+            try Self.require(!isLeader, "\(id) leads, and is not ready because it is behind")
+            record.behindSince = record.behindSince ?? now
+        } else if reason == nil, let since = record.behindSince.take() {
+            try Self.require(
+                isLeader || now - since >= timeout - Self.maxGap || record.commits.count < 3,
+                "\(id) is ready again after only \((now - since).milliseconds) ms")
+        }
+        record.isDiskFull = reason == .diskFull
+        let areAllOut =
+            record.isDiskFull
+            && node.withNode { $0.members }.allSatisfy { $0 == id || records[$0].isDiskFull }
+        record.allOutSince = areAllOut ? record.allOutSince ?? now : nil
+        try Self.require(
+            now - (record.allOutSince ?? now) <= Self.gracePeriod,
+            "no node is ready, because all disks are full")
+    }
+
+    package mutating func crashed(_ id: NodeID) { records[id] = Record() }
+}
