@@ -16,7 +16,9 @@ package struct LoadBalancerChecker: Checker {
         var oldestRequest: Instant?
         /// When a request timed out, and what was committed before it arrived.
         var failure: (at: Instant, needed: LogIndex)?
-        var behindSince: Instant?
+        /// Since when it has not been ready. Another reason may hide that it is behind.
+        var outSince: Instant?
+        var wasBehind = false
         var isDiskFull = false
         /// Since when all nodes have been out, as far as this one has run.
         var allOutSince: Instant?
@@ -43,8 +45,10 @@ package struct LoadBalancerChecker: Checker {
         var record = records[id]
         defer { records[id] = record }
         let isPaused = record.commits.last.map { now - $0.at > Self.maxGap } == true
-        if isPaused || term != record.term || node.withNode({ $0.core.session == nil }) {
+        if term != record.term || node.withNode({ $0.core.session == nil }) {
             record = Record(term: term)
+        } else if isPaused {
+            record = Record(term: term, outSince: record.outSince, wasBehind: record.wasBehind)
         }
         if let arrival = record.oldestRequest, now - arrival >= timeout, record.failure == nil {
             record.failure = record.commits.last { $0.at <= arrival }.map { (now, $0.index) }
@@ -68,8 +72,11 @@ package struct LoadBalancerChecker: Checker {
         if reason == .behind {
             exercised += 1
             try Self.require(!isLeader, "\(id) leads, and is not ready because it is behind")
-            record.behindSince = record.behindSince ?? now
-        } else if reason == nil, let since = record.behindSince.take() {
+            record.wasBehind = true
+        }
+        if reason != nil {
+            record.outSince = record.outSince ?? now
+        } else if let since = record.outSince.take(), exchange(&record.wasBehind, with: false) {
             try Self.require(
                 isLeader || now - since >= timeout - Self.maxGap || record.commits.count < 3,
                 "\(id) is ready again after only \((now - since).milliseconds) ms")

@@ -18,7 +18,8 @@ struct NodeRequestTests {
         #expect(net[id].raft.leader == nil)
         net.step(id, .request(client, write("k", [2], as: nil)))
         net.step(id, .request(client, .chat(.discoverRooms)))
-        #expect(net[id].pendingCount == 3)
+        // The fourth is the probe with which the node tests its link to the leader.
+        #expect(net[id].pendingCount == 4)
         net.run(5_000)
         // Without a leader, the node lists the rooms from its local state.
         var known = Reach()
@@ -29,7 +30,7 @@ struct NodeRequestTests {
                 .reply(.registerFailed(key: "k", .unavailable)),
                 .chat(.globalRoomsList([], known)),
             ])
-        #expect(net[id].pendingCount == 0 && net[id].pendingBytes == 0 && !net.hasSpun)
+        #expect(net[id].pendingCount == 1 && net[id].pendingBytes == 0 && !net.hasSpun)
         #expect(net.marks.contains(.requestTimedOut))
     }
 

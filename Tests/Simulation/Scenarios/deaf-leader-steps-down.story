@@ -19,5 +19,5 @@
 8.000 heal
       committed to 16
        the faults stop for node2 node3
-       committed to 20
+       committed to 18
        held

@@ -18,5 +18,5 @@
 4.500 client0 write r0 v5
       client0 writes r0: failed
       the faults stop for node1 node2 node3
-      committed to 12
+      committed to 13
       held

@@ -22,10 +22,12 @@
       node3 is down
       node3 starts, boot 2
        the faults stop for node1 node2
+       node2 is down
        node3 is down
+       node2 starts, boot 2
        node2 is down
        node2 starts, boot 1
        node2 is down
        node2 starts, boot 2
-       committed to 27
+       committed to 28
        held

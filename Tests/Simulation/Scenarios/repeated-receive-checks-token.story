@@ -11,5 +11,5 @@
       committed to 1
       node2 leads in term 3
       the faults stop for node1 node2 node3 node4 node5
-      committed to 90
+      committed to 89
       held

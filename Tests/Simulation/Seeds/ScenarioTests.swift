@@ -64,7 +64,7 @@ extension ScenarioRun {
         "retry-in-tail-needs-no-block", "slow-bulk-is-halved", "stalled-node-announces-net-change",
         "snapshot-keeps-its-space", "throttled-client-makes-progress",
         "watch-answered-by-next-tick", "stale-log-room-expires", "stuck-learner-is-removed",
-        "trailing-entries-stay-on-disk", "erasure-fits-on-small-disk",
+        "trailing-entries-stay-on-disk", "erasure-fits-on-small-disk", "backlog-drains-on-disk",
     ]
 
     private static let folder = URL(filePath: #filePath).appending(path: "../../Scenarios")

@@ -105,7 +105,7 @@ final class ImageDirectory {
     private func write(_ bytes: [UInt8], to id: String, at offset: Int) -> Bool {
         let size = status(of: file(of: id))?.st_size
         // A repair in place takes no space.
-        guard size ?? 0 >= offset + bytes.count || hasFreeSpace else { return false }
+        guard (size ?? 0) - bytes.count >= offset || hasFreeSpace else { return false }
         var file = unsynced.first { $0.id == id }?.descriptor ?? -1
         if file < 0 {
             file = Glibc.open(self.file(of: id), O_RDWR | O_CREAT | O_CLOEXEC, 0o640)

@@ -185,13 +185,14 @@ struct MembershipView {
         guard hasQuorum(without: leaver) else {
             return .majority(leaver: leaver, missing: remaining.filter { !isReachable($0) })
         }
-        guard !state.effectiveVersion.supports(.retirement) else { return nil }
-        // Without retirement, it keeps voting until the others have copied its images.
+        guard desiredMembers?[leaver]?.acceptsLoss != true else { return nil }
+        // It keeps voting while the log shows that the others lack its images. One of them may have
+        // a failing disk, which the fewer voters could not tolerate.
         if peering.accepts(leaver) || leaver == raft.id {
             return state.services.obstacle(toLeaving: leaver, others: remaining)
         }
-        // Otherwise it may only be restarting, which must not cost the last copy of an image.
-        guard let contact = raft.progress[leaver]?.lastContact, now - contact < Self.leaverTimeout,
+        // Without retirement: it may only be restarting, which must not cost the last copy of an image.
+        guard !state.effectiveVersion.supports(.retirement), let contact = raft.progress[leaver]?.lastContact, now - contact < Self.leaverTimeout,
             state.images.hasLastCopy(leaver, others: remaining)
         else { return nil }
         return .images(leaver: leaver, count: 0)

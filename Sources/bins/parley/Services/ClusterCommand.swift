@@ -16,7 +16,7 @@ enum ClusterCommand {
         add        make a node that asks to join a member, or cancel a member's removal
         replace    let a node with a new data directory replace its earlier incarnation. Start
                    it first, then run, for example: parley cluster replace node3
-        remove     remove a member permanently. It stops voting at once, and leaves when the others
+        remove     remove a member permanently. It stops voting first, and leaves when the others
                    have verified their data and have fetched what they need from it. Refused if the
                    rest would have no quorum, or if it is down and may have the only good copy of
                    some data. With --accept-loss, it leaves without regard to data

@@ -107,6 +107,8 @@ extension StepState {
                     .submit("announce", change(size, announcement)),
                     .ask("add") { change($0, .add(replacing: nil)) },
                     .ask("remove") { change($0, .remove) },
+                    .ask("remove accepting loss") { change($0, .removeAcceptingLoss) },
+                    .submit("record disk", change(0, .recordDisk(nil))),
                     .ask("lead") { change($0, .lead) },
                     .ask("list") { _ in ServiceMessage(Members.self, "", query: Nothing()) },
                 ]
