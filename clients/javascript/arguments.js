@@ -92,6 +92,8 @@ const OPTIONS = {
   "signals.listening": CALL,
   "upload": [...CALL, "name", "room", "user", "size", "progress", "pieceSize"],
   "download": CALL,
+  "downloadTo": [...CALL, "progress"],
+  "allImages": CALL,
   "images": [...CALL, "owner", "room"],
   "deleteImage": CALL,
 };
@@ -103,9 +105,11 @@ const READS = [
 
 /**
  * These refuse every unknown option. Without its `tz`, a schedule would run at the wrong time, and
- * without its `username`, a chat request would have a moderator's power.
+ * without its `username`, a chat request would have a moderator's power. `allImages` would ignore
+ * a filter.
  */
-const STRICT = /^((schedules|sources)\.set|cache\.increment|setRateLimit|room\.edit|chat\..*)$/;
+const STRICT =
+  /^((schedules|sources)\.set|cache\.increment|setRateLimit|room\.edit|chat\..*|allImages)$/;
 
 /**
  * An option name with one of these words may change a call's meaning. Nodes have a similar list.

@@ -47,6 +47,10 @@ export function create() {
       throw new TypeError("A page cannot open a path. Pass a File or a Blob to upload.");
     },
 
+    createFile() {
+      throw new TypeError("A page cannot write to a path. Pass a WritableStream to downloadTo.");
+    },
+
     readText: () => Promise.reject(new TypeError("A page cannot read a file.")),
 
     async spool(next) {

@@ -327,7 +327,7 @@ export async function* affectedMessages(client, change, options) {
     const message = await getMessage(client, change.roomId, change.sequence, options);
     if (message) yield message;
   }
-  if (change?.kind !== "gap") return;
+  if (change?.kind !== "gap" || !change.roomId) return;
   for (let after = change.sequence - 1, last = Infinity; after < last;) {
     const range = { after, limit: Math.min(last - after, 200) };
     const page = request(client, "room.history", change.roomId, range, options);

@@ -63,6 +63,8 @@ export class Client {
   closed = this.#closed.signal;
   /** @type {Set<{name: string}>} Rooms that have not joined, whose `id` the program has read. */
   roomsReadEarly = new Set();
+  /** Until this time, uploads begin without an idempotency key, and so without bytes. */
+  refusesUploadKeysUntil = -Infinity;
 
   /**
    * @param {string | readonly string[] | undefined} nodes
@@ -181,6 +183,7 @@ export class Client {
       throw foreignError(incoming, hasWaited(attempt, sentAt));
     }
     if (answer.status < 300 || expected.includes(answer.status)) return answer;
+    if (request.isExpected?.(answer)) return answer;
     const job = request.job ?? platform.currentJob?.getStore();
     if (needsRoom(answer, job)) throw new NoRoom(answer, job);
     throw retryableError(answer) ?? this.onRefusal(attempt, answer, token);

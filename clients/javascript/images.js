@@ -1,21 +1,27 @@
-// Uploads with tus 1.0, and downloads. Both work in pieces and can resume at any node.
+// Uploads with tus 1.0, which work in pieces and can resume at any node, and the list of images.
 
 import { checkUnicode, kindOf, spelling, warnOnce } from "./arguments.js";
 import { IMAGE_BYTES, TUS } from "./call.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { camelCase, pages } from "./jobs.js";
 import { unsupported } from "./messages.js";
+import { Pace } from "./pace.js";
 import { build } from "./request.js";
-import { blobSource, isStream, openStream } from "./streams.js";
+import { takeKey } from "./slots.js";
+import { blobSource, bytesSource, isStream, openStream, readingAhead } from "./streams.js";
+import { now } from "./time.js";
 
 /**
  * @typedef {import("./client.js").Client} Client
+ * @typedef {import("./client.js").Answer} Answer
+ * @typedef {import("./request.js").Request} Request
  * @typedef {import("./platform.js").Source} Source
  * @typedef {Parameters<import("./index.js").Parley["upload"]>[0]} Image
  */
 
 const MIN_PIECE_SIZE = 32 << 10;
-const DOWNLOAD_PIECE_SIZE = 4 << 20;
+/** For this many seconds after a refused key, uploads begin with an empty request. */
+const KEYLESS_TIME = 10;
 
 /**
  * @param {Client} client
@@ -24,12 +30,12 @@ const DOWNLOAD_PIECE_SIZE = 4 << 20;
  */
 export async function upload(client, image, given) {
   const options = client.check("upload", given);
-  const { pieceSize = 1 << 20, size, room, user, progress, signal, timeout } = options;
+  const { pieceSize, size, room, user, progress, signal, timeout } = options;
   checkRoom(client, options);
   if (user !== undefined && typeof user !== "string") {
     throw new TypeError(`user must be a string, not ${kindOf(user)}.`);
   }
-  if (!Number.isInteger(pieceSize) || pieceSize < MIN_PIECE_SIZE) {
+  if (pieceSize !== undefined && !(Number.isInteger(pieceSize) && pieceSize >= MIN_PIECE_SIZE)) {
     throw new TypeError(`pieceSize must be ${MIN_PIECE_SIZE} bytes or more, not ${pieceSize}.`);
   }
   if (size !== undefined && !(Number.isSafeInteger(size) && size >= 0)) {
@@ -51,8 +57,10 @@ export async function upload(client, image, given) {
       uploadLength: source.size,
       uploadMetadata: pairs.join(",") || undefined,
     });
-    // After a lost response, this starts another upload. The cluster removes the unused one.
-    const { header, node } = await client.request(withHeaders(request, TUS), { signal, timeout });
+    const pace = new Pace(timeout ?? client.timeout, pieceSize);
+    const transfer = new Transfer(client, source, pace, { signal, timeout });
+    if (source.size > 0) progress?.(0, source.size);
+    const { header, node } = await transfer.begin(withHeaders(request, TUS));
     const id = header("location")?.split("/").pop();
     if (!id) throw new ParleyError("The response to a new upload has no Location.", { node });
     // An older node makes the caller the owner, so erasing the user would miss the image.
@@ -60,15 +68,10 @@ export async function upload(client, image, given) {
       await deleteImage(client, id, { signal, timeout }).catch(() => {});
       throw unsupported("uploads for a user", node);
     }
-    progress?.(0, source.size);
-    for (let done = 0; done < source.size;) {
-      const end = Math.min(source.size, done + pieceSize);
-      const piece = await source.read(done, end).catch(async (error) => {
-        // The unfinished upload would count against the quota for a day.
-        await deleteImage(client, id, { signal, timeout }).catch(() => {});
-        throw error;
-      });
-      done = await append(client, id, done, piece, { signal, timeout, isMutation: true });
+    let done = Number(header("upload-offset")) || 0;
+    if (done > 0 || source.size === 0) progress?.(done, source.size);
+    while (done < source.size) {
+      done = await transfer.append(id, done);
       progress?.(done, source.size);
     }
     return id;
@@ -92,28 +95,140 @@ function checkRoom(client, options) {
   warnOnce(client.log, `upload stores an ordinary image, because ${name} is undefined.`);
 }
 
-/**
- * Sends a piece, and returns how many bytes of the image are then durable.
- * @param {Client} client
- * @param {string} id
- * @param {number} offset
- * @param {Uint8Array} body
- * @param {import("./client.js").Policy} policy
- */
-function append(client, id, offset, body, policy) {
-  const request = build("image.append", id, { uploadOffset: offset, body });
-  let isRetry = false;
-  return client.withRetries(policy, async (attempt) => {
-    if (isRetry) {
-      const { durable } = await getProgress(client, attempt, id);
-      if (durable !== offset) return durable;
+/** The requests of one upload. */
+class Transfer {
+  #client;
+  #size;
+  #read;
+  #pace;
+  #options;
+
+  /**
+   * @param {Client} client
+   * @param {Source} source
+   * @param {Pace} pace
+   * @param {import("./index.js").CallOptions} options
+   */
+  constructor(client, source, pace, options) {
+    this.#client = client;
+    this.#size = source.size;
+    this.#read = readingAhead(source);
+    this.#pace = pace;
+    this.#options = options;
+  }
+
+  /**
+   * Creates the image, with its first bytes if the cluster takes a key.
+   * @param {Request} request
+   */
+  async begin(request) {
+    const client = this.#client;
+    // An empty image is complete at once, so it needs the key, and a refusal costs little.
+    const triesKey = this.#size === 0 || client.refusesUploadKeysUntil <= now();
+    const created = triesKey && await this.#beginWithKey(request);
+    if (created) return created;
+    // After a lost response, this starts another upload. The cluster removes the unused one.
+    const answer = await client.request(request, this.#options);
+    // Only now is it certain that the key was the reason.
+    if (triesKey) client.refusesUploadKeysUntil = now() + KEYLESS_TIME;
+    return answer;
+  }
+
+  /**
+   * Returns undefined if the cluster takes no key, and no attempt can have completed an image.
+   * @param {Request} request
+   */
+  async #beginWithKey(request) {
+    const piece = this.#size > 0 ? await this.#read(0, this.#pace.size) : undefined;
+    let [isInDoubt, refusals] = [false, 0];
+    /** @type {ReturnType<typeof takeKey> | undefined} */
+    let slot;
+    /** @type {import("./client.js").Attempt[]} */
+    const attempts = [];
+    // Only a complete image is visible, and has a job.
+    const isMutation = (piece?.length ?? 0) === this.#size;
+    const policy = { ...this.#options, isMutation, onDoubt: () => isInDoubt = true };
+    /** @param {Answer} answer */
+    const isExpected = (answer) => refusesKey(answer) && (!isInDoubt || answer.status === 400);
+    try {
+      return await this.#client.withRetries(policy, async (attempt) => {
+        const keyed = withHeaders(request, { "Idempotency-Key": (slot ??= takeKey()).key });
+        // The bytes may be stored, or be the cause. The response says where to continue.
+        const body = attempts.some(({ sent }) => sent) ? undefined : piece;
+        attempts.push(attempt);
+        const answer = await this.#send(attempt, { ...keyed, isExpected }, body);
+        if (answer.status < 300) return answer;
+        // While an older node is a member, no node accepts a key. But this one may be a former
+        // member, so the others get their turn.
+        if (!isInDoubt || ++refusals >= this.#client.nodes.count) return undefined;
+        throw new AttemptError(answer.json.detail, { status: answer.status, refused: true });
+      });
+    } finally {
+      slot?.release();
     }
-    isRetry = true;
-    const answer = await client.send(attempt, withHeaders(request, IMAGE_BYTES), [409, 423]);
-    const durable = Number(answer.header("upload-offset"));
-    if (answer.status < 300 && durable > offset) return durable;
-    throw new AttemptError(answer.json?.detail ?? "the node accepted no bytes", { keepNode: true });
-  });
+  }
+
+  /**
+   * Sends a piece, and returns how many bytes of the image are then durable.
+   * @param {string} id
+   * @param {number} offset
+   */
+  async append(id, offset) {
+    const client = this.#client;
+    const piece = await this.#read(offset, this.#pace.size).catch(async (error) => {
+      // The unfinished upload would count against the quota for a day.
+      await deleteImage(client, id, this.#options).catch(() => {});
+      throw error;
+    });
+    const request = build("image.append", id, { uploadOffset: offset });
+    let isRetry = false;
+    return client.withRetries({ ...this.#options, isMutation: true }, async (attempt) => {
+      if (isRetry) {
+        const { durable } = await getProgress(client, attempt, id);
+        if (durable !== offset) return durable;
+      }
+      isRetry = true;
+      const body = piece.subarray(0, this.#pace.size);
+      const answer = await this.#send(attempt, request, body, [409, 423]);
+      const durable = Number(answer.header("upload-offset"));
+      if (answer.status < 300 && durable > offset) return durable;
+      const cause = answer.json?.detail ?? "the node accepted no bytes";
+      throw new AttemptError(cause, { keepNode: true });
+    });
+  }
+
+  /**
+   * Makes one exchange, and adapts the size of the next piece to its outcome.
+   * @param {import("./client.js").Attempt} attempt
+   * @param {Request} request
+   * @param {Uint8Array | undefined} body
+   * @param {number[]} [expected]
+   */
+  async #send(attempt, request, body, expected) {
+    if (!body) return this.#client.send(attempt, request, expected);
+    const withBody = { ...withHeaders(request, IMAGE_BYTES), body };
+    try {
+      const answer = await this.#client.send(attempt, withBody, expected);
+      if (answer.status < 300) this.#pace.onSuccess(body.length, now() - answer.sentAt);
+      return answer;
+    } catch (error) {
+      // A node's own 413 is about the whole image, and is no `AttemptError`.
+      if (error instanceof AttemptError && attempt.sent) {
+        const isTooLarge = error.status === 413;
+        if (isTooLarge || !error.refused) this.#pace.onFailure(body.length, isTooLarge);
+      }
+      throw error;
+    }
+  }
+}
+
+/**
+ * An older node responds with 400, and a newer one in the same cluster with 503.
+ * @param {Answer} answer
+ */
+function refusesKey({ status, json }) {
+  if (status === 429) return json.title === "Too many keys";
+  return [400, 503].includes(status) && !json.limit;
 }
 
 /**
@@ -121,7 +236,7 @@ function append(client, id, offset, body, policy) {
  * @param {import("./client.js").Attempt} attempt
  * @param {string} id
  */
-async function getProgress(client, attempt, id) {
+export async function getProgress(client, attempt, id) {
   // Omit Tus-Resumable, so that the node responds with 503 or 401 instead of 423 for both.
   const answer = await client.send({ ...attempt }, build("image.progress", id), [404, 423]);
   const { status, header } = answer;
@@ -131,47 +246,6 @@ async function getProgress(client, attempt, id) {
   }
   const [durable, size] = ["upload-offset", "upload-length"].map((name) => Number(header(name)));
   return { durable, size, header };
-}
-
-/**
- * @param {Client} client
- * @param {string} id
- * @param {import("./index.js").CallOptions} options
- */
-export async function download(client, id, { signal, timeout }) {
-  const policy = { signal, timeout };
-  const progress = client.withRetries(policy, (attempt) => getProgress(client, attempt, id));
-  let { durable, size, header } = await progress.catch(async (error) => {
-    // A response to HEAD has no body that could say why it is refused.
-    if (error?.name === "ParleyError" && [401, 403].includes(error.status)) {
-      await client.request(build("image.get", id, { range: "bytes=0-0" }), policy, [404, 416]);
-    }
-    throw error;
-  });
-  if (durable < size) {
-    throw new ParleyError(`The upload of ${id} is not finished.`, { status: 404 });
-  }
-  const bytes = new Uint8Array(size);
-  for (let done = 0; done < size;) {
-    const range = `bytes=${done}-${Math.min(size, done + DOWNLOAD_PIECE_SIZE) - 1}`;
-    const answer = await client.request(build("image.get", id, { range, accept: "*/*" }), policy);
-    // A proxy may ignore the range and send the whole image.
-    if (answer.status === 200) done = 0;
-    bytes.set(answer.bytes, done);
-    done += answer.bytes.length;
-    header = answer.header;
-  }
-  const name = fileName(header("content-disposition") ?? "");
-  return { name, type: header("content-type") ?? "", content: bytes };
-}
-
-/**
- * `filename*` comes last, and wins (RFC 6266, 4.3). A node puts no % or quote in `filename`.
- * @param {string} disposition
- */
-function fileName(disposition) {
-  const found = disposition.match(/filename(?:="([^"]*)"|\*=UTF-8''([\w%.~-]+))$/);
-  return found?.[2] ? decodeURIComponent(found[2]) : found?.[1];
 }
 
 /**
@@ -189,7 +263,24 @@ export async function* listImages(client, given) {
   if (room !== undefined && (typeof room !== "string" || !room)) {
     throw new TypeError(`room must be the ID of a room, not ${room === "" ? '""' : kindOf(room)}.`);
   }
-  const parameters = { owner, room, signal, timeout };
+  yield* list(client, { owner, room, signal, timeout });
+}
+
+/**
+ * @param {Client} client
+ * @param {import("./index.js").CallOptions} [given]
+ */
+export async function* listAllImages(client, given) {
+  const { signal, timeout } = client.check("allImages", given);
+  yield* list(client, { signal, timeout });
+}
+
+/**
+ * @param {Client} client
+ * @param {import("./index.js").RouteOptions} parameters
+ * @returns {AsyncGenerator<import("./index.js").ImageInfo>}
+ */
+async function* list(client, parameters) {
   for await (const page of pages(client, "image.list", undefined, parameters)) {
     yield* page.images.map((/** @type {{}} */ json) => camelCase({ uploaded_at: null, ...json }));
   }
@@ -211,14 +302,13 @@ export async function deleteImage(client, id, { signal, timeout }) {
  */
 async function open(client, image) {
   if (typeof image === "string") return (await client.platform()).openFile(image);
-  const isBytes = image instanceof ArrayBuffer || ArrayBuffer.isView(image);
-  const blob = isBytes ? new Blob([image]) : image;
-  if (blob instanceof Blob) return blobSource(blob);
+  if (image instanceof ArrayBuffer || ArrayBuffer.isView(image)) return bytesSource(image);
+  if (image instanceof Blob) return blobSource(image);
   throw new TypeError(`upload needs a path, bytes, a Blob or a stream, not ${kindOf(image)}.`);
 }
 
 /**
- * @param {import("./request.js").Request} request
+ * @param {Request} request
  * @param {Record<string, string>} headers
  */
 function withHeaders(request, headers) {

@@ -158,6 +158,17 @@ export class Parley {
   downloadFile(id: string, options?: CallOptions): Promise<DownloadedFile>;
   /** For `URL.createObjectURL`, which shows an image without a token in its URL. */
   downloadBlob(id: string, options?: CallOptions): Promise<Blob>;
+  /**
+   * Writes an image of any size to a path (Node.js only) or a stream. A path is only created or
+   * replaced once the download is complete. A stream is closed then, or aborted after a failure.
+   */
+  downloadTo(
+    id: string,
+    target: string | WritableStream<Uint8Array>,
+    options?: DownloadOptions,
+  ): Promise<FileInfo>;
+  /** The complete images of all owners and rooms. Needs `read image*:`. */
+  allImages(options?: CallOptions): AsyncIterable<ImageInfo>;
   /** The attachments and unfinished uploads of a room, by its ID. Needs `read moderate:NAME`. */
   images(options: CallOptions & { room: string }): AsyncIterable<ImageInfo>;
   /** The images and unfinished uploads of an `owner`, such as "web/ann". */
@@ -425,10 +436,13 @@ export interface Sources {
 
 export type ChangeKind =
   | "message" | "edited" | "deleted" | "users" | "room_created" | "room_deleted"
-  | "room_updated" | "room_closed" | "room_reopened";
+  | "room_updated" | "room_closed" | "room_reopened" | "attachment" | "image";
 
 export interface SourceOptions extends CallOptions, Omit<JobOptions, "group"> {
-  /** Default: all except "room_updated", "room_closed" and "room_reopened". */
+  /**
+   * Default: all except "room_updated", "room_closed", "room_reopened", and the finished uploads
+   * "attachment" and "image". With "image", `rooms` must be empty.
+   */
   events?: readonly ChangeKind[];
   /** While the queue holds this many jobs, events are skipped, and their rooms get a gap later. */
   limit?: number;
@@ -462,11 +476,12 @@ export interface RoomChange {
   kind: ChangeKind | "gap";
   /** The ID of the source. */
   source: string;
+  /** Both are empty for an "image", and for a gap that stands for such events. */
   roomId: string;
   roomName: string;
   /**
    * The author of the message, the user whose entry has changed, or who has created, changed or
-   * deleted the room. Null for a gap.
+   * deleted the room. Null for a gap, an "attachment" and an "image".
    */
   username: string | null;
   /** Who has made an edit, a deletion or a change of users, unless it was `username`. */
@@ -476,6 +491,8 @@ export interface RoomChange {
   revision: number;
   /** The room was deleted by this event, or during this gap. */
   roomDeleted: boolean;
+  /** For "attachment" and "image": the upload that has finished, without `uploadedAt`. */
+  image?: ImageInfo;
 }
 
 export interface WorkOptions extends CallOptions {
@@ -945,8 +962,24 @@ export interface UploadOptions extends CallOptions {
   size?: number;
   /** Called at the start and after each piece, with the number of durable bytes. */
   progress?: (done: number, total: number) => void;
-  /** In bytes, at least 32 KiB. Default: 1 MiB. */
+  /** In bytes, at least 32 KiB. By default it follows the speed of the link, up to 8 MiB. */
   pieceSize?: number;
+}
+
+export interface DownloadOptions extends CallOptions {
+  /** The time limit for each piece. */
+  timeout?: number;
+  /** Called after each piece, with the number of bytes that have been written. */
+  progress?: (done: number, total: number) => void;
+}
+
+/** What `downloadTo` has written. */
+export interface FileInfo {
+  /** The uploader chose it, but a node has removed any directories. */
+  name: string | undefined;
+  /** A node never reports a type that can run a script. */
+  type: string;
+  length: number;
 }
 
 export interface DownloadedFile {

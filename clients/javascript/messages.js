@@ -96,22 +96,26 @@ export function toSignal({ username, name, data }) {
 }
 
 /**
- * Returns null unless a source has sent the job. The group of such a job is its room.
+ * Returns null unless a source has sent the job. The group of such a job is its room, if it has
+ * one.
  * @param {Json} json The job as a node delivers it.
  * @returns {import("./index.js").RoomChange | null}
  */
 export function toRoomChange({ group, message: data }) {
-  if (!group || data?.room_id !== group || !data.source || !data.kind) return null;
+  if (data?.room_id !== (group ?? null) || !data.source || !data.kind) return null;
+  if (!group && !(["image", "gap"].includes(data.kind) && "room_name" in data)) return null;
+  const { image_id: id, name, length, owner, room_id: roomId } = data;
   return {
     kind: data.kind,
     source: data.source,
-    roomId: data.room_id,
-    roomName: data.room_name,
+    roomId: roomId ?? "",
+    roomName: data.room_name ?? "",
     username: data.username,
     sequence: data.sequence_number,
     revision: data.revision,
     roomDeleted: data.kind === "room_deleted" || data.room_deleted === true,
     ...ifPresent("changedBy", data.changed_by),
+    ...ifPresent("image", id && { id, name, length, complete: true, owner, roomId }),
   };
 }
 

@@ -4,7 +4,7 @@
 import { AttemptError, describe, ParleyError } from "./errors.js";
 import { connect } from "./node-socket.js";
 import { getEnv } from "./platform.js";
-import { concat } from "./request.js";
+import { concat, uniqueId } from "./request.js";
 import { after, now, onAbort } from "./time.js";
 
 /**
@@ -84,6 +84,7 @@ export async function create(ca) {
       }),
     readText: (path) => files.readFile(path, "utf8"),
     openFile: async (path) => source(await files.open(path), paths.basename(path)),
+    createFile: (path) => draft(path, files, paths),
     async spool(next) {
       const path = paths.join(os.tmpdir(), `parley-upload-${crypto.randomUUID()}`);
       const file = await files.open(path, "wx+", 0o600);
@@ -277,5 +278,36 @@ async function source(file, name) {
       return bytes.subarray(0, bytesRead);
     },
     close: () => file.close(),
+  };
+}
+
+/**
+ * A hidden file beside the target, which gets the target's name only when it is complete.
+ * @param {string} path
+ * @param {Untyped} files
+ * @param {Untyped} paths
+ * @returns {Promise<import("./platform.js").Sink>}
+ */
+async function draft(path, files, paths) {
+  const old = await files.stat(path).catch((/** @type {Untyped} */ error) => {
+    if (error.code !== "ENOENT") throw error;
+  });
+  if (old && !old.isFile()) throw new TypeError(`${path} is not a regular file.`);
+  const target = old ? await files.realpath(path) : paths.resolve(path);
+  const hidden = paths.join(paths.dirname(target), `.parley-download-${uniqueId()}`);
+  const file = await files.open(hidden, "wx", old ? 0o600 : 0o666);
+  return {
+    write: (bytes) => file.appendFile(bytes),
+    async close() {
+      if (old) await file.chmod(old.mode & 0o777);
+      // Otherwise a power cut could leave an empty file in place of the old one.
+      await file.sync();
+      await file.close();
+      await files.rename(hidden, target);
+    },
+    async abort() {
+      await file.close().catch(() => {});
+      await files.unlink(hidden).catch(() => {});
+    },
   };
 }

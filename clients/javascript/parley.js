@@ -3,7 +3,8 @@
 import { batch, call } from "./call.js";
 import { createChat } from "./chat.js";
 import { Client } from "./client.js";
-import { deleteImage, download, listImages, upload } from "./images.js";
+import { download, downloadTo } from "./downloads.js";
+import { deleteImage, listAllImages, listImages, upload } from "./images.js";
 import {
   cancel, cancelByKey, configure, createSchedules, createSources, listJobs, lookUp, lookUpByKey,
   rateLimit, send,
@@ -263,6 +264,20 @@ export class Parley {
   async downloadBlob(id, options = {}) {
     const { content, type } = await this.downloadFile(id, options);
     return new Blob([content], { type });
+  }
+
+  /**
+   * @param {string} id
+   * @param {string | WritableStream<Uint8Array>} target
+   * @param {import("./index.js").DownloadOptions} options
+   */
+  downloadTo(id, target, options = {}) {
+    return downloadTo(this.#client, id, target, options);
+  }
+
+  /** @param {CallOptions} options */
+  allImages(options = {}) {
+    return listAllImages(this.#client, options);
   }
 
   /** @param {CallOptions & {owner?: string, room?: string}} options */

@@ -41,6 +41,12 @@
  * @property {number} size
  * @property {(from: number, to: number) => Promise<Uint8Array>} read
  * @property {() => Promise<void> | void} [close]
+ * @property {boolean} [isSequential] A read discards the bytes before it.
+ *
+ * @typedef {object} Sink The target of a download.
+ * @property {(bytes: Uint8Array) => Promise<void>} write
+ * @property {() => Promise<void>} close
+ * @property {(reason: unknown) => Promise<void> | void} abort Never throws.
  *
  * @typedef {import("./headroom.js").JobContext} JobContext
  *
@@ -58,6 +64,7 @@
  * @property {(next: () => Promise<Uint8Array | undefined>) => Promise<Source>} spool Stores all
  *   chunks of a stream.
  * @property {(path: string) => Promise<Source>} openFile
+ * @property {(path: string) => Promise<Sink>} createFile The path changes only in `close`.
  * @property {() => void} close
  */
 

@@ -12,6 +12,8 @@ import { routes } from "./routes.js";
  * @property {boolean} [acceptsInvalidJSON] A success with invalid JSON still counts as a node's.
  * @property {import("./headroom.js").JobContext} [job] The job that it acknowledges.
  * @property {boolean} [hasOwnDedup] Its `dedup` only guards retries, so a key can take its place.
+ * @property {(answer: import("./client.js").Answer) => boolean} [isExpected] True for an error of a
+ *   node that the caller handles.
  */
 
 const ALL_PARAMETERS = [...new Set(["signal", "timeout", "body", "accept"].concat(

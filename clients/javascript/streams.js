@@ -1,4 +1,4 @@
-// Streams as the source of an upload.
+// The sources of an upload: streams, blobs and bytes.
 
 import { kindOf } from "./arguments.js";
 import { concat } from "./request.js";
@@ -29,7 +29,7 @@ export async function openStream(client, stream, size, signal) {
     const read = reader(next, size);
     // An empty image has no pieces, so check here that the stream has no extra bytes.
     if (size === 0) await read(0, 0).finally(close);
-    return { name, size, read, close };
+    return { name, size, read, close, isSequential: true };
   }
   // A node must know the length when an upload begins.
   try {
@@ -110,5 +110,46 @@ export function blobSource(blob) {
     name: Reflect.get(blob, "name"),
     size: blob.size,
     read: async (from, to) => new Uint8Array(await blob.slice(from, to).arrayBuffer()),
+  };
+}
+
+/**
+ * @param {ArrayBuffer | ArrayBufferView} given
+ * @returns {import("./platform.js").Source}
+ */
+export function bytesSource(given) {
+  const view = ArrayBuffer.isView(given)
+    ? new Uint8Array(given.buffer, given.byteOffset, given.byteLength)
+    : new Uint8Array(given);
+  // A copy, because the caller may reuse its buffer.
+  const bytes = view.slice();
+  return {
+    name: undefined,
+    size: bytes.length,
+    read: (from, to) => Promise.resolve(bytes.subarray(from, to)),
+  };
+}
+
+/**
+ * Returns a function that reads a piece, and then the next one while that is being sent.
+ * @param {import("./platform.js").Source} source
+ * @returns {(from: number, count: number) => Promise<Uint8Array>}
+ */
+export function readingAhead(source) {
+  /** @type {{from: number, to: number, piece: Promise<Uint8Array>} | undefined} */
+  let next;
+  /** @type {(from: number, count: number) => NonNullable<typeof next>} */
+  const start = (from, count) => {
+    const to = Math.min(source.size, from + count);
+    const isStarted = next?.from === from && next.to === to;
+    return next && isStarted ? next : { from, to, piece: source.read(from, to) };
+  };
+  return async (from, count) => {
+    const piece = await start(from, count).piece;
+    const end = from + piece.length;
+    next = end < source.size && !source.isSequential ? start(end, count) : undefined;
+    // The error is reported if the piece is needed.
+    next?.piece.catch(() => {});
+    return piece;
   };
 }

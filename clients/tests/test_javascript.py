@@ -119,5 +119,5 @@ def test_a_page_on_plain_http_uses_every_service(closed_cluster: Cluster) -> Non
         "received": "hello",
         "name": "a.gif",
         "image": ["image/gif", True],
-        "streamed": [True, True],
+        "streamed": [True, True, True],
     }

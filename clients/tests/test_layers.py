@@ -8,11 +8,11 @@ from cluster import ROOT
 
 #: From the bottom up.
 PYTHON = {
-    "basics": "arguments errors routes threads loop handoff signals slots headroom",
+    "basics": "arguments errors routes threads loop handoff signals slots headroom pace",
     "wire": "addresses credentials requests responses connection http nodes",
     "transport": "retries transport bulks lanes direct cluster",
     "calls": "calls leases guard websocket",
-    "services": "values locks images queues jobs outcomes deliveries order workers"
+    "services": "values locks images downloads queues jobs outcomes deliveries order workers"
     " messages subscriptions rooms chat_calls live_inbox",
     "interface": "client schedules sources blocking blocking_chat async"
     " async_chat async_handlers init main",
@@ -23,11 +23,11 @@ CELERY = {
     "interface": "routing channel worker broker backend init",
 }
 JAVASCRIPT = {
-    "basics": "arguments errors routes time platform",
+    "basics": "arguments errors routes time platform pace",
     "wire": "request responses bulk messages streams slots browser node node-socket",
     "transport": "token nodes headroom batcher client",
     "calls": "call many lease channel",
-    "services": "values lock images jobs failures delivery worker"
+    "services": "values lock images downloads jobs failures delivery worker"
     " subscription feed signals inbox chat room-list room",
     "interface": "parley index",
 }

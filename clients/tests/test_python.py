@@ -491,7 +491,7 @@ def test_an_upload_resumes_where_it_stopped(proxy: Proxy, proxied: Parley, tmp_p
     steps = []
     for marker in [b"201", b"Upload-Offset: 1048576", b"Upload-Offset: 1048576", b"206"]:
         proxy.lose(marker)
-    image = proxied.upload(path, progress=lambda done, total: steps.append((done, total)))
+    image = proxied.upload(path, progress=lambda *step: steps.append(step), piece_size=1 << 20)
     assert steps == [(done, 2_500_000) for done in (1 << 20, 2 << 20, 2_500_000)]
     assert (proxied.download(image) == content, proxy.lost) == (True, 4)
     assert proxied.download(proxied.upload(b"")) == b""

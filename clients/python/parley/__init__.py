@@ -4,6 +4,7 @@ from ._async import AsyncCache, AsyncJob, AsyncLock, AsyncParley, AsyncRegisters
 from ._async_chat import AsyncChat, AsyncLiveInbox, AsyncRoom, AsyncSignals
 from ._blocking import Cache, Job, Lock, Parley, Registers
 from ._blocking_chat import Chat, LiveInbox, Room, Signals
+from ._downloads import FileInfo
 from ._errors import (
     Conflict,
     Full,
@@ -58,6 +59,7 @@ __all__ = [
     "Event",
     "FailedDelivery",
     "File",
+    "FileInfo",
     "Full",
     "History",
     "ImageInfo",

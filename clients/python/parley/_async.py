@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from datetime import datetime
 from typing import Any, Self, TypeVar, cast
 
-from . import _calls, _chat_calls, _images, _jobs, _queues, _rooms, _values
+from . import _calls, _chat_calls, _downloads, _images, _jobs, _queues, _rooms, _values
 from ._arguments import Duration, JSONDefault, seconds
 from ._async_chat import AsyncChat, AsyncRoom
 from ._async_handlers import HandlerLoop
@@ -23,6 +23,7 @@ from ._client import (
 )
 from ._cluster import Cluster
 from ._deliveries import Delivery
+from ._downloads import FileInfo
 from ._errors import ParleyError
 from ._guard import LeaseGuard
 from ._handoff import bridge_to
@@ -492,7 +493,8 @@ class AsyncParley(BaseClient):
         """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total).
 
         With the ID of a `room`, its readers may download the image, which is deleted with it.
-        A backend passes the `user` who will own it.
+        A backend passes the `user` who will own it. Without `piece_size`, the size of a request
+        follows the speed of the link, up to 8 MiB.
         """
         async with _images.open_async_upload(
             self._cluster, source, name, room, user, piece_size
@@ -509,7 +511,23 @@ class AsyncParley(BaseClient):
 
     async def download_file(self, image_id: str) -> File:
         """Returns an image with its name and its media type."""
-        return await self._cluster.run_async(_images.download, self._cluster, image_id)
+        return await self._cluster.run_async(_downloads.download, self._cluster, image_id)
+
+    async def download_to(
+        self, image_id: str, target: _downloads.Target, *, progress: Progress | None = None
+    ) -> FileInfo:
+        """Writes an image of any size to a path or a binary stream. `progress` gets (done, total).
+
+        A path is only created or replaced once the download is complete. A stream stays open.
+        """
+        cluster = self._cluster
+        download = _downloads.Download(cluster, image_id)
+        async with _downloads.open_async_target(target) as stream:
+            while not download.is_done:
+                await _downloads.write_async(stream, await cluster.run_async(download.advance))
+                if progress:
+                    await _resolved(progress(download.done, download.info.length))
+        return download.info
 
     async def images(
         self, owner: str | None = None, *, room: str | None = None
@@ -520,6 +538,16 @@ class AsyncParley(BaseClient):
             images, after = await self._cluster.run_async(
                 _images.page, self._cluster, owner, room, after
             )
+            for image in images:
+                yield image
+            if after is None:
+                return
+
+    async def all_images(self) -> AsyncIterator[ImageInfo]:
+        """Iterates over the complete images of all owners and rooms that the token may read."""
+        after = None
+        while True:
+            images, after = await self._cluster.run_async(_images.page_of_all, self._cluster, after)
             for image in images:
                 yield image
             if after is None:

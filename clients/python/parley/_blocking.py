@@ -9,7 +9,7 @@ from datetime import datetime
 from types import TracebackType
 from typing import Any, ParamSpec, Self, TypeVar, cast
 
-from . import _calls, _chat_calls, _images, _jobs, _queues, _rooms, _values
+from . import _calls, _chat_calls, _downloads, _images, _jobs, _queues, _rooms, _values
 from ._arguments import Duration, JSONDefault, check_has_run
 from ._blocking_chat import Chat, Room
 from ._client import (
@@ -22,6 +22,7 @@ from ._client import (
     Progress,
 )
 from ._deliveries import Delivery
+from ._downloads import FileInfo
 from ._errors import ParleyError
 from ._headroom import current_job
 from ._images import File, ImageInfo
@@ -441,7 +442,8 @@ class Parley(BaseClient):
         """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total).
 
         With the ID of a `room`, its readers may download the image, which is deleted with it.
-        A backend passes the `user` who will own it.
+        A backend passes the `user` who will own it. Without `piece_size`, the size of a request
+        follows the speed of the link, up to 8 MiB.
         """
         with _images.open_upload(self._cluster, source, name, room, user, piece_size) as upload:
             while not upload.is_done:
@@ -456,13 +458,38 @@ class Parley(BaseClient):
 
     def download_file(self, image_id: str) -> File:
         """Returns an image with its name and its media type."""
-        return self._cluster.run(_images.download, self._cluster, image_id)
+        return self._cluster.run(_downloads.download, self._cluster, image_id)
+
+    def download_to(
+        self, image_id: str, target: _downloads.Target, *, progress: Progress | None = None
+    ) -> FileInfo:
+        """Writes an image of any size to a path or a binary stream. `progress` gets (done, total).
+
+        A path is only created or replaced once the download is complete. A stream stays open.
+        """
+        cluster = self._cluster
+        download = _downloads.Download(cluster, image_id)
+        with _downloads.open_target(target) as stream:
+            while not download.is_done:
+                _downloads.write(stream, cluster.run(download.advance))
+                if progress:
+                    progress(download.done, download.info.length)
+        return download.info
 
     def images(self, owner: str | None = None, *, room: str | None = None) -> Iterator[ImageInfo]:
         """Iterates over the images and unfinished uploads of an owner ("web/ann") or a room ID."""
         after = None
         while True:
             images, after = self._cluster.run(_images.page, self._cluster, owner, room, after)
+            yield from images
+            if after is None:
+                return
+
+    def all_images(self) -> Iterator[ImageInfo]:
+        """Iterates over the complete images of all owners and rooms that the token may read."""
+        after = None
+        while True:
+            images, after = self._cluster.run(_images.page_of_all, self._cluster, after)
             yield from images
             if after is None:
                 return

@@ -174,7 +174,7 @@ async def message(cluster: Cluster, room: str, sequence: int, user: str | None) 
 
 def affected_sequences(change: RoomChange) -> range:
     """A restore keeps the numbers of the messages that its jobs refer to, so no epoch is needed."""
-    if change.kind == "gap":
+    if change.kind == "gap" and change.room_id:
         return range(change.sequence, sys.maxsize)
     count = 1 if change.kind in ("message", "edited", "deleted") else 0
     return range(change.sequence, change.sequence + count)

@@ -177,7 +177,7 @@ class BaseJob:
 
     @property
     def change(self) -> RoomChange | None:
-        """What has happened in a room, if a source has sent the job."""
+        """What has happened in a room, or which upload has finished, if a source sent the job."""
         return parse_change(self.data, self.group)
 
 

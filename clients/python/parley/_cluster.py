@@ -36,6 +36,8 @@ class Cluster(Transport):
         super().__init__(settings)
         #: Called when the client closes.
         self.closers: set[Callable[[], object]] = set()
+        #: Until this time, uploads begin without an idempotency key, and so without bytes.
+        self.refuses_upload_keys_until = 0.0
         #: A caller's thread is waiting for its own response, at most until this time.
         self._busy_until = 0.0
         self._reads, self._changes = Lane(), Lane()

@@ -1,28 +1,28 @@
-"""Uploads and downloads in pieces. The timeout applies to each piece."""
+"""Uploads in pieces, and the list of images. The timeout applies to each piece."""
 
 import asyncio
 import base64
 import contextlib
 import inspect
-import io
 import os
-import re
 import stat
 import tempfile
+import time
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Iterable, Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 from typing import IO, Any, Protocol
-from urllib.parse import unquote
 
 from ._arguments import check_has_run, log
 from ._calls import call
 from ._cluster import Cluster
 from ._errors import AttemptError, ParleyError, outdated_error
 from ._jobs import parse_time, record
-from ._requests import Answer, Parameter, build_request
+from ._pace import FIRST_SIZE, Pace
+from ._requests import Answer, Parameter, Request, build_request
 from ._retries import RetryState
+from ._slots import idempotency_key
 
 
 class Readable(Protocol):
@@ -33,9 +33,15 @@ class AsyncReadable(Protocol):
     def read(self, size: int, /) -> Awaitable[bytes]: ...
 
 
+class _Adaptive(int):
+    """Tells the default piece size from the same number given by a caller."""
+
+
 Source = str | os.PathLike[str] | bytes | bytearray | memoryview | Readable | Iterable[bytes]
 AsyncSource = Source | AsyncReadable | AsyncIterable[bytes]
-PIECE_SIZE = 1 << 20
+PIECE_SIZE: int = _Adaptive(FIRST_SIZE)
+#: For this many seconds after a refused key, uploads begin with an empty request.
+_KEYLESS_SECONDS = 10
 _PATH_OR_BYTES = (str, os.PathLike, bytes, bytearray, memoryview)
 
 
@@ -65,13 +71,61 @@ class File:
     content: bytes
 
 
+class _Pieces:
+    """The bytes of an upload, from memory or from the rest of a seekable file."""
+
+    def __init__(self, source: bytes | IO[bytes], name: str) -> None:
+        self._source = source
+        self._name = name
+        #: The bytes that were read last, and their offset.
+        self._kept, self._offset = memoryview(b""), 0
+        if isinstance(source, bytes):
+            self._kept, self.total = memoryview(source), len(source)
+        else:
+            self._start = source.tell()
+            source.seek(0, os.SEEK_END)
+            self.total = max(0, source.tell() - self._start)
+
+    async def get(self, offset: int, count: int) -> memoryview:
+        count = min(count, self.total - offset)
+        if self._lacks(offset, count):
+            await asyncio.to_thread(self._load, offset, count)
+        return self._kept[offset - self._offset :][:count]
+
+    @contextlib.asynccontextmanager
+    async def reading_ahead(self, offset: int, count: int) -> AsyncIterator[None]:
+        """Reads during the block, but not beyond it, when the caller's code may use the file."""
+        count = min(count, self.total - offset)
+        if not self._lacks(offset, count):
+            yield
+            return
+        reading = asyncio.get_running_loop().run_in_executor(None, self._load, offset, count)
+        try:
+            yield
+        finally:
+            # `get` reads again, and reports the error.
+            with contextlib.suppress(Exception):
+                await reading
+
+    def _lacks(self, offset: int, count: int) -> bool:
+        return count > 0 and not 0 <= offset - self._offset <= len(self._kept) - count
+
+    def _load(self, offset: int, count: int) -> None:
+        assert not isinstance(self._source, bytes)
+        known = self._kept[offset - self._offset :] if offset >= self._offset else b""
+        self._source.seek(self._start + offset + len(known))
+        if not (rest := self._source.read(count - len(known))):
+            raise ParleyError(f"The file {self._name!r} was truncated during the upload.")
+        self._kept, self._offset = memoryview(b"".join([known, rest]) if known else rest), offset
+
+
 class Upload:
     """The caller calls `advance` until `is_done`, so progress is reported on its own thread."""
 
     def __init__(
         self,
         cluster: Cluster,
-        file: IO[bytes],
+        source: bytes | IO[bytes],
         name: str,
         room: str | None,
         user: str | None,
@@ -79,15 +133,12 @@ class Upload:
     ) -> None:
         self.id = ""
         self.done = 0
-        self._start = file.tell()
-        file.seek(0, os.SEEK_END)
-        self.total = max(0, file.tell() - self._start)
+        self._pieces = _Pieces(source, name)
+        self.total = self._pieces.total
         self._cluster = cluster
-        self._file = file
-        self._name = name
-        self._room = room
+        self._metadata = _metadata(name, room, user)
         self._user = user
-        self._piece_size = piece_size
+        self._pace = Pace(cluster.timeout, None if piece_size is PIECE_SIZE else piece_size)
 
     @property
     def is_done(self) -> bool:
@@ -95,12 +146,14 @@ class Upload:
 
     async def advance(self) -> None:
         """Returns when more bytes are durable."""
-        self.id = self.id or await self._create()
-        retry, before = RetryState(self._cluster), self.done
+        before = self.done
+        if not self.id:
+            await self._create()
+        retry = RetryState(self._cluster)
         while self.done <= before and not self.is_done:
-            piece = await asyncio.to_thread(self._read)
-            request = build_request("image.append", self.id, piece, upload_offset=self.done)
-            answer = await self._cluster.send_once(request, retry)
+            piece = await self._pieces.get(self.done, self._pace.size)
+            request = build_request("image.append", self.id, upload_offset=self.done)
+            answer = await self._send(request, piece, retry)
             if answer and answer.status in (409, 423):
                 retry.record(self._cluster.node, AttemptError(answer.error().detail))
                 answer = None
@@ -108,40 +161,112 @@ class Upload:
             while not answer:
                 answer = await self._cluster.send(build_request("image.progress", self.id), retry)
                 if answer.status == 423:
-                    retry.record(
-                        self._cluster.node, AttemptError("it cannot report the upload offset")
-                    )
-                    self._cluster.nodes.fail_over(self._cluster.node)
+                    self._fail_over(retry, "it cannot report the upload offset")
                     answer = None
             self.done = int(answer.header("upload-offset"))
 
-    async def _create(self) -> str:
-        encoded = self._name.encode(errors="replace")
-        if encoded.decode() != self._name:
-            log.warning("The name %r is not valid Unicode, and is sent as %r.", self._name, encoded)
-        pairs = [f"filename {base64.b64encode(encoded).decode()}"] if encoded else []
-        # A node refuses an empty ID. Leaving it out would make the attachment an ordinary image.
-        for key, value in [("parley-room", self._room), ("parley-user", self._user)]:
-            if value is not None:
-                pairs.append(f"{key} {base64.b64encode(value.encode()).decode()}")
-        metadata = ",".join(pairs) or None
-        request = build_request("image.begin", upload_length=self.total, upload_metadata=metadata)
-        # After a lost response, start another upload. The cluster removes the empty one.
-        request.is_mutation = False
-        answer = await self._cluster.send(request)
+    async def _send(self, request: Request, piece: memoryview, retry: RetryState) -> Answer | None:
+        """None if the response was lost, or the piece is too large for a proxy."""
+        count, is_expected = len(piece), request.is_expected
+
+        def is_too_large(answer: Answer) -> bool:
+            # A node's own 413 is about the whole image.
+            is_proxy = answer.status == 413 and not answer.is_from_node(request)
+            return is_proxy and self._pace.can_shrink(count)
+
+        if piece:
+            request.body, request.content_type = piece, "application/offset+octet-stream"
+        request.is_expected = lambda it: is_too_large(it) or bool(is_expected and is_expected(it))
+        started_at = time.monotonic()
+        async with self._pieces.reading_ahead(self.done + count, self._pace.size if piece else 0):
+            answer = await self._cluster.send_once(request, retry)
+            seconds = time.monotonic() - started_at
+        # The function refers to the request, and a cycle would keep its body in memory.
+        request.is_expected = None
+        if not answer or is_too_large(answer):
+            self._pace.on_failure(count, is_too_large=answer is not None)
+            return None
+        if piece and answer.status < 300:
+            self._pace.on_success(count, seconds)
+        return answer
+
+    async def _create(self) -> None:
+        cluster, answer = self._cluster, None
+        # An empty image is complete at once, so it needs the key, and a refusal costs little.
+        tries_key = not self.total or cluster.refuses_upload_keys_until <= time.monotonic()
+        piece = await self._pieces.get(0, self._pace.size if tries_key else 0)
+        retry = RetryState(cluster)
+        if tries_key:
+            answer = await self._create_with_key(piece, retry)
+        if not answer:
+            retry.in_doubt_since = None
+            # After a lost response, start another upload. The cluster removes the empty one.
+            answer = await cluster.send(self._begin_request(is_mutation=False), retry)
+            # If this fails too, the key was not the reason.
+            if tries_key and answer.status < 300:
+                cluster.refuses_upload_keys_until = time.monotonic() + _KEYLESS_SECONDS
         image = answer.header("location").rpartition("/")[2]
         # An older node makes the caller the owner, so erasing the user would miss the image.
         if self._user is not None and "parley-owner" not in answer.headers:
             with contextlib.suppress(ParleyError):
-                await delete(self._cluster, image)
+                await delete(cluster, image)
             raise outdated_error("uploads for a user", answer.node)
-        return image
+        self.id, self.done = image, int(answer.headers.get("upload-offset", 0))
 
-    def _read(self) -> bytes:
-        self._file.seek(self._start + self.done)
-        if piece := self._file.read(min(self._piece_size, self.total - self.done)):
-            return piece
-        raise ParleyError(f"The file {self._name!r} was truncated during the upload.")
+    async def _create_with_key(self, piece: memoryview, retry: RetryState) -> Answer | None:
+        """None if the cluster takes no key, and no attempt can have completed an image."""
+        refusals = 0
+        with idempotency_key() as key:
+            while True:
+                # Only a complete image is visible, and has a job.
+                request = self._begin_request(
+                    len(piece) == self.total or bool(retry.in_doubt_since)
+                )
+                request.headers["Idempotency-Key"] = key
+                request.is_expected = lambda it: not retry.in_doubt_since and _refuses_key(it)
+                answer = await self._send(request, piece, retry)
+                # The bytes may be stored, or be the cause. The response says where to continue.
+                piece = piece[:0]
+                if not answer:
+                    continue
+                if not _refuses_key(answer):
+                    return answer
+                # While an older node is a member, no node accepts a key. But this one may be a
+                # former member, so the others get their turn.
+                refusals += 1
+                if not retry.in_doubt_since or refusals >= len(self._cluster.nodes.all):
+                    return None
+                self._fail_over(retry, answer.error().detail)
+
+    def _begin_request(self, is_mutation: bool) -> Request:
+        request = build_request(
+            "image.begin", upload_length=self.total, upload_metadata=self._metadata
+        )
+        request.is_mutation = is_mutation
+        return request
+
+    def _fail_over(self, retry: RetryState, cause: str) -> None:
+        retry.record(self._cluster.node, AttemptError(cause))
+        self._cluster.nodes.fail_over(self._cluster.node)
+
+
+def _refuses_key(answer: Answer) -> bool:
+    """An older node responds with 400, and a newer one in the same cluster with 503."""
+    if answer.is_error(429):
+        return answer.problem.get("title") == "Too many keys"
+    return answer.is_error(400, 503) and not answer.problem.get("limit")
+
+
+def _metadata(name: str, room: str | None, user: str | None) -> str | None:
+    encoded = name.encode(errors="replace")
+    if encoded.decode() != name:
+        log.warning("The name %r is not valid Unicode, and is sent as %r.", name, encoded)
+    pairs = [f"filename {base64.b64encode(encoded).decode()}"] if encoded else []
+    # A node refuses an empty ID. Leaving it out would make the attachment an ordinary image.
+    for key, value in [("parley-room", room), ("parley-user", user)]:
+        if value is not None:
+            pairs.append(f"{key} {base64.b64encode(value.encode()).decode()}")
+    return ",".join(pairs) or None
 
 
 @contextlib.contextmanager
@@ -181,9 +306,9 @@ async def open_async_upload(
 
 
 @contextlib.contextmanager
-def _open(source: Any) -> Iterator[IO[bytes]]:
+def _open(source: Any) -> Iterator[bytes | IO[bytes]]:
     if isinstance(source, bytes | bytearray | memoryview):
-        yield io.BytesIO(source)
+        yield bytes(source)
     elif isinstance(source, str | os.PathLike):
         path = Path(source)
         if not stat.S_ISREG(path.stat().st_mode):
@@ -243,32 +368,6 @@ def _name(source: object) -> str:
     return Path(path).name if isinstance(path, str | os.PathLike) else ""
 
 
-async def download(cluster: Cluster, image: str) -> File:
-    content = io.BytesIO()
-    while True:
-        request = build_request("image.get", image)
-        request.headers["Range"] = f"bytes={content.tell()}-{content.tell() + PIECE_SIZE - 1}"
-        answer = await cluster.send(request)
-        # An empty image satisfies no range.
-        if answer.status == 416 and not content.tell():
-            answer = await cluster.send(build_request("image.get", image))
-        answer.check()
-        # A proxy may ignore the range.
-        if answer.status == 200:
-            return _file(answer, answer.body)
-        content.write(answer.body)
-        if content.tell() >= int(answer.header("content-range").rpartition("/")[2]):
-            return _file(answer, content.getvalue())
-
-
-def _file(answer: Answer, content: bytes) -> File:
-    """`filename*` comes last, and wins (RFC 6266, 4.3). A node puts no % or quote in `filename`."""
-    disposition = answer.headers.get("content-disposition", "")
-    found = re.search(r"""filename(?:="([^"]*)"|\*=UTF-8''([\w%.~-]*))$""", disposition)
-    name = unquote(found[1] or found[2] or "") if found else ""
-    return File(name or None, answer.headers.get("content-type", ""), content)
-
-
 async def page(
     cluster: Cluster, owner: str | None, room: str | None, after: str | None
 ) -> tuple[list[ImageInfo], str | None]:
@@ -277,7 +376,16 @@ async def page(
         raise TypeError(f'owner must be a string such as "web/ann", not {owner!r}. Or pass room.')
     if room == "":
         raise ValueError("room is empty. A room has an ID only once it has been joined.")
-    query: dict[str, Parameter] = {"owner": owner, "room": room, "after": after}
+    return await _page(cluster, {"owner": owner, "room": room, "after": after})
+
+
+async def page_of_all(cluster: Cluster, after: str | None) -> tuple[list[ImageInfo], str | None]:
+    return await _page(cluster, {"after": after})
+
+
+async def _page(
+    cluster: Cluster, query: dict[str, Parameter]
+) -> tuple[list[ImageInfo], str | None]:
     answer = await call(cluster, "image.list", None, None, query)
     images = [
         record(ImageInfo, it, uploaded_at=parse_time(it.get("uploaded_at")))

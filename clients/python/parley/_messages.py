@@ -5,6 +5,7 @@ from datetime import datetime
 from typing import Any, Literal
 
 from ._errors import ParleyError
+from ._images import ImageInfo
 from ._jobs import parse_time, record
 from ._requests import encode
 
@@ -20,6 +21,8 @@ ChangeKind = Literal[
     "room_updated",
     "room_closed",
     "room_reopened",
+    "attachment",
+    "image",
 ]
 
 _MAX_DATA_BYTES = 4 << 10
@@ -93,10 +96,11 @@ class RoomChange:
     kind: ChangeKind | Literal["gap"]
     #: The ID of the source.
     source: str
+    #: Both are empty for an `image`, and for a gap that stands for such events.
     room_id: str
     room_name: str
     #: The author of the message, the user whose entry has changed, or who has created, changed
-    #: or deleted the room. None for a gap.
+    #: or deleted the room. None for a gap, an `attachment` and an `image`.
     username: str | None
     #: The message; for a gap, the first one to read again; otherwise the room's last.
     sequence: int
@@ -105,6 +109,8 @@ class RoomChange:
     room_deleted: bool
     #: Who has changed the message or the user's entry, if that was not `username`.
     changed_by: str | None = None
+    #: For `attachment` and `image`: the upload that has finished, without `uploaded_at`.
+    image: ImageInfo | None = None
 
 
 @dataclass(frozen=True)
@@ -230,14 +236,20 @@ def parse_position(data: dict[str, Any]) -> ReadPosition:
 
 
 def parse_change(data: dict[str, Any], group: str | None) -> RoomChange | None:
-    """The group of a source's job is its room."""
-    if "source" not in data or "kind" not in data or not group or data.get("room_id") != group:
+    """The group of a source's job is its room. The jobs of images without a room have none."""
+    if "source" not in data or "kind" not in data or data.get("room_id", "") != group:
         return None
+    if not group and (data["kind"] not in ("image", "gap") or "room_name" not in data):
+        return None
+    has_image = "image_id" in data
     return record(
         RoomChange,
         data,
+        room_id=group or "",
+        room_name=data.get("room_name") or "",
         sequence=data.get("sequence_number"),
         room_deleted=data["kind"] == "room_deleted" or data.get("room_deleted", False),
+        image=record(ImageInfo, data, id=data["image_id"], complete=True) if has_image else None,
     )
 
 

@@ -4,6 +4,7 @@ import functools
 import json
 import re
 import time
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from decimal import Decimal
@@ -54,7 +55,7 @@ class Request:
     path: str
     query: dict[str, str] = field(default_factory=dict)
     headers: dict[str, str] = field(default_factory=dict)
-    body: bytes = b""
+    body: bytes | memoryview = b""
     content_type: str = ""
     #: A field that a node's successful response has, if any.
     signature: str = ""
@@ -73,6 +74,8 @@ class Request:
     job: JobContext | None = field(default_factory=current_job.get)
     #: Its `dedup` only guards retries, so an idempotency key can take its place.
     has_own_dedup: bool = False
+    #: True for a response that the caller handles, although it would otherwise be retried.
+    is_expected: Callable[["Answer"], bool] | None = None
 
     @property
     def wait(self) -> float:
@@ -86,7 +89,7 @@ class Request:
             target, separator = f"{target}{separator}{name}={_quote(value)}", "&"
         return f"{target}{separator}wait={self.wait:.3f}" if self.waits_until else target
 
-    def content(self) -> bytes:
+    def content(self) -> bytes | memoryview:
         """The body. It is called just before the request is written."""
         return self.body
 
@@ -360,5 +363,5 @@ def operation_with(
     """`operation` for a client that has a JSON hook."""
     request = build_request(operation_id, name, json_body(body, default), **parameters)
     return Operation(
-        request.method, request.target, request.headers, json.loads(request.body or "null")
+        request.method, request.target, request.headers, json.loads(bytes(request.body) or "null")
     )

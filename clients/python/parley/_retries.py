@@ -117,6 +117,8 @@ class RetryState:
 
 
 def raise_if_retryable(answer: Answer, request: Request, has_waited: bool = False) -> Answer:
+    if request.is_expected and request.is_expected(answer):
+        return answer
     status, header = answer.status, answer.headers.get("retry-after", "")
     retry_after = int(header) if header.isdecimal() else 0
     if not answer.is_from_node(request):

@@ -60,6 +60,7 @@ class Sources:
 
         Replacing it loses no event, so every process may call this at startup. While the queue
         holds `limit` jobs, events are skipped, and each affected room gets a `gap` job later.
+        Finished uploads are the events `attachment` and `image`; `image` needs `rooms=""`.
         """
         body = {"rooms": rooms, "events": events, "priority": priority, "attempts": attempts}
         times = {"keep": keep, "time_limit": time_limit, "backoff": backoff}
@@ -110,6 +111,7 @@ class AsyncSources:
 
         Replacing it loses no event, so every process may call this at startup. While the queue
         holds `limit` jobs, events are skipped, and each affected room gets a `gap` job later.
+        Finished uploads are the events `attachment` and `image`; `image` needs `rooms=""`.
         """
         body = {"rooms": rooms, "events": events, "priority": priority, "attempts": attempts}
         times = {"keep": keep, "time_limit": time_limit, "backoff": backoff}

@@ -1,8 +1,9 @@
 // Runs the commands of the shared tests with the JavaScript library: one JSON line in, one out.
 
-import { existsSync } from "node:fs";
+import { createWriteStream, existsSync } from "node:fs";
 import process from "node:process";
 import { createInterface } from "node:readline";
+import { Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Parley, PermanentError } from "../../javascript/index.js";
 
@@ -31,7 +32,9 @@ async function handle(job) {
   if (job.change) {
     const { kind, roomName, username, sequence, roomDeleted: room_deleted } = job.change;
     const messages = (await all(job.messages())).map((m) => [m.sequence, m.content, m.deleted]);
-    return print({ change: [kind, roomName, username, sequence], room_deleted, messages });
+    const it = job.change.image;
+    const image = it && [it.id, it.name, it.length, it.complete, it.owner, it.roomId];
+    return print({ change: [kind, roomName, username, sequence], room_deleted, messages, image });
   }
   if (job.key) print({ key: job.key, messages: (await all(job.messages())).length });
   if (data.progress) await job.progress(data.progress);
@@ -206,6 +209,27 @@ const commands = {
   },
   upload: (parley, { text, name, room, user }) =>
     parley.upload(new TextEncoder().encode(text), { name, room, user }),
+  async upload_file(parley, { path, piece_size: pieceSize }) {
+    /** @type {number[][]} */
+    const steps = [];
+    const id = await parley.upload(path, { pieceSize, progress: (...step) => steps.push(step) });
+    return [id, steps];
+  },
+  async download_to(parley, { id, path, stream, cancel }) {
+    /** @type {number[][]} */
+    const steps = [];
+    const stop = new AbortController();
+    const target = stream ? Writable.toWeb(createWriteStream(path)) : path;
+    const { name, type, length } = await parley.downloadTo(id, target, {
+      signal: stop.signal,
+      progress(done, total) {
+        steps.push([done, total]);
+        if (cancel) stop.abort();
+      },
+    });
+    return [name, type, length, steps];
+  },
+  all_images: (parley) => ids(parley.allImages()),
   upload_times: async (parley, { owner }) =>
     (await all(parley.images({ owner }))).map(({ uploadedAt = null }) => seconds(uploadedAt)),
   async download_file(parley, { id }) {

@@ -1,5 +1,6 @@
 """The Python library's driver for the shared tests. driving.py describes the protocol."""
 
+import contextlib
 import functools
 import json
 import os
@@ -52,7 +53,8 @@ def handle(job: Job) -> object:
     if change := job.change:
         event = [change.kind, change.room_name, change.username, change.sequence]
         messages = [[each.sequence, each.content, each.deleted] for each in job.messages()]
-        emit(change=event, room_deleted=change.room_deleted, messages=messages)
+        image = {"image": astuple(change.image)[:6]} if change.image else {}
+        emit(change=event, room_deleted=change.room_deleted, messages=messages, **image)
         return None
     if job.key:
         emit(key=job.key, messages=len([*job.messages()]))
@@ -210,6 +212,22 @@ def run_in_chat(parley: Parley, command: dict[str, Any]) -> object:
     return None
 
 
+def transfer(parley: Parley, command: dict[str, Any]) -> object:
+    steps: list[tuple[int, int]] = []
+
+    def progress(done: int, total: int) -> None:
+        steps.append((done, total))
+        if command.get("cancel"):
+            raise InterruptedError
+
+    path = command["path"]
+    if command["do"] == "upload_file":
+        options = {name: command[name] for name in command.keys() & {"piece_size"}}
+        return parley.upload(path, progress=progress, **options), steps
+    with open(path, "wb") if command.get("stream") else contextlib.nullcontext(path) as target:
+        return *astuple(parley.download_to(command["id"], target, progress=progress)), steps
+
+
 def run(parley: Parley, command: dict[str, Any]) -> object:
     match command:
         case {"do": "get", "key": key}:
@@ -249,6 +267,10 @@ def run(parley: Parley, command: dict[str, Any]) -> object:
         case {"do": "upload", "text": text}:
             name, room, user = map(command.get, ["name", "room", "user"])
             return parley.upload(text.encode(), name, room=room, user=user)
+        case {"do": "upload_file" | "download_to"}:
+            return transfer(parley, command)
+        case {"do": "all_images"}:
+            return [image.id for image in parley.all_images()]
         case {"do": "upload_times", "owner": owner}:
             return [i.uploaded_at and i.uploaded_at.timestamp() for i in parley.images(owner)]
         case {"do": "download", "id": image}:

@@ -24,6 +24,11 @@ export async function visit({ nodes, token }) {
     const id = await parley.upload(file.stream(), { size });
     return await (await parley.downloadBlob(id)).text() === await file.text();
   }));
+  /** @type {Uint8Array[]} */
+  const pieces = [];
+  const sink = new WritableStream({ write: (piece) => void pieces.push(piece) });
+  const { length } = await parley.downloadTo(attachment, sink);
+  streamed.push(length === file.size && await new Blob(pieces).text() === await file.text());
   const seen = {
     isSecureContext,
     node: parley.node,

@@ -101,6 +101,11 @@ private struct Driver {
                 try await parley.upload(
                     Data(string("text").utf8), name: command["name"].string,
                     room: command["room"].string, user: command["user"].string))
+        case "upload_file": return try await parley.uploadFile(command)
+        case "download_to":
+            // In a task of its own, which it may cancel.
+            return try await Task { [parley] in try await parley.downloadTo(command) }.value
+        case "all_images": return try await collect(parley.allImages()) { json($0.id) }
         case "upload_times":
             return try await collect(parley.images(owner: string("owner"))) {
                 json($0.uploadedAt?.timeIntervalSince1970)
@@ -200,5 +205,37 @@ private struct Driver {
         case let other: fatalError("unknown command \(other)")
         }
         return .null
+    }
+}
+
+extension Parley {
+    fileprivate func uploadFile(_ command: JSON) async throws -> JSON {
+        var steps: [[Int]] = []
+        let path = command["path"].string!
+        let id =
+            if let size = command["piece_size"].int {
+                try await upload(path, pieceSize: size) { steps.append([$0, $1]) }
+            } else {
+                try await upload(path) { steps.append([$0, $1]) }
+            }
+        return [json(id), json(steps)]
+    }
+
+    fileprivate func downloadTo(_ command: JSON) async throws -> JSON {
+        var steps: [[Int]] = []
+        func progress(done: Int, total: Int) {
+            steps.append([done, total])
+            if command["cancel"] == true { withUnsafeCurrentTask { $0?.cancel() } }
+        }
+        let (id, path) = (command["id"].string!, command["path"].string!)
+        let info: FileInfo
+        if command["stream"] == true {
+            let descriptor = open(path, O_WRONLY | O_CREAT, 0o600)
+            let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+            info = try await download(id, to: file, progress: progress)
+        } else {
+            info = try await download(id, to: path, progress: progress)
+        }
+        return [json(info.name), json(info.type), json(info.length), json(steps)]
     }
 }

@@ -73,7 +73,9 @@ extension Parley {
             return describe(
                 try await sources.set(
                     queue, id, rooms: command["rooms"].string!,
-                    events: command["events"].array?.map { RoomChange.Kind(rawValue: $0.string!)! },
+                    events: command["events"].array?.map {
+                        RoomChange.Event(rawValue: $0.string!)!
+                    },
                     timeLimit: command["time_limit"].double, limit: command["limit"].int))
         case "get_source": return try await sources.get(queue, id).map(describe) ?? .null
         case "sources": return try await collect(sources.list(queue)) { json($0.id) }
@@ -91,10 +93,19 @@ extension Parley {
         }
         if let change = job.change {
             let event: JSON = [
-                json(change.kind.rawValue), json(change.roomName), json(change.username),
+                json(change.event.rawValue), json(change.roomName), json(change.username),
                 json(change.sequence),
             ]
-            emit(["change": event, "room_deleted": json(change.roomDeleted), "messages": messages])
+            var line = [
+                "change": event, "room_deleted": json(change.roomDeleted), "messages": messages,
+            ]
+            line["image"] = change.image.map {
+                [
+                    json($0.id), json($0.name), json($0.length), json($0.complete), json($0.owner),
+                    json($0.roomID),
+                ]
+            }
+            emit(.object(line))
             return .null
         }
         if let key = job.key { emit(["key": json(key), "messages": json(messages.array?.count)]) }

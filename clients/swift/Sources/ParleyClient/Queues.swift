@@ -16,7 +16,7 @@ extension Parley {
         public let schedule: String?
         /// The due time for which the schedule sent it.
         public let scheduledAt: Date?
-        /// What has happened in a room, if a source has sent the job.
+        /// What has happened in a room, or which upload has finished, if a source sent the job.
         public let change: RoomChange?
         let lease: Lease
         let receipt: Receipt

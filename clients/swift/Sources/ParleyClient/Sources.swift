@@ -40,10 +40,12 @@ extension Parley {
             case message, edited, deleted, users
             case roomCreated = "room_created"
             case roomDeleted = "room_deleted"
-            /// A source gets these three only if it names them.
+            /// A source gets these five only if it names them.
             case roomUpdated = "room_updated"
             case roomClosed = "room_closed"
             case roomReopened = "room_reopened"
+            /// An upload has finished, in a room or without one. `image` needs `rooms: ""`.
+            case attachment, image
             /// Stands for events that got no job. A source cannot select it.
             case gap
         }
@@ -64,22 +66,50 @@ extension Parley {
             case roomName = "room_name"
             case sequence = "sequence_number"
             case isDeletedInGap = "room_deleted"
+            case imageID = "image_id"
+            case name, length, owner
         }
 
         public let event: Event
         /// The ID of the source.
         public let source: String
+        /// Both are empty for an `image`, and for a gap that stands for such events.
         public let roomID: String
         public let roomName: String
         /// The author of the message, the user whose entry has changed, or who has changed the
-        /// room. Nil for a gap.
+        /// room. Nil for a gap, an `attachment` and an `image`.
         public let username: String?
         /// Who has changed the message or the user's entry, unless that was `username`.
         public let changedBy: String?
         /// The message; for a gap, the first one to read again; otherwise the room's last.
         public let sequence: Int
         public let revision: Int
+        /// For `attachment` and `image`: the upload that has finished, without `uploadedAt`.
+        public let image: ImageInfo?
         private let isDeletedInGap: Bool?
+
+        public init(from decoder: any Decoder) throws {
+            let fields = try decoder.container(keyedBy: CodingKeys.self)
+            event = try fields.decode(Event.self, forKey: .event)
+            source = try fields.decode(String.self, forKey: .source)
+            let mayLackRoom = event == .image || event == .gap
+            let room = try [CodingKeys.roomID, .roomName].map { key -> String? in
+                if mayLackRoom, try fields.decodeNil(forKey: key) { return nil }
+                return try fields.decode(String.self, forKey: key)
+            }
+            (roomID, roomName) = (room[0] ?? "", room[1] ?? "")
+            username = try fields.decodeIfPresent(String.self, forKey: .username)
+            changedBy = try fields.decodeIfPresent(String.self, forKey: .changedBy)
+            sequence = try fields.decode(Int.self, forKey: .sequence)
+            revision = try fields.decode(Int.self, forKey: .revision)
+            isDeletedInGap = try fields.decodeIfPresent(Bool.self, forKey: .isDeletedInGap)
+            image = try fields.decodeIfPresent(String.self, forKey: .imageID).map { id in
+                try ImageInfo(
+                    finished: id, name: fields.decode(String.self, forKey: .name),
+                    length: fields.decode(Int.self, forKey: .length),
+                    owner: fields.decodeIfPresent(String.self, forKey: .owner), roomID: room[0])
+            }
+        }
 
         /// Any other `event` is a `gap` here, whose handler assumes nothing about what has changed.
         public var kind: Kind { Kind(rawValue: event.rawValue) ?? .gap }
@@ -159,9 +189,10 @@ extension Parley.Job {
         // A restore keeps the numbers of the messages that its jobs refer to, so no epoch is needed.
         let chat = Parley.Chat(cluster: receipt.cluster)
         return Parley.Listing { [change] cursor in
-            guard let change else { return ([], nil) }
+            guard let change, !change.roomID.isEmpty else { return ([], nil) }
             switch change.event {
-            case .users, .roomCreated, .roomDeleted, .roomUpdated, .roomClosed, .roomReopened:
+            case .users, .roomCreated, .roomDeleted, .roomUpdated, .roomClosed, .roomReopened,
+                .attachment, .image:
                 return ([], nil)
             case .gap: return try await chat.page(ofGap: change, at: cursor)
             case .message, .edited, .deleted:

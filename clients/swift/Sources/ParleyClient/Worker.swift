@@ -390,10 +390,12 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
         attempts = try fields.decodeIfPresent(Int.self, forKey: .attempts)
         group = try fields.decodeIfPresent(String.self, forKey: .group)
         key = try fields.decodeIfPresent(String.self, forKey: .key)
-        // The group of a source's job is its room.
-        let found =
-            group == nil ? nil : try? fields.decode(Parley.RoomChange.self, forKey: .message)
-        change = found?.roomID == group ? found : nil
+        // The group of a source's job is its room. The jobs of images without a room have none.
+        let data = try? fields.nestedContainer(
+            keyedBy: Parley.RoomChange.CodingKeys.self, forKey: .message)
+        let isChange = data?.contains(.roomID) == true
+        let found = isChange ? try? fields.decode(Parley.RoomChange.self, forKey: .message) : nil
+        change = found?.roomID == group ?? "" ? found : nil
         schedule = try fields.decodeIfPresent(String.self, forKey: .schedule)
         scheduledAt = Date(rfc3339: try fields.decodeIfPresent(String.self, forKey: .scheduledAt))
         timeLimit = try fields.decodeIfPresent(Double.self, forKey: .timeLimit)

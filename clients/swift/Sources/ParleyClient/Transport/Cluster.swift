@@ -23,6 +23,8 @@ final class Cluster {
     private var loggedOnce: Set<String> = []
     /// The keys that `cache.load` is loading. `String` would treat two encodings of é as equal.
     var loading: [Data: LoadQueue] = [:]
+    /// Until this time, uploads begin without an idempotency key, and so without bytes.
+    private(set) var refusesUploadKeysUntil = -Double.infinity
     /// The open WebSockets. There is more than one only if a room is open twice, or one is full.
     var links: [ChatLink] = []
     /// Held while a room looks for a WebSocket, or opens one.
@@ -53,6 +55,8 @@ final class Cluster {
     func logOnce(_ message: String) {
         if loggedOnce.insert(message).inserted { log(message) }
     }
+
+    func onUploadKeyRefused(until time: Double) { refusesUploadKeysUntil = time }
 
     // MARK: - Requests
 
@@ -115,6 +119,7 @@ final class Cluster {
                 var answer = try await attempt(
                     request, at: node, token: token, wait: wait, until: retry.deadline)
                 (answer.sentAt, answer.isRetryInDoubt) = (sentAt, retry.isInDoubt)
+                if request.isExpected?(answer) == true { return answer }
                 if request.operationCount > 1, node.refusesBulk(answer) { return answer }
                 retry.deadline += min(wait, now() - sentAt)
                 // A long poll may outlast its token, or a proxy's timeout.

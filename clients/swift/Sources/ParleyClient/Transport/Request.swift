@@ -35,6 +35,8 @@ struct Request: Sendable {
     var waitsForRoom = true
     /// Its `dedup` only guards retries, so an idempotency key can take its place.
     var hasOwnDedup = false
+    /// True for a response that the caller handles, although it would otherwise be retried.
+    var isExpected: (@Sendable (Parley.Answer) -> Bool)?
 
     /// The route table says where each parameter goes. Nil parameters are omitted.
     init(_ id: String, _ name: String? = nil, _ parameters: [String: Any?] = [:]) throws {

@@ -1,0 +1,213 @@
+import Foundation
+
+/// The requests of one upload, with tus 1.0.
+struct Upload {
+    /// For this many seconds after a refused key, uploads begin with an empty request.
+    private static let keylessSeconds = 10.0
+
+    private let parley: Parley
+    private let total: Int
+    private let request: Request
+    private let isForUser: Bool
+    private var pace: Pace
+
+    private var cluster: Cluster { parley.cluster }
+
+    init(
+        _ parley: Parley, total: Int, name: String?, room: String?, user: String?, pieceSize: Int
+    ) throws {
+        let fixedSize = pieceSize == Parley.adaptivePieceSize ? nil : pieceSize
+        guard fixedSize ?? 1 > 0 else { throw ParleyError("pieceSize must be greater than 0.") }
+        let name = name == "" ? nil : name
+        let pairs = [("filename", name), ("parley-room", room), ("parley-user", user)].compactMap {
+            key, value in value.map { "\(key) \(Data($0.utf8).base64EncodedString())" }
+        }
+        let metadata = pairs.isEmpty ? nil : pairs.joined(separator: ",")
+        request = try Request(
+            "image.begin", nil, ["Upload-Length": total, "Upload-Metadata": metadata])
+        pace = Pace(timeout: parley.cluster.timeout, fixedSize: fixedSize)
+        (self.parley, self.total, isForUser) = (parley, total, user != nil)
+    }
+
+    /// Returns the image ID. With `readsAhead`, it reads a piece while the previous one is sent.
+    mutating func run(
+        readsAhead: Bool, progress: (Int, Int) -> Void, read: (Range<Int>) async throws -> Data
+    ) async throws -> String {
+        if total > 0 { progress(0, total) }
+        let (id, first) = try await begin(read: read)
+        if first > 0 || total == 0 { progress(first, total) }
+        var (done, deadline, backoff) = (first, now() + cluster.timeout, Backoff())
+        var ahead: (range: Range<Int>, piece: Data?)?
+        while done < total {
+            let (range, readAt) = (nextRange(from: done), now())
+            let piece: Data
+            do {
+                let known = ahead?.range == range ? ahead?.piece : nil
+                piece = if let known { known } else { try await read(range) }
+            } catch {
+                // The unfinished upload would count against the quota for a day.
+                try? await parley.deleteImage(id)
+                throw error
+            }
+            // Time spent reading the source does not count toward the timeout.
+            deadline += now() - readAt
+            let (upload, limit) = (self, deadline)
+            async let sent = upload.append(piece, at: range.lowerBound, to: id, until: limit)
+            if readsAhead, range.upperBound < total {
+                let next = nextRange(from: range.upperBound)
+                ahead = (next, try? await read(next))
+            }
+            let (offset, failure, adapted) = try await sent
+            pace = adapted
+            if offset > done {
+                progress(offset, total)
+                (deadline, backoff) = (now() + cluster.timeout, Backoff())
+            } else {
+                try await cluster.sleep(until: min(deadline, now() + backoff.next()))
+                guard now() < deadline else {
+                    let cause = failure.map { ": \($0.detail)" } ?? "."
+                    throw ParleyError(
+                        "Upload \(id) makes no progress\(cause)", kind: .unavailable,
+                        status: failure?.status, node: failure?.node)
+                }
+            }
+            done = offset
+        }
+        return id
+    }
+
+    private func nextRange(from offset: Int) -> Range<Int> {
+        offset..<offset + min(pace.size, total - offset)
+    }
+
+    /// Creates the image, with its first bytes if the cluster takes a key.
+    private mutating func begin(read: (Range<Int>) async throws -> Data) async throws
+        -> (id: String, offset: Int)
+    {
+        // An empty image is complete at once, so it needs the key, and a refusal costs little.
+        let triesKey = await cluster.refusesUploadKeysUntil <= now() || total == 0
+        var created: Parley.Answer?
+        if triesKey {
+            created = try await beginWithKey(total > 0 ? read(nextRange(from: 0)) : Data())
+        }
+        // After a lost response, this starts another upload. The cluster removes the unused one.
+        let answer = if let created { created } else { try await cluster.perform(request) }
+        try answer.checked()
+        // Only now is it certain that the key was the reason.
+        if triesKey, created == nil {
+            await cluster.onUploadKeyRefused(until: now() + Self.keylessSeconds)
+        }
+        let id = String(try answer.required(answer.headers["location"]?.split(separator: "/").last))
+        // An older node makes the caller the owner, so erasing the user would miss the image.
+        guard isForUser, answer.headers["parley-owner"] == nil else {
+            return (id, answer.uploadOffset ?? 0)
+        }
+        try? await parley.deleteImage(id)
+        throw ParleyError(
+            "This node is too old for uploads for a user: update the cluster.", status: 501,
+            node: answer.node)
+    }
+
+    /// Returns nil if the cluster takes no key, and no attempt can have completed an image.
+    @Loop
+    private mutating func beginWithKey(_ piece: Data) async throws -> Parley.Answer? {
+        let (slot, deadline) = (IdempotencySlot.take(), now() + cluster.timeout)
+        defer { slot.release() }
+        // Only a complete image is visible, and has a job.
+        let isWhole = piece.count == total
+        var keyed = request
+        keyed.headers["Idempotency-Key"] = slot.key
+        keyed.isExpected = { $0.refusesKey && !(isWhole && $0.isRetryInDoubt) }
+        if !piece.isEmpty {
+            var withBytes = keyed
+            // This leaves time for a retry.
+            withBytes.timeout = cluster.timeout * 2 / 3
+            do {
+                if let answer = try await send(withBytes, piece, adapting: &pace) {
+                    return answer.refusesKey ? nil : answer
+                }
+            } catch let error as ParleyError where error.isTemporary {
+                keyed.isInDoubt = error.kind == .outcomeUnknown
+            }
+        }
+        // The bytes may be stored, or be the cause. The response says where to continue.
+        for _ in try cluster.allNodes() {
+            keyed.timeout = max(deadline - now(), cluster.timeout / 3)
+            let answer = try await cluster.perform(keyed)
+            guard isWhole, answer.isRetryInDoubt else { return answer.refusesKey ? nil : answer }
+            guard answer.status == 400 else { return answer }
+            // While an older node is a member, no node accepts a key. But this one may be a former
+            // member, so the others get their turn.
+            keyed.isInDoubt = true
+            cluster.failOver(from: try await cluster.currentNode(until: deadline))
+        }
+        return nil
+    }
+
+    /// Returns the new upload offset, and the error if the piece was not accepted.
+    private func append(
+        _ piece: Data, at offset: Int, to id: String, until deadline: Double
+    ) async throws -> (offset: Int, failure: ParleyError?, pace: Pace) {
+        var request = try Request("image.append", id, ["Upload-Offset": offset])
+        request.timeout = deadline - now()
+        var pace = pace
+        var answer: Parley.Answer
+        var failure: ParleyError?
+        do {
+            guard let sent = try await send(request, piece, adapting: &pace) else {
+                return (offset, ParleyError("A proxy refuses its size.", status: 413), pace)
+            }
+            answer = try sent.checked()
+        } catch let error as ParleyError
+            where [.outcomeUnknown, .conflict, .locked].contains(error.kind)
+        {
+            // Part of the piece may be durable. Without Tus-Resumable, HEAD gets 503, not 423.
+            failure = error
+            do {
+                answer = try await cluster.perform(Request("image.progress", id)).checked()
+            } catch let later as ParleyError where later.isTemporary {
+                throw error.kind == .outcomeUnknown ? error : later
+            }
+        }
+        return (try answer.required(answer.uploadOffset), failure, pace)
+    }
+
+    /// Does not retry after a lost response. Returns nil if the piece is too large for a proxy.
+    private func send(_ request: Request, _ piece: Data, adapting pace: inout Pace) async throws
+        -> Parley.Answer?
+    {
+        var request = request
+        try request.setBody(piece)
+        (request.isRetryable, request.attemptTimeout) = (false, .infinity)
+        let (canShrink, isExpected) = (pace.canShrink(piece.count), request.isExpected)
+        request.isExpected = { canShrink && $0.isTooLargeForProxy || isExpected?($0) == true }
+        do {
+            let answer = try await cluster.perform(request)
+            if answer.isTooLargeForProxy {
+                pace.onFailure(piece.count, isTooLarge: true)
+                return nil
+            }
+            if answer.status < 300 { pace.onSuccess(piece.count, seconds: now() - answer.sentAt) }
+            return answer
+        } catch let error as ParleyError where error.kind == .outcomeUnknown {
+            pace.onFailure(piece.count)
+            throw error
+        }
+    }
+}
+
+extension Parley.Answer {
+    fileprivate var uploadOffset: Int? {
+        headers["upload-offset"].flatMap { Int($0) }.flatMap { $0 < 0 ? nil : $0 }
+    }
+
+    /// A node's own 413 is about the whole image.
+    fileprivate var isTooLargeForProxy: Bool { status == 413 && isForeign }
+
+    /// An older node responds with 400, and a newer one in the same cluster with 503.
+    fileprivate var refusesKey: Bool {
+        if isForeign { return false }
+        if status == 429 { return problem.title == "Too many keys" }
+        return [400, 503].contains(status) && json["limit"].string == nil
+    }
+}
