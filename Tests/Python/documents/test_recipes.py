@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import io
 import itertools
 import sqlite3
 import threading
@@ -15,6 +16,7 @@ import pytest
 from browsers import launch
 from console import Console, png
 from documents import blocks
+from PIL import Image
 from playwright.sync_api import expect
 
 from cluster import NODES, Cluster, until
@@ -265,6 +267,55 @@ def test_a_moderator_removes_only_the_senders_photo(load: Load, admin: Parley) -
         page.remove_photo(room, admin.chat.publish(room, "ann", "a.gif", data))
     assert texts(admin, room) == ["[deleted]"] * 4
     assert [image.id for it in (room, other) for image in admin.images(room=it)] == [kept, foreign]
+
+
+@pytest.mark.parametrize("has_gaps", [False, True], ids=["jobs", "gaps"])
+@pytest.mark.parametrize("nodes", ["closed_cluster", "own_cluster"])
+def test_each_picture_gets_one_thumbnail(
+    request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, nodes: str, has_gaps: bool
+) -> None:
+    cluster: Cluster = request.getfixturevalue(nodes)
+    entries = ["queue:thumbnails", "image*:", "moderate*:", "cache*:thumbnail/"]
+    monkeypatch.setenv("PARLEY_HTTP_NODES", cluster.nodes)
+    monkeypatch.setenv("PARLEY_ACCESS", cluster.access and token(cluster, "worker", *entries))
+    names: dict[str, Any] = {}
+    exec(code("python"), names)
+    page, photo, kinds = SimpleNamespace(**names), png("teal"), set[str]()
+
+    def handle_twice(job: Any) -> None:
+        kinds.add(job.change.kind)
+        for _ in range(2):
+            page.on_upload(job)
+
+    names["on_upload"] = handle_twice
+    with page.parley, Parley(cluster.nodes, token=cluster.access) as admin:
+        limit = 1 if has_gaps else None
+        admin.sources.set("thumbnails", "uploads", "", events=["attachment", "image"], limit=limit)
+        room, closed, deleted = [
+            admin.chat.create_room(name, "ann", private=True, users=["ann"]).id for name in "abc"
+        ]
+        admin.delete_image(admin.upload(photo))
+        pictures = {admin.upload(photo, "a.png", room=it): it for it in (None, room)}
+        for content in [b"", b"no picture", photo[:100]]:
+            admin.upload(content, "b.png")
+        for it in (closed, deleted):
+            admin.upload(photo, room=it)
+        admin.chat.close_room(closed)
+        admin.chat.delete_room(deleted)
+
+        def is_drained() -> bool:
+            source = admin.sources.get("thumbnails", "uploads")
+            stats = admin.call("queue.stats", "thumbnails")
+            assert source and not stats["delayed"] + stats["dead_letters"]
+            return not source.gaps and stats["completed_total"] == source.jobs
+
+        with working(page, page.run_thumbnails):
+            until(lambda: all(admin.cache.get(f"thumbnail/{id}") for id in pictures), "thumbnails")
+            until(is_drained, "the jobs of the thumbnails")
+        made = {it.id: it.room_id for it in admin.all_images() if it.name.startswith("thumbnail")}
+        assert made == {admin.cache.get(f"thumbnail/{id}"): it for id, it in pictures.items()}
+        assert {Image.open(io.BytesIO(admin.download(id))).width for id in made} == {256}
+    assert ("gap" in kinds) == has_gaps
 
 
 def test_a_page_shows_an_attachment_after_its_node_has_failed(
