@@ -109,7 +109,7 @@ extension NodeCore {
     /// too, or it would raise the version without a delay when it leads again.
     package mutating func checkForRollback() {
         guard let pending = maintenance.pendingUpgrade,
-            peering.commonVersion(of: state.members) != pending.version
+            commonVersion != pending.version
         else { return }
         maintenance.pendingUpgrade = nil
     }
@@ -153,9 +153,16 @@ extension NodeCore {
         maintenance.diskRecord = submit(.service(.member(member, .recordDisk(budget))))
     }
 
+    /// A retiring member counts too. It would stop at a newer version, while others still need its data.
+    private var commonVersion: UInt32? {
+        let retiring = state.learners.filter { desiredMembers?[$0.id]?.isDemoted == true }
+        return peering.commonVersion(
+            of: retiring.isEmpty ? state.members : state.members + retiring)
+    }
+
     /// Raises the cluster version once all members have supported a newer one for `upgradeDelay`.
     private mutating func raiseVersion() {
-        guard let version = peering.commonVersion(of: state.members), version > state.clusterVersion
+        guard let version = commonVersion, version > state.clusterVersion
         else { return }
         let pending = maintenance.pendingUpgrade ?? .init(version: version, at: now)
         maintenance.pendingUpgrade = pending

@@ -65,6 +65,7 @@ extension ScenarioRun {
         "snapshot-keeps-its-space", "throttled-client-makes-progress",
         "watch-answered-by-next-tick", "stale-log-room-expires", "stuck-learner-is-removed",
         "trailing-entries-stay-on-disk", "erasure-fits-on-small-disk", "backlog-drains-on-disk",
+        "retiring-member-holds-version",
     ]
 
     private static let folder = URL(filePath: #filePath).appending(path: "../../Scenarios")
