@@ -23,7 +23,7 @@ extension World {
             }
             // An operator may keep such a member even after its host has joined under a new ID.
             let hasLostVoter = !voters.ids.allSatisfy(hosts.map(\.id).contains)
-            return hasLostQuorum && (hasLostDisk || hasLostVoter)
+            return hasLostQuorum && (hasLostDisk || hasLostVoter) || awaitsAbsentHolder
         case .serving(let client):
             // Its service needs an upgrade of members that never return.
             guard case let core = coreHosts, core.count < hosts.count, let host = core.first else {

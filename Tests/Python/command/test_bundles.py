@@ -257,9 +257,8 @@ def test_nginx_loads_its_files_beside_a_default_site(hosts: str, length: int) ->
     assert ("server_name ~" in files()["parley.conf"]) == (length > 46)
     run("cp -r parley-cluster/nginx conf.d; sed -i /access_log/d conf.d/parley.conf")
     # Only root may use the real ports, and the machine may lack IPv6.
-    run(
-        r"sed -Ei 's/listen \[::\]:/listen unix:six/; s/listen (80|443)/listen unix:port\1/' conf.d/*"
-    )
+    run(r"sed -Ei 's/listen \[::\]:/listen unix:six/' conf.d/*")
+    run(r"sed -Ei 's/listen (80|443)/listen unix:port\1/' conf.d/*")
     kinds = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
     folders = " ".join(f"{kind}_temp_path {kind};" for kind in kinds)
     Path("nginx.conf").write_text(

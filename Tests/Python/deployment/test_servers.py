@@ -216,7 +216,9 @@ def test_a_lost_server_is_removed_with_the_last_copy_of_an_image(fresh: Servers)
     assert "upgrade node3" in remedy(fresh, "unavailable images")
     assert "--accept-loss" in fresh.run(OPERATOR + "parley cluster remove node3", code=1)
     fresh.run(OPERATOR + OPERATIONS["accept-removal"])
-    fresh.run(OPERATOR + advice(fresh, "unrecoverable images"))
+    # The operator's settings still name node3, which does not answer.
+    output = fresh.run(OPERATOR + advice(fresh, "unrecoverable images"), code=1)
+    assert "giving up image" in output and "1 unrecoverable" not in output
 
 
 def test_a_fourth_server_is_added_as_recommended(fresh: Servers) -> None:

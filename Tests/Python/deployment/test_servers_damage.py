@@ -130,7 +130,7 @@ def test_an_entry_that_no_node_can_apply_is_passed_as_recommended(network: Serve
     network.run(systemctl("stop", 3, 2, 1))
     damage(network, 201, *NODES)
     network.run(systemctl("start", *NODES))
-    assert "give-up" not in remedy(network, r"unrecoverable blocks(?=.*\n.*\n.*cannot apply)")
+    assert "give-up" not in remedy(network, r"cannot apply.*\n.*\n.*unrecoverable blocks")
     assert advice(network, "cannot apply entry") == TROUBLE["stalled"]
     assert "of room tea" in network.run(OPERATOR + TROUBLE["stalled"])
     assert_no_findings(network)

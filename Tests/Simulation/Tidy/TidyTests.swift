@@ -256,6 +256,13 @@ import Testing
                 == ["Tests/Scenarios/forgotten.scenario"])
     }
 
+    @Test("a set has room for every mark")
+    func marksFit() {
+        var all = MarkSet()
+        for mark in Mark.allCases { all.insert(mark) }
+        #expect(Array(all) == Mark.allCases)
+    }
+
     @Test("every mark is expected by a test or by a scenario")
     func marksAreExpected() {
         var used = Set<String>()

@@ -275,9 +275,13 @@ func closing() async throws {
 func gaps() async throws {
     let parley = Parley()
     let room = parley.room("gaps", user: "ann")
-    for _ in 1...40 { try await room.send(String(repeating: "x", count: 5_000)) }
-    let late = try await parley.room("gaps", user: "ben", since: 1).take(2)
-    check(late[0].sequence > 2)
+    var late: [Parley.Message] = []
+    // A new cluster has the default limits until its leader has proposed those of its settings.
+    try await until {
+        for _ in 1...40 { try await room.send(String(repeating: "x", count: 5_000)) }
+        late = try await parley.room("gaps", user: UUID().uuidString, since: 1).take(2)
+        return late[0].sequence > 2
+    }
     expectEqual(late.map(\.gap), [true, false])
 }
 

@@ -16,7 +16,7 @@ package struct Subject: Sendable {
 
     private var isQuiet: Bool { mixes.contains(.calm) }
 
-    package static let factsInOneOf = 10
+    package static let factsInOneOf = 20
 
     package static let all = clients + faults
 

@@ -107,6 +107,18 @@ extension World {
         if !reported.isEmpty { step(host, .giveUpBlocks(reported.map(\.name))) }
     }
 
+    /// True if a block has left with a member, and cannot be given up because another member stays away.
+    /// The operator would remove that one too.
+    var awaitsAbsentHolder: Bool {
+        guard options.lastCopyPeriod > .zero, options.load.changesMembers else { return false }
+        let absent = hosts.indices.filter { !environment.hosts[$0].isCore }.map { hosts[$0].id }
+        return !absent.isEmpty
+            && coreHosts.flatMap { nodes[$0].core.damagedBlocks(limit: 100) }.contains { block in
+                block.possibleHolders.contains(where: absent.contains)
+                    && !hosts.indices.contains { hasGoodCopy(of: block.name, $0) }
+            }
+    }
+
     /// Writes the block's true content, as changed by `change`, wherever the host has stored it.
     private mutating func overwriteCopies(
         of name: BlockName, _ host: Int, _ change: (inout [UInt8]) -> Void

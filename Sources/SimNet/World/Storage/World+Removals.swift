@@ -43,7 +43,8 @@ extension World {
         guard node.state.effectiveVersion.supports(.retirement),
             node.core.desiredMembers?[id]?.acceptsLoss != true
         else { return }
-        let demotedAt = removals.demotedAt[id]
+        // The entry of an earlier leader may never have been committed.
+        let demotedAt = node.members.contains(id) ? nil : removals.demotedAt[id]
         let mustVerify = demotedAt != nil || node.connectedMembers.contains(id)
         let since = demotedAt ?? .max
         guard removals.diskLostAt < since else { return }
