@@ -238,7 +238,7 @@ export const routes = {
   "image.begin": {
     method: "POST", path: "/images",
     query: [],
-    headers: ["Upload-Length", "Upload-Metadata", "Upload-Checksum"], takesKey: false, isShareable: false,
+    headers: ["Upload-Length", "Upload-Metadata", "Upload-Checksum", "Idempotency-Key"], takesKey: true, isShareable: false,
   },
   "image.list": {
     method: "GET", path: "/images",

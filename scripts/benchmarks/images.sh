@@ -99,8 +99,14 @@ measure_images() {
     bench_images measure "$1" "${target[@]}" --pids "${pids[@]}" >>"$work/samples" 2>"$work/load.log" ||
         absent+="Images, $1: round $round has failed, and lacks rows."$'\n'
     [[ ! -s $work/load.log ]] || warn "$1: $(tail -n 1 "$work/load.log")"
+    # The files are only emptied. ext4 avoids inodes that were freed recently, which would double the
+    # cost of the next contender's small files.
+    local used
+    used=$(mktemp -d -p "$work")
+    find "$work" -maxdepth 1 -type d \( -name 'node*' -o -name 'garage?' -o -name www \) -exec mv -t "$used" {} +
     stop_servers 2>/dev/null
     rm -rf "$work"/garage? "$work/www"
+    find "$used" -type f -size +0 -exec truncate -s 0 {} +
     # Otherwise the next contender's first sync would wait for this removal.
     sync --file-system "$work"
 }

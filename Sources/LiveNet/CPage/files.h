@@ -110,6 +110,9 @@ END
 BEGIN("/clients/javascript/delivery.js")
 #embed "../../../clients/javascript/delivery.js"
 END
+BEGIN("/clients/javascript/downloads.js")
+#embed "../../../clients/javascript/downloads.js"
+END
 BEGIN("/clients/javascript/errors.js")
 #embed "../../../clients/javascript/errors.js"
 END
@@ -154,6 +157,9 @@ BEGIN("/clients/javascript/node.js")
 END
 BEGIN("/clients/javascript/nodes.js")
 #embed "../../../clients/javascript/nodes.js"
+END
+BEGIN("/clients/javascript/pace.js")
+#embed "../../../clients/javascript/pace.js"
 END
 BEGIN("/clients/javascript/parley.js")
 #embed "../../../clients/javascript/parley.js"

@@ -176,26 +176,28 @@ public final class SecureChannel {
     /// Seals one frame; the channel must be established. Over TLS, short frames are buffered until
     /// `flush`, because one shared record is cheaper than a record for each.
     public func seal(
-        _ payload: [UInt8], into out: inout [UInt8]
+        _ payload: [UInt8], followedBy tail: [UInt8] = [], into out: inout [UInt8]
     ) throws(SecureChannelError) {
+        let count = payload.count + tail.count
         switch state {
         case .awaitingHello, .awaitingTLS, .awaitingProof:
             preconditionFailure("a frame was sealed before the channel was established")
         case .failed(let error):
             throw error
         case .established(let session):
-            guard payload.count <= maximumFrame else { throw .tooLarge(payload.count) }
+            guard count <= maximumFrame else { throw .tooLarge(count) }
             switch session {
             case .tls(let tls):
-                if out.isEmpty, payload.count >= PeerTLS.recordLength {
+                if out.isEmpty, count >= PeerTLS.recordLength {
                     // Records add about 0.14 %. Growing step by step would copy them again.
-                    out.reserveCapacity(payload.count + payload.count >> 8 + PeerTLS.recordLength)
+                    out.reserveCapacity(count + count >> 8 + PeerTLS.recordLength)
                 }
-                withUnsafeBytes(of: UInt32(payload.count).bigEndian) { tls.write($0, into: &out) }
+                withUnsafeBytes(of: UInt32(count).bigEndian) { tls.write($0, into: &out) }
                 payload.withUnsafeBytes { tls.write($0, into: &out) }
+                if !tail.isEmpty { tail.withUnsafeBytes { tls.write($0, into: &out) } }
             case .frames(let frames):
                 guard !frames.sealing.isExhausted else { throw .exhausted }
-                payload.withUnsafeBytes { frames.sealing.seal($0, into: &out) }
+                (payload + tail).withUnsafeBytes { frames.sealing.seal($0, into: &out) }
             }
         }
     }

@@ -78,24 +78,24 @@ final class PeerLink: StreamHandler {
     }
 
     /// Encrypts and sends a message. Drops it if the handshake is not complete.
-    func send(_ message: [UInt8]) {
-        seal(message)
+    func send(_ message: [UInt8], followedBy tail: [UInt8] = []) {
+        seal(message, tail)
         if stream.backlog > Self.backlogLimit { fail("the peer is not reading") }
     }
 
-    func keepAlive() { seal([]) }
+    func keepAlive() { seal([], []) }
 
-    private func seal(_ payload: [UInt8]) {
+    private func seal(_ payload: [UInt8], _ tail: [UInt8]) {
         guard channel.isEstablished else { return }
         var failure: SecureChannelError?
         func seal(into out: inout [UInt8]) {
             do throws(SecureChannelError) {
-                try channel.seal(payload, into: &out)
+                try channel.seal(payload, followedBy: tail, into: &out)
             } catch {
                 failure = error
             }
         }
-        if payload.count < Self.longMessageBytes {
+        if payload.count + tail.count < Self.longMessageBytes {
             stream.write(seal(into:))
         } else {
             var sealed: [UInt8] = []

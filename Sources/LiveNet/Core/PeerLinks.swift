@@ -154,10 +154,14 @@ package final class PeerLinks {
     }
 
     /// Sends what `encode` writes, which must not be empty. It is not called while the link is down.
-    package func send(to peer: NodeID, _ encode: (inout ByteWriter) -> Void) {
+    ///
+    /// - Parameter tail: The end of the message, which is not copied before it is encrypted.
+    package func send(
+        to peer: NodeID, followedBy tail: [UInt8] = [], _ encode: (inout ByteWriter) -> Void
+    ) {
         guard let link = established[peer] else { return }
         encode(&writer)
-        link.send(writer.bytes)
+        link.send(writer.bytes, followedBy: tail)
         writer.bytes.removeAll(keepingCapacity: writer.bytes.capacity < PeerLink.longMessageBytes)
     }
 

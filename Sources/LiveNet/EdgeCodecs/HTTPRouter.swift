@@ -115,12 +115,15 @@ public enum HTTPRouter {
         let action = try action(of: request, into: read, host)
         try check(action, request, isRPCPort: isRPCPort, isCrossOrigin: isCrossOrigin)
         // Any page may use images, but it must not use up the idempotency keys that programs need.
-        if subject == .images, case .service(let serviceRequest) = action,
-            serviceRequest.keyedCommand != nil,
-            request.isFromForeignPage,
+        if subject == .images, action.hasIdempotencyKey, request.isFromForeignPage,
             !host.allowedOrigins.contains(request.fields["origin"] ?? "", requestHost: request.host)
         {
-            throw crossOriginProblem
+            guard case .createImage = action else { throw crossOriginProblem }
+            // After a 400, the libraries upload without a key.
+            throw .invalid(
+                "Idempotency-Key",
+                "A page of another site cannot use Idempotency-Key unless the cluster requires tokens."
+            )
         }
         return action
     }
@@ -210,7 +213,9 @@ public enum HTTPRouter {
                 return .queryNode(.staleRead(serviceRequest))
             }
             guard request.method == .post, serviceRequest.service == ImageEdge.service,
-                ImageEdge.isAddressed(by: request), ImageEdge.hasBytes(request.fields)
+                ImageEdge.isAddressed(by: request),
+                // Only a transfer can tell a repetition how far its first attempt has come.
+                ImageEdge.hasBytes(request.fields) || serviceRequest.keyedCommand != nil
             else { return .service(serviceRequest) }
             return .createImage(
                 serviceRequest, hasChecksum: Checksum(in: request.fields) != nil)
@@ -248,6 +253,15 @@ public enum HTTPRouter {
             for (name, value) in ImageEdge.capabilities { response.fields.append(name, value) }
         }
         return response
+    }
+}
+
+extension HTTPAction {
+    fileprivate var hasIdempotencyKey: Bool {
+        switch self {
+        case .service(let request), .createImage(let request, _): request.keyedCommand != nil
+        default: false
+        }
     }
 }
 

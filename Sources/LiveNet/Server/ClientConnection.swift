@@ -257,7 +257,8 @@ final class ClientConnection: BaseConnection, StreamHandler {
             }
         case .piece(let bytes):
             checksum?.add(bytes)
-            sendRequest(.images(.piece(bytes, hash: sha256(bytes))))
+            let hash = bytes.count < PieceHasher.minimumLength ? sha256(bytes) : []
+            sendRequest(.images(.piece(bytes, hash: hash)))
         case .verify: step(.verified(checksum?.matches != false))
         case .repair(let name):
             server.awaitNode(for: id, { $0.awaitRepair(of: name, then: $1) }) {
@@ -531,6 +532,12 @@ extension ClientConnection: ConversationCodec {
     }
 
     var isAnonymous: Bool { !isAuthenticated && server.settings.access == .closed }
+
+    var imageCaching: String? {
+        let seconds = server.settings.imageCacheLifetime.milliseconds / 1_000
+        guard seconds > 0 else { return nil }
+        return "\(requiresTokens ? "private" : "public"), max-age=\(seconds), immutable"
+    }
 
     func response(_ answer: ServiceMessage, to request: ServiceRequest) -> HTTPResponse {
         var context = ResponseContext(

@@ -24,7 +24,7 @@ struct FailureExplainer {
         where message.service == Chat.number || message.service == BatchEdge.service
             || message.service == Bulk.service || message.service == Images.number:
             pending[connection] = request
-        case .images(.append): pending[connection] = request
+        case .images(.append), .images(.appendFirst): pending[connection] = request
         default: break
         }
     }

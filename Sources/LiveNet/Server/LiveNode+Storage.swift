@@ -8,6 +8,9 @@ extension LiveNode {
     /// Sends a message, after reading what it lacks. Appends keep their order.
     func send(_ message: PeerMessage, to peer: NodeID) {
         if case .blocks(let blocks) = message { blocksSent += blocks.count }
+        if case .images(.store(let piece)) = message {
+            return links.send(to: peer, followedBy: piece.bytes, piece.writeHeadOfMessage)
+        }
         guard case .raft(let raft) = message,
             raft.isEvicted || !deferredSends.isEmpty && raft.isAppend && deferredSends[peer] != nil
         else { return links.send(to: peer) { message.write(to: &$0) } }

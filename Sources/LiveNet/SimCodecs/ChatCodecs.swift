@@ -48,18 +48,13 @@ private let httpCodecs = HTTPCodecs(
         let (action, subject, _) = HTTPRouter.action(of: request, at: SimulatedHost())
         // A real node gives a new image a random id and the current time. Replace both, to keep
         // runs deterministic.
-        guard case .service(let serviceRequest) = action, let id = request.fields[idField],
-            case .make(var new)? = serviceRequest.message.command(to: Images.self)
-        else { return (action, subject) }
-        new.at = WallTime(milliseconds: 0)
-        let message = ServiceMessage.image(id, .make(new))
-        return (
-            .service(
-                ServiceRequest(
-                    message, service: serviceRequest.service,
-                    nodeRequest: .service(message, request: nil))),
-            subject
-        )
+        guard let id = request.fields[idField] else { return (action, subject) }
+        switch action {
+        case .service(let creation): return (.service(creation.creating(id)), subject)
+        case .createImage(let creation, let hasChecksum):
+            return (.createImage(creation.creating(id), hasChecksum: hasChecksum), subject)
+        default: return (action, subject)
+        }
     },
     response: { answer, request in
         request.response(
@@ -79,6 +74,22 @@ private let httpCodecs = HTTPCodecs(
         }
         return RequestError.decoded(code: title, cause: reader.string("cause"))
     })
+
+extension ServiceRequest {
+    /// The same request for a new image, but with this ID and without a time. Others stay as they are.
+    fileprivate func creating(_ id: String) -> ServiceRequest {
+        guard let change = command.command(to: Images.self), var new = change.newImage else {
+            return self
+        }
+        new.at = WallTime(milliseconds: 0)
+        let isShort = if case .begin = change { true } else { false }
+        let creation = ServiceMessage.image(id, isShort ? .begin(new) : .make(new))
+        let batch = message.batch.map { ServiceMessage(Batch([creation], key: $0.key)) }
+        return ServiceRequest(
+            batch ?? creation, service: service, keyedCommand: batch == nil ? nil : creation,
+            nodeRequest: .service(batch ?? creation, request: nil))
+    }
+}
 
 /// A node whose clients use only its services.
 private final class SimulatedHost: HTTPHost {

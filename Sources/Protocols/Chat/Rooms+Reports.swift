@@ -19,4 +19,12 @@ extension Rooms {
             }
         }
     }
+
+    /// Adds the name and position of its room to a change that another service has reported.
+    package func describeRoom(of change: inout RoomChange) {
+        let found = table.read(change.room) {
+            ($0.name, $0.history.lastSequence, $0.history.revision)
+        }
+        if let found { (change.roomName, change.sequence, change.revision) = found }
+    }
 }

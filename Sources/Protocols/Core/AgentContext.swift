@@ -124,7 +124,9 @@ public struct AgentContext {
     package var storageLimit: Limit {
         stateLimit < configuration.limits.stateBytes ? .disk : .state
     }
-    package var isHeadroomInUse: Bool { core.admission.isHeadroomInUse(stateBytes: state.byteCount) }
+    package var isHeadroomInUse: Bool {
+        core.admission.isHeadroomInUse(stateBytes: state.byteCount)
+    }
     package var imageQuota: UInt64 { core.imageQuota }
     package var sourceAllowance: Int { core.admission.sourceAllowance(stateBytes: state.byteCount) }
     package func admitsSources(of creator: TextKey?) -> Bool {

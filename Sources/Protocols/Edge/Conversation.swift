@@ -298,6 +298,12 @@ public struct Conversation: Equatable, Sendable {
         }
         setJob(action.job)
         run(action, codec)
+        // Without this media type, the request was not streamed and has no further bytes.
+        if case .createImage = action, request.method == .post,
+            request.fields.mediaType != "application/offset+octet-stream"
+        {
+            perform(transfer?.value.complete() ?? [], codec)
+        }
     }
 
     private mutating func setJob(_ job: JobLease?) {
@@ -320,7 +326,8 @@ public struct Conversation: Equatable, Sendable {
             pendingAction = action
             out.emit(.forward(request))
         case .createImage(let request, let hasChecksum):
-            transfer = Box(ImageTransfer(upload: request.message.key, hasChecksum: hasChecksum))
+            let id = request.command.key
+            transfer = Box(ImageTransfer(upload: id, hasChecksum: hasChecksum))
             sendRequest(request.nodeRequest, for: action)
         case .upload(let id, let offset, let hasChecksum):
             transfer = Box(ImageTransfer(upload: id, hasChecksum: hasChecksum))
@@ -392,15 +399,18 @@ public struct Conversation: Equatable, Sendable {
             download(id, message, codec) {
                 $0.head(range: range, known: known, ifMatch: ifMatch, ifRange: ifRange)
             }
-        case (.createImage(let request, let hasChecksum), .answered(let message)):
+        case (.createImage(let request, _), .answered(let message)):
             let response = codec.response(message, to: request)
-            guard response.status == HTTPStatus(201) else {
+            guard response.status == HTTPStatus(201),
+                let length = request.command.command(to: Images.self)?.newImage?.length
+            else {
                 transfer = nil
                 return respond(response, codec)
             }
-            transfer?.value.creation = response
-            let id = request.message.key
-            sendRequest(.images(.append(id: id, at: 0, hasChecksum: hasChecksum)), for: nil)
+            var answer = message
+            if case .done(let answers)? = message.batchAnswer { answer = answers[0] }
+            let creation = ImageTransfer.Creation(response: response, length: length)
+            perform(transfer?.value.created(creation, by: answer) ?? [], codec)
         case (.backup, .answered): send(ImageTransfer(codec.backup), codec)
         case (_, .answered), (_, .sessionOpened), (_, .chat), (_, .images):
             transfer = nil
@@ -416,7 +426,12 @@ public struct Conversation: Equatable, Sendable {
             return refuse(
                 HTTPProblem(.notFound, "No such image", "There is no complete image \(id)."), codec)
         }
-        let (head, bytes) = select(view)
+        var (head, bytes) = select(view)
+        if head.status.code < 400, let caching = codec.imageCaching {
+            head.fields.append("Cache-Control", caching)
+            // The setting says `private` itself wherever a token counts.
+            isPrivate = false
+        }
         guard !bytes.isEmpty else { return respond(head, codec) }
         send(ImageTransfer(download: id, bytes, head), codec)
     }
@@ -455,7 +470,7 @@ public struct Conversation: Equatable, Sendable {
     private mutating func respondStored(
         _ offset: UInt64, _ isComplete: Bool, _ codec: any ConversationCodec
     ) {
-        let creation = transfer?.value.creation
+        let creation = transfer?.value.creation?.response
         var response = HTTPResponse(HTTPStatus(creation == nil ? 204 : 201))
         if let path = creation?.fields["location"] { response.fields.append("Location", path) }
         if let owner = creation?.fields["parley-owner"] {

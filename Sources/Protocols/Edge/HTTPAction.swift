@@ -174,6 +174,8 @@ public protocol ConversationCodec {
     func subject(ofHead head: HTTPRequest) -> HTTPSubject
     /// True while a WebSocket client needs a token and has presented none.
     var isAnonymous: Bool { get }
+    /// The `Cache-Control` of downloads; nil if they have no lifetime.
+    var imageCaching: String? { get }
 }
 
 extension ConversationCodec {
@@ -184,4 +186,10 @@ extension ConversationCodec {
     public func defers(_ request: HTTPRequest) -> Bool { false }
     public func subject(ofHead head: HTTPRequest) -> HTTPSubject { .other }
     public var isAnonymous: Bool { false }
+    public var imageCaching: String? { nil }
+}
+
+extension ServiceRequest {
+    /// The message without the batch that carries its idempotency key.
+    package var command: ServiceMessage { keyedCommand ?? message }
 }

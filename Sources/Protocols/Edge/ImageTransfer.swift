@@ -26,6 +26,11 @@ struct ImageTransfer: Equatable, Sendable {
         case abort
     }
 
+    struct Creation: Equatable, Sendable {
+        let response: HTTPResponse
+        let length: UInt64
+    }
+
     private enum Work: Equatable, Sendable {
         case upload
         /// The remaining range. The response head goes out with the first piece.
@@ -34,7 +39,7 @@ struct ImageTransfer: Equatable, Sendable {
         indirect case backup(Backup.Sections, head: HTTPResponse?)
     }
 
-    private let id: String
+    private var id: String
     private var task: Work
     /// Received and not yet handed to the node.
     private var bytes: [UInt8] = []
@@ -45,8 +50,8 @@ struct ImageTransfer: Equatable, Sendable {
     private var isFinished = false
     /// The client sent a checksum, so no piece is added before it is verified.
     private let hasChecksum: Bool
-    /// The response to the creation of the upload, if this request created it.
-    var creation: HTTPResponse?
+    /// Set if this request has created the upload.
+    private(set) var creation: Creation?
 
     /// The status of the only refusal that does not come from the node.
     static let checksumMismatch = HTTPStatus(460)
@@ -84,6 +89,17 @@ struct ImageTransfer: Equatable, Sendable {
     }
 
     // MARK: Uploads
+
+    /// Continues after the request has created its upload, or has repeated one that did.
+    mutating func created(_ creation: Creation, by answer: ServiceMessage) -> [Step] {
+        self.creation = creation
+        // A repetition gets the first answer again, with the first attempt's ID and lease. That attempt
+        // may still be sending, so it needs a lease of its own.
+        guard exchange(&id, with: answer.key) == answer.key,
+            case .taken(let lease)? = answer.answer(of: Images.self)
+        else { return [.sendRequest(.append(id: id, at: 0, hasChecksum: hasChecksum))] }
+        return [.sendRequest(.appendFirst(id: id, lease, hasChecksum: hasChecksum))]
+    }
 
     /// Adds the next bytes of the request body.
     mutating func append(_ part: [UInt8]) -> [Step] {
@@ -182,8 +198,10 @@ struct ImageTransfer: Equatable, Sendable {
             isFinished = true
             return [.stored(offset, isComplete: isComplete)]
         // The upload was created, so the response tells the client where to resume.
-        case (.upload, .wrongOffset) where creation != nil,
-            (.upload, .failed) where creation != nil,
+        case (.upload, .wrongOffset(let offset)) where creation != nil:
+            isFinished = true
+            return [.stored(offset, isComplete: offset == creation?.length)]
+        case (.upload, .failed) where creation != nil,
             (.upload, .notFound) where creation != nil:
             isFinished = true
             return [.stored(0, isComplete: false)]

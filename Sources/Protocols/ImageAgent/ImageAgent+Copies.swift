@@ -99,7 +99,8 @@ extension ImageAgent {
         if let writer, result == .done {
             reportStored(id, lease, copy.synced, isBehind: false, to: writer, &node)
         }
-        reconcile(at: TextKey(id), &node)
+        if writer == nil { return reconcile(at: TextKey(id), &node) }
+        reconcileSoon(at: TextKey(id), &node)
     }
 
     // MARK: Missing pieces
@@ -112,8 +113,23 @@ extension ImageAgent {
         if image == nil || has(key.text, through: image?.length ?? 0, node)
             || copies[key]?.waitingWriter != nil
         {
-            reconcile(at: key, &node)
+            reconcileSoon(at: key, &node)
         }
+    }
+
+    /// An upload is complete as soon as a majority has it, so most need a `hold` from the slowest
+    /// member. No client waits for that, so it is left to the next periodic check.
+    private mutating func reconcileSoon(at key: TextKey, _ node: inout AgentContext) {
+        guard let image = node.state.images[key.text], image.isComplete, let copy = copies[key],
+            copy.synced == image.length, copy.waitingWriter == nil,
+            image.holders[node.configuration.id] != image.length
+        else { return reconcile(at: key, &node) }
+        if !gatheredHolds.contains(key) { gatheredHolds.append(key) }
+        if gatheredHolds.count >= node.imageBatch { submitGatheredHolds(&node) }
+    }
+
+    private mutating func submitGatheredHolds(_ node: inout AgentContext) {
+        for key in exchange(&gatheredHolds, with: []) { reconcile(at: key, &node) }
     }
 
     /// Begins the leases that were granted within a snapshot. Their starts are unknown, so only the
@@ -125,13 +141,23 @@ extension ImageAgent {
         }
     }
 
-    /// On a new lease, discards writes beyond the safe prefix and writes still in progress: no
-    /// client waits for them any more.
+    /// On a new lease, discards the writes beyond the safe prefix.
+    ///
+    /// Those within it count for the new lease. Otherwise the slowest member would have a gap after each
+    /// request of an upload, and would have to fetch the rest.
     private mutating func beginLease(_ lease: UInt64, of key: TextKey, at start: UInt64) {
         guard var copy = copies[key], copy.lease < lease else { return }
-        copy.lease = lease
+        let end = min(copy.written, start)
         copy.synced = min(copy.synced, start)
         copy.written = copy.synced
+        for (number, purpose) in fileOperations where copy.written < end {
+            guard case .copy(key.text, copy.lease, let range, let writer) = purpose,
+                range.lowerBound <= copy.written, range.upperBound <= end
+            else { continue }
+            fileOperations[number] = .copy(id: key.text, lease: lease, range, writer: writer)
+            copy.written = max(copy.written, range.upperBound)
+        }
+        copy.lease = lease
         copy.retryAt = .zero
         copies[key] = copy
     }
@@ -245,6 +271,7 @@ extension ImageAgent {
     public mutating func runPeriodicWork(_ node: inout AgentContext) {
         guard isActive(node), node.session != nil else { return }
         appointFirstCoordinator(&node)
+        submitGatheredHolds(&node)
         abortStalledUploads(&node)
         expireReads(&node)
         continueSurvey(&node)

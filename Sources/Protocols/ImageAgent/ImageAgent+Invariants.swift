@@ -62,7 +62,7 @@ extension ImageAgent {
             guard let lease = upload.lease else {
                 check(
                     "an upload without a lease has requested one",
-                    pendingCommands[upload.request] == .lease(connection))
+                    upload.request.flatMap { pendingCommands[$0] } == .lease(connection))
                 continue
             }
             var end = lease.start

@@ -41,7 +41,7 @@ extension ImageAgent: ServiceAgent {
             if !TextRules.hasValidNameLength(owner) { info.validationError = .invalidRequest }
             info.since = max(info.since, ClusterFeature.actingUsers.version)
             info.messages[index] = .image(
-                info.messages[index].key, .makeFor(new, quota: command.quota, owner: owner))
+                info.messages[index].key, command.adding(quota: command.quota, owner: owner))
             let batch = message.batch.map { ServiceMessage(Batch(info.messages, key: $0.key)) }
             request = .service(batch ?? info.messages[0], request: numbering)
         }

@@ -1,6 +1,6 @@
 // Serves clients' reads, from the local file or from other members.
 extension ImageAgent {
-    /// Reads the entire piece, so that it can be verified against its hash.
+    /// Reads up to the end of a piece.
     mutating func read(_ reader: Reader, _ node: inout AgentContext) {
         guard let (start, piece) = node.state.images[reader.id]?.piece(at: reader.offset) else {
             return reply(.notFound, to: reader.connection, &node)
@@ -8,8 +8,9 @@ extension ImageAgent {
         guard overdueRead == nil, has(reader.id, through: start + piece.length, node) else {
             return readFromPeers(for: reader, &node)
         }
+        let end = reader.offset + min(reader.count, start + piece.length - reader.offset)
         performFileStep(
-            .read(id: reader.id, offset: start, count: piece.length),
+            .readPart(id: reader.id, reader.offset..<end, of: piece, start: start),
             for: .client(reader, start: start), &node)
     }
 
@@ -24,13 +25,15 @@ extension ImageAgent {
             guard case .client(var reader, let start) = purpose, now - reader.since >= timeout
             else { continue }
             overdueRead = number
-            fileOperations[number] = .missing(id: reader.id, start: start)
+            fileOperations[number] = .overdue(reader, start: start)
             reader.since = now
             readFromPeers(for: reader, &node)
         }
     }
 
-    func serve(_ reader: Reader, _ bytes: [UInt8], from start: UInt64, _ node: inout AgentContext) {
+    private func serve(
+        _ reader: Reader, _ bytes: [UInt8], from start: UInt64, _ node: inout AgentContext
+    ) {
         let rest = bytes[Int(reader.offset - start)...].prefix(Int(min(reader.count, 1 << 30)))
         reply(.bytes(Array(rest)), to: reader.connection, &node)
     }

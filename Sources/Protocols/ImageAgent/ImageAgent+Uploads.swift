@@ -5,28 +5,16 @@ extension ImageAgent {
     ) {
         switch request {
         case .append(let id, let offset, let hasChecksum):
-            guard !uploads.contains(connection) else {
-                return reply(.failed(.invalidRequest), to: connection, &node)
+            guard var upload = newUpload(id, at: offset, hasChecksum, connection, &node) else {
+                return
             }
-            let caller = node.configuration.access == .closed ? node.caller(of: connection) : nil
-            let budget = node.stateLimit
-            let limit = caller == nil ? budget : Reserve.start(limit: budget)
-            guard !hasSmallPieces(id, node) || node.state.byteCount < limit else {
-                let limit = node.state.byteCount < budget ? .stateShare : node.storageLimit
-                return reply(.failed(node.reject(.limit(limit), connection)), to: connection, &node)
-            }
-            let maxUploads = node.configuration.limits.uploadsPerCaller
-            guard caller == nil || uploadCount(of: caller) < maxUploads else {
-                return reply(
-                    .failed(node.reject(.limit(.uploads), connection)), to: connection, &node)
-            }
-            let request = submit(
+            upload.request = submit(
                 .take, id, for: .lease(connection), by: node.caller(of: connection), &node)
-            uploads[connection] = Upload(
-                id: id, request: request, offset: offset, hasChecksum: hasChecksum, caller: caller,
-                requiredOwner: ImagePermissions(of: connection, node)?.requiredOwner(of: id),
-                lastProgressAt: node.now
-            )
+            uploads[connection] = upload
+        case .appendFirst(let id, let lease, let hasChecksum):
+            guard let upload = newUpload(id, at: 0, hasChecksum, connection, &node) else { return }
+            uploads[connection] = upload
+            onLease(.taken(lease), for: connection, &node)
         case .piece(let bytes, let hash): add(bytes, hash, from: connection, &node)
         case .finish:
             uploads.update(connection) { $0.isFinished = true }
@@ -40,6 +28,34 @@ extension ImageAgent {
                 connection: connection, id: id, offset: offset, count: count, since: node.now)
             read(reader, &node)
         }
+    }
+
+    /// Nil if a limit refuses the upload, which the client is then told.
+    private func newUpload(
+        _ id: String, at offset: UInt64, _ hasChecksum: Bool, _ connection: ConnectionID,
+        _ node: inout AgentContext
+    ) -> Upload? {
+        let caller = node.configuration.access == .closed ? node.caller(of: connection) : nil
+        let budget = node.stateLimit
+        let limit = caller == nil ? budget : Reserve.start(limit: budget)
+        let error: RequestError
+        if uploads.contains(connection) {
+            error = .invalidRequest
+        } else if hasSmallPieces(id, node), node.state.byteCount >= limit {
+            let limit = node.state.byteCount < budget ? .stateShare : node.storageLimit
+            error = node.reject(.limit(limit), connection)
+        } else if caller != nil,
+            uploadCount(of: caller) >= node.configuration.limits.uploadsPerCaller
+        {
+            error = node.reject(.limit(.uploads), connection)
+        } else {
+            return Upload(
+                id: id, offset: offset, hasChecksum: hasChecksum, caller: caller,
+                requiredOwner: ImagePermissions(of: connection, node)?.requiredOwner(of: id),
+                lastProgressAt: node.now)
+        }
+        reply(.failed(error), to: connection, &node)
+        return nil
     }
 
     /// True if an image has far more pieces than its size requires. Every piece takes space in the
@@ -140,9 +156,13 @@ extension ImageAgent {
             if $0.bufferedCount == 0 { $0.lastProgressAt = node.now }
             $0.pieces.append(piece)
         }
+        if hash.isEmpty {
+            let purpose = FilePurpose.digest(connection, lease: lease.number, offset: offset)
+            performFileStep(.digest(bytes), for: purpose, &node)
+        }
         // A member that is far behind gets an empty piece, which makes it report its progress. It
         // fetches the bytes once they are safe.
-        let window = UInt64(node.configuration.limits.imageBytes / 8)
+        let window = UInt64(node.configuration.limits.imageBytes / min(2 * uploads.count, 8))
         for peer in node.connectedPeers {
             let isNear = offset <= (upload.stored[peer] ?? upload.offset) + window
             send(.store(stored(piece, of: upload, lease, isNear ? bytes : [])), to: peer, &node)
@@ -161,6 +181,22 @@ extension ImageAgent {
         StoredPiece(
             id: upload.id, lease: lease.number, leaseStart: upload.offset, offset: piece.offset,
             bytes: bytes)
+    }
+
+    mutating func onDigest(
+        _ result: ImageFileResult, at offset: UInt64, under lease: UInt64,
+        for connection: ConnectionID, _ node: inout AgentContext
+    ) {
+        guard case .bytes(_, let hash) = result, uploads[connection]?.lease?.number == lease else {
+            return
+        }
+        uploads.update(connection) { upload in
+            guard let index = upload.pieces.lastIndex(where: { $0.offset == offset }) else {
+                return
+            }
+            upload.pieces[index].hash = hash
+        }
+        advanceUpload(connection, &node)
     }
 
     /// Records that a member has the image on disk up to `through`.
@@ -193,7 +229,11 @@ extension ImageAgent {
     ) {
         uploads.update(connection) { upload in
             let safe = upload.majorityOffset(node)
-            for index in upload.pieces.indices where upload.pieces[index].end <= safe {
+            for index in upload.pieces.indices {
+                // So a client cannot send faster than its pieces are hashed.
+                guard upload.pieces[index].end <= safe, !upload.pieces[index].hash.isEmpty else {
+                    break
+                }
                 upload.pieces[index].bytes = []
             }
         }
@@ -219,7 +259,8 @@ extension ImageAgent {
         }
         guard !upload.hasChecksum || upload.isFinished else { return }
         let safe = upload.majorityOffset(node)
-        let count = upload.pieces.prefix(Images.maxPiecesPerEntry).prefix { $0.end <= safe }.count
+        let count = upload.pieces.prefix(Images.maxPiecesPerEntry)
+            .prefix { $0.end <= safe && !$0.hash.isEmpty }.count
         guard count > 0 else { return }
         uploads.update(connection) { $0.isAdding = true }
         let added = upload.pieces[..<count]

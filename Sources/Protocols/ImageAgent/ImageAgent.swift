@@ -16,16 +16,17 @@ public struct ImageAgent: Equatable, Sendable {
         struct Piece: Equatable, Sendable {
             let offset: UInt64
             let length: UInt64
-            let hash: [UInt8]
-            /// Empty once a majority has them on disk.
+            /// Empty while it is being computed.
+            var hash: [UInt8]
+            /// Empty once the hash is known and a majority has them on disk.
             var bytes: [UInt8]
             var end: UInt64 { offset + length }
         }
 
         let id: String
         /// The command that requests the lease. The client may begin another upload on the same
-        /// connection before it is answered.
-        let request: UInt64
+        /// connection before it is answered. Nil if the client came with a lease.
+        var request: UInt64?
         /// The offset at which the client wants to resume.
         let offset: UInt64
         /// No piece is added until the client has sent all of them and the checksum matches.
@@ -90,7 +91,10 @@ public struct ImageAgent: Equatable, Sendable {
         /// A write of bytes that `writer` received under this lease; `writer` is nil for fetched
         /// bytes.
         case copy(id: String, lease: UInt64, Range<UInt64>, writer: NodeID?)
+        case digest(ConnectionID, lease: UInt64, offset: UInt64)
         case client(Reader, start: UInt64)
+        /// A read for a client that has been sent on to other members.
+        case overdue(Reader, start: UInt64)
         case member(NodeID, id: String, offset: UInt64)
         case scrub(id: String, start: UInt64)
         /// A read of a missing piece, which may be on disk after all if the disk was only
@@ -132,6 +136,8 @@ public struct ImageAgent: Equatable, Sendable {
     var copies = OrderedMap<TextKey, LocalCopy>()
     /// Images for which this node has submitted a `hold` that is not yet applied.
     var pendingHolds = OrderedMap<TextKey, Nothing>()
+    /// Uploaded images whose `hold` waits to share an entry with others.
+    var gatheredHolds: [TextKey] = []
     var fileOperations = OrderedMap<UInt64, FilePurpose>()
     /// The number of bytes waiting to be written to the local disk.
     var pendingWriteBytes = 0
@@ -180,7 +186,12 @@ public struct ImageAgent: Equatable, Sendable {
         by caller: TextKey? = nil,
         _ node: inout AgentContext
     ) -> UInt64 {
-        let number = node.submit(.service(.image(id, command)), RequestInfo(caller: caller))
+        var info = RequestInfo(caller: caller)
+        if Images.entrySharing(of: command) == .oncePerKey {
+            info.claims = EntryClaims()
+            info.claims?.keys = [ServiceKey(Images.number, TextKey(id))]
+        }
+        let number = node.submit(.service(.image(id, command)), info)
         pendingCommands[number] = purpose
         return number
     }
@@ -330,10 +341,16 @@ public struct ImageAgent: Equatable, Sendable {
             onWritten(id, lease, range, for: writer, result, &node)
         case .client(let reader, let start)?:
             if let bytes = verifiedBytes(result, of: reader.id, at: start, &node) {
-                serve(reader, bytes, from: start, &node)
+                reply(.bytes(bytes), to: reader.connection, &node)
             } else {
                 readFromPeers(for: reader, &node)
             }
+        case .overdue(let reader, let start)?:
+            if let bytes = verifiedBytes(result, of: reader.id, at: start, &node) {
+                serveReaders(of: reader.id, bytes, from: reader.offset, &node)
+            }
+        case .digest(let connection, let lease, let offset)?:
+            onDigest(result, at: offset, under: lease, for: connection, &node)
         case .member(let peer, let id, let offset)?: onRead(id, offset, result, for: peer, &node)
         case .scrub(let id, let start)?: onScrubbed(id, start, result, &node)
         case .missing(let id, let start)?:

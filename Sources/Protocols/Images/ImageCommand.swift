@@ -19,22 +19,43 @@ public enum ImageCommand: Wire {
     case makeWithin(NewImage, quota: UInt64)
     /// Begins an upload that a backend makes for a user. Only a node may name the owner.
     case makeFor(NewImage, quota: UInt64?, owner: String)
+    /// `makeFor` and `take` in one. The answer is `taken`, or `made` for an empty image.
+    case begin(NewImage, quota: UInt64? = nil, owner: String? = nil)
 
     /// The image that the command creates, if any.
     public var newImage: NewImage? {
         switch self {
-        case .make(let new), .makeWithin(let new, _), .makeFor(let new, _, _): new
+        case .make(let new), .makeWithin(let new, _), .makeFor(let new, _, _),
+            .begin(let new, _, _):
+            new
         case .take, .add, .hold, .lose, .remove, .appoint: nil
         }
     }
 
     package var quota: UInt64? {
-        if case .makeFor(_, let quota, _) = self { return quota }
-        return if case .makeWithin(_, let quota) = self { quota } else { nil }
+        switch self {
+        case .makeWithin(_, let quota): quota
+        case .makeFor(_, let quota, _), .begin(_, let quota, _): quota
+        case .make, .take, .add, .hold, .lose, .remove, .appoint: nil
+        }
     }
 
     /// The owner of the new image, if that is not the caller.
-    package var owner: String? { if case .makeFor(_, _, let owner) = self { owner } else { nil } }
+    package var owner: String? {
+        switch self {
+        case .makeFor(_, _, let owner): owner
+        case .begin(_, _, let owner): owner
+        case .make, .makeWithin, .take, .add, .hold, .lose, .remove, .appoint: nil
+        }
+    }
+
+    /// The same creation with what a node adds to it. Other commands stay as they are.
+    package func adding(quota: UInt64?, owner: String? = nil) -> ImageCommand {
+        guard let new = newImage else { return self }
+        if case .begin = self { return .begin(new, quota: quota, owner: owner) }
+        if let owner { return .makeFor(new, quota: quota, owner: owner) }
+        return quota.map { .makeWithin(new, quota: $0) } ?? .make(new)
+    }
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -47,6 +68,7 @@ public enum ImageCommand: Wire {
         case .appoint(let node): writer.write(kind: 6, node)
         case .makeWithin(let new, let quota): writer.write(kind: 7, new, quota)
         case .makeFor(let new, let quota, let owner): writer.write(kind: 8, new, quota, owner)
+        case .begin(let new, let quota, let owner): writer.write(kind: 9, new, quota, owner)
         }
     }
 
@@ -61,6 +83,7 @@ public enum ImageCommand: Wire {
         case 6: self = .appoint(try reader.read())
         case 7: self = .makeWithin(try reader.read(), quota: try reader.read())
         case 8: self = try reader.read(Self.makeFor)
+        case 9: self = try reader.read(Self.begin)
         default: throw .malformed
         }
     }

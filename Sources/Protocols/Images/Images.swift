@@ -70,7 +70,8 @@ public struct Images: Service {
     /// Checks the id and the bounds of lengths and names.
     public static func validate(_ command: ImageCommand, for id: String) throws(FieldError) {
         switch command {
-        case .make(let new), .makeWithin(let new, _), .makeFor(let new, _, _):
+        case .make(let new), .makeWithin(let new, _), .makeFor(let new, _, _),
+            .begin(let new, _, _):
             try ensure(isFileName(id), "id must have 1 to 64 letters, digits and hyphens")
             try ensure("Upload-Length", new.length, in: 0...maxLength)
             try ensure("filename", bytes: new.name.utf8.count, atMost: 1_024)
@@ -118,10 +119,27 @@ public struct Images: Service {
 
     /// Images can be finished and removed even when the state is full.
     public static func traits(of command: ImageCommand) -> CommandTraits {
+        if case .begin = command {
+            return CommandTraits(since: ClusterFeature.shortUploads.version)
+        }
         if command.owner != nil { return CommandTraits(since: ClusterFeature.actingUsers.version) }
         if command.newImage?.room != nil { return CommandTraits(since: roomsSince) }
         if case .makeWithin = command { return CommandTraits(since: CommandLimits.callerSince) }
         return CommandTraits(growsState: command.newImage != nil)
+    }
+
+    /// A lease and an epoch are numbered by their entry, so two must not be granted in one.
+    public static func entrySharing(of command: ImageCommand) -> EntrySharing {
+        if case .appoint = command { .never } else { .oncePerKey }
+    }
+
+    public static var rollsBackSingleCommand: Bool { false }
+
+    /// Each attempt to begin an upload has an ID and a time of its own.
+    public static func identity(of command: ServiceMessage) -> ServiceMessage {
+        guard case .begin(var new, _, _)? = command.command(to: Images.self) else { return command }
+        new.at = WallTime(milliseconds: 0)
+        return .image("", .begin(new))
     }
 
     // MARK: - Commands
@@ -139,19 +157,7 @@ public struct Images: Service {
             return .done(.appointed(new))
         }
         let key = TextKey(id)
-        if let new = command.newImage {
-            guard table[key] == nil else { return .done(.exists) }
-            let owner = command.owner ?? entry.caller
-            if let quota = command.quota, !hasRoom(for: new.length, of: owner, within: quota) {
-                return .done(.overQuota)
-            }
-            var image = Image(
-                new, expiresAt: new.length == 0 ? nil : entry.stamp + entry.limits.uploadExpiry)
-            image.owner = owner
-            if entry.version.supports(.attachments) { image.room = new.room }
-            set(key, image)
-            return .done(.made)
-        }
+        if let new = command.newImage { return .done(try create(new, key, command, &entry)) }
         guard self[id] != nil else { return .done(.absent) }
         if case .remove = command {
             set(key, nil)
@@ -161,7 +167,39 @@ public struct Images: Service {
         updateCounts(key, by: -1)
         let answer = table.update(key) { Images.change(&$0, command, coordinator, entry) }
         updateCounts(key, by: 1)
+        if case .added? = answer { reportIfComplete(key, &entry) }
         return .done(answer ?? .absent)
+    }
+
+    private mutating func create(
+        _ new: NewImage, _ key: TextKey, _ command: ImageCommand, _ entry: inout AppliedEntry
+    ) throws(Refusal) -> ImageAnswer {
+        let takesLease = if case .begin = command { true } else { false }
+        guard !takesLease || entry.version.supports(.shortUploads) else { throw .malformed }
+        guard table[key] == nil else { return .exists }
+        let owner = command.owner ?? entry.caller
+        if let quota = command.quota, !hasRoom(for: new.length, of: owner, within: quota) {
+            return .overQuota
+        }
+        var image = Image(
+            new, expiresAt: new.length == 0 ? nil : entry.stamp + entry.limits.uploadExpiry)
+        image.owner = owner
+        if entry.version.supports(.attachments) { image.room = new.room }
+        let answer =
+            takesLease && !image.isComplete
+            ? Images.change(&image, .take, coordinator, entry) : .made
+        set(key, image)
+        reportIfComplete(key, &entry)
+        return answer
+    }
+
+    /// `ServiceTable` adds what chat knows about the room.
+    private func reportIfComplete(_ key: TextKey, _ entry: inout AppliedEntry) {
+        guard entry.reportsAllRoomChanges, let image = table[key], image.isComplete else { return }
+        let upload = FinishedUpload(
+            id: key.text, name: image.name, length: image.length, owner: image.owner)
+        let change = RoomChange(upload, in: image.room)
+        entry.report(change.kind) { change }
     }
 
     /// True if `length` more bytes fit in the quota, whose last tenth is reserved for owners who
@@ -210,7 +248,7 @@ public struct Images: Service {
         case .lose(let node, let from):
             if let held = image.holders[node] { image.holders[node] = min(held, from) }
             return .noted
-        case .make, .makeWithin, .makeFor, .remove, .appoint:
+        case .make, .makeWithin, .makeFor, .begin, .remove, .appoint:
             preconditionFailure("\(command) does not modify an existing image")
         }
     }

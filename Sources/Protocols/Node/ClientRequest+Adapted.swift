@@ -12,12 +12,19 @@ extension ClientRequest {
             let removal = ServiceMessage(Members.self, message.key, command: .remove)
             self = .service(removal, request: numbering)
         }
+        // With an idempotency key it is refused instead, because a `make` cannot be repeated.
+        if !node.state.effectiveVersion.supports(.shortUploads),
+            case .service(let message, let numbering) = self,
+            case .begin(let new, _, nil)? = message.command(to: Images.self)
+        {
+            self = .service(.image(message.key, .make(new)), request: numbering)
+        }
         let knowsOwners = node.state.effectiveVersion.supports(.callers)
         let lacksRefunds = node.clusterLacks(.refunds)
         var quota =
             knowsOwners && node.configuration.access == .closed
             ? node.configuration.limits.imageQuota : 0
-        if case .service(let message, _) = self, message.service == Images.number, knowsOwners,
+        if case .service(let message, _) = self, message.imageRequest != nil, knowsOwners,
             node.imageQuota != node.configuration.limits.imageQuota
         {
             quota = node.imageQuota
@@ -27,10 +34,10 @@ extension ClientRequest {
         self = .service(
             message.mapCommands { command in
                 if lacksRefunds, command.service == Queues.number { return command.withoutRefund }
-                guard quota > 0, let new = command.command(to: Images.self)?.newImage else {
+                guard quota > 0, let change = command.command(to: Images.self) else {
                     return command
                 }
-                return .image(command.key, .makeWithin(new, quota: quota))
+                return .image(command.key, change.adding(quota: quota))
             }, request: numbering)
     }
 }

@@ -94,7 +94,7 @@ extension RequestInfo {
             Permission(
                 Services.scope(of: $0.service), isList ? nil : $0.key,
                 isWrite: !$0.isQuery || requiresWriteAccess)
-        } + messages.compactMap(\.sourcePermission)
+        } + messages.flatMap(\.sourcePermissions)
     }
 }
 

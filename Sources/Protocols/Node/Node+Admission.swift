@@ -133,8 +133,14 @@ extension Node {
         {
             return .limit(.rewrites)
         }
-        return core.withContext { agents.refusal(of: request, info, from: connection, &$0) }
-            ?? refusal(ofRemoval: info)
+        guard
+            let rejection = core.withContext({
+                agents.refusal(of: request, info, from: connection, &$0)
+            })
+        else { return refusal(ofRemoval: info) }
+        // The image of a repeated request is part of the quota already.
+        return rejection == .limit(.imageQuota) && core.state.services.hasAnswered(info)
+            ? nil : rejection
     }
 
     /// Handles a request again once this node has caught up.

@@ -40,7 +40,9 @@ extension Node {
             if let use = RoomUse(request) { return use.fault(tokenUser: access?.user) }
             guard case .service(let message, _) = request else { return nil }
             if let fault = message.fault(at: core.wallTime) { return fault }
-            guard message.command(to: Images.self)?.newImage?.user != nil else { return nil }
+            guard message.imageRequest?.command(to: Images.self)?.newImage?.user != nil else {
+                return nil
+            }
             return "parley-user is too long, together with the token's issuer"
         case .unauthorized, .invalidState, .messageNotFound:
             return RoomUse(request).flatMap { cause(of: error, in: $0, tokenUser: access?.user) }

@@ -1,4 +1,4 @@
-/// A queue's subscription to the events of rooms, as a client defines it.
+/// A queue's subscription to the events of rooms and uploads, as a client defines it.
 public struct SourceDefinition: Wire {
     /// The prefix of the rooms' names; empty for all rooms.
     public var rooms: String
@@ -12,6 +12,10 @@ public struct SourceDefinition: Wire {
     public var options = JobOptions()
 
     public init(rooms: String) { self.rooms = rooms }
+
+    /// False if it follows nothing but images without a room.
+    package var followsRooms: Bool { events != [.image] }
+    package var followsImages: Bool { events.contains(.image) }
 
     func message(_ body: [UInt8], group: String) -> NewMessage {
         var message = NewMessage(body)
@@ -27,6 +31,10 @@ public struct SourceDefinition: Wire {
         try ensure(
             !events.isEmpty && events == RoomChange.Kind.allCases.filter(events.contains),
             "events must list at least one kind, in order and each once")
+        try ensure(
+            rooms.isEmpty || !followsImages,
+            "rooms must be empty for the kind image, which has no room. The kind attachment has one"
+        )
         try message([], group: "").validate()
     }
 
@@ -74,9 +82,16 @@ public struct JobSource: Wire {
         self.definition = definition
     }
 
+    /// Among the prefixes that a token may moderate, this says that it may read all images. No real
+    /// prefix has a control character.
+    package static let allImages = "\0"
+
     /// Whether a token that may moderate these prefixes may replace or delete the source.
     func isCovered(by prefixes: [String]?) -> Bool {
-        prefixes?.contains { definition.rooms.utf8.starts(with: $0.utf8) } ?? true
+        guard let prefixes else { return true }
+        if definition.followsImages, !prefixes.contains(Self.allImages) { return false }
+        return !definition.followsRooms
+            || prefixes.contains { definition.rooms.utf8.starts(with: $0.utf8) }
     }
 
     public func write(to writer: inout ByteWriter) {
@@ -95,7 +110,7 @@ public struct JobSource: Wire {
     }
 }
 
-/// The events of one room that a source has skipped.
+/// The events of one room, or of `RoomChange.noRoom`, that a source has skipped.
 struct RoomGap: Wire {
     let roomName: String
     /// The earliest message that they affect, or else the one after the room's last.
@@ -122,7 +137,8 @@ struct RoomGap: Wire {
         skipped &+= 1
         switch event.kind {
         case .message, .edited, .deleted: sequence = min(sequence, event.sequence)
-        case .users, .roomCreated, .roomDeleted, .roomUpdated, .roomClosed, .roomReopened:
+        case .users, .roomCreated, .roomDeleted, .roomUpdated, .roomClosed, .roomReopened,
+            .attachment, .image:
             sequence = min(sequence, event.sequence &+ 1)
         }
     }
@@ -156,6 +172,8 @@ extension RoomChange.Kind {
         case .roomUpdated: "room_updated"
         case .roomClosed: "room_closed"
         case .roomReopened: "room_reopened"
+        case .attachment: "attachment"
+        case .image: "image"
         }
     }
 }
@@ -164,9 +182,14 @@ extension RoomChange.Kind {
 extension JobSource {
     func data(of event: RoomChange) -> [UInt8] {
         data(event.kind.name, event.room, event.sequence, event.revision) {
-            $0.field("room_name", event.roomName)
-            $0.field("username", event.user)
+            $0.field("room_name", event.room == RoomChange.noRoom ? nil : event.roomName)
+            $0.field("username", event.upload == nil ? event.user : nil)
             if let initiator = event.changedBy { $0.field("changed_by", initiator) }
+            guard let upload = event.upload else { return }
+            $0.field("image_id", upload.id)
+            $0.field("length", upload.length)
+            $0.field("name", upload.name)
+            $0.field("owner", upload.owner)
         }
     }
 
@@ -174,7 +197,7 @@ extension JobSource {
         data("gap", room, gap.sequence, gap.revision) {
             $0.field("skipped", gap.skipped)
             $0.field("room_deleted", gap.isRoomDeleted)
-            $0.field("room_name", gap.roomName)
+            $0.field("room_name", room == RoomChange.noRoom ? nil : gap.roomName)
             $0.field("username", String?.none)
         }
     }
@@ -188,7 +211,7 @@ extension JobSource {
         return JSONWriter.object {
             $0.field("kind", kind)
             $0.field("source", id)
-            $0.field("room_id", room.description)
+            $0.field("room_id", room == RoomChange.noRoom ? nil : room.description)
             $0.field("sequence_number", number)
             if epoch > 0 { $0.field("epoch", epoch) }
             $0.field("revision", revision)

@@ -1,4 +1,4 @@
-/// Sources turn the events of rooms into jobs.
+/// Sources turn the events of rooms, and finished uploads, into jobs.
 ///
 /// A source that may not send a job notes a gap for the room instead. While it has gaps, it skips the
 /// events of all rooms. So no event overtakes a gap, and busy rooms cannot keep the queue full.
@@ -151,7 +151,8 @@ extension Queues {
         _ data: [UInt8], about room: UniqueID, to name: TextKey, _ source: inout JobSource,
         _ entry: inout AppliedEntry, _ work: inout QueueWork
     ) {
-        let message = source.definition.message(data, group: room.description)
+        let group = room == RoomChange.noRoom ? "" : room.description
+        let message = source.definition.message(data, group: group)
         change(name, &entry, &work) { queue, entry, work in
             _ = queue.send(message, origin: nil, &entry, &work)
             queue.deliver(&entry, &work)

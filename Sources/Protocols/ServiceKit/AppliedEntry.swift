@@ -38,7 +38,7 @@ public struct AppliedEntry: Sendable {
     /// The calls of `stops(if:)` that returned true, numbered from 0 among all its calls.
     package private(set) var earlyStops: [Int] = []
     private var stopPointCount = 0
-    /// The changes that chat has made and the other services have not seen yet.
+    /// The changes that chat and images have made and the other services have not seen yet.
     package var roomChanges: [RoomChange] = []
     /// False if no service reacts to every message. Chat then reports only deleted rooms.
     package var reportsAllRoomChanges = false

@@ -133,6 +133,10 @@ public struct ClusterFeature: Sendable {
     public static let recordedDisks = Self(version: 25)
     /// A command says that it may use the headroom. Before, nobody is charged for its share.
     public static let markedJobWork = Self(version: 25)
+    /// One command begins an upload and takes its lease, and can be repeated with an idempotency key.
+    public static let shortUploads = Self(version: 26)
+    /// Sources can follow the completion of uploads.
+    public static let uploadEvents = Self(version: 26)
 }
 
 extension UInt32 {

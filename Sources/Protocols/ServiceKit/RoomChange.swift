@@ -1,6 +1,7 @@
-/// A change to a room of this cluster, as the other services learn of it. It has no message text.
+/// A change to a room of this cluster, or a finished upload, as the other services learn of it. It has
+/// no message text.
 ///
-/// Chat adds these to its `AppliedEntry`. Once the command or its whole batch has succeeded,
+/// Chat and images add these to its `AppliedEntry`. Once the command or its whole batch has succeeded,
 /// `ServiceTable` passes them to `Service.react`, so no service depends on another.
 public struct RoomChange: Equatable, Sendable {
     /// What has changed.
@@ -16,6 +17,10 @@ public struct RoomChange: Equatable, Sendable {
         case roomUpdated = 6
         case roomClosed = 7
         case roomReopened = 8
+        /// An image that is attached to the room is complete.
+        case attachment = 9
+        /// An image without a room is complete.
+        case image = 10
 
         /// What a source follows unless it names its events. Workers rely on this list not growing.
         public static let defaults: [Kind] = [
@@ -24,7 +29,11 @@ public struct RoomChange: Equatable, Sendable {
 
         /// The first cluster version that reports this kind.
         public var feature: ClusterFeature {
-            rawValue < Self.roomUpdated.rawValue ? .sources : .roomUpdates
+            switch self {
+            case .message, .edited, .deleted, .users, .roomCreated, .roomDeleted: .sources
+            case .roomUpdated, .roomClosed, .roomReopened: .roomUpdates
+            case .attachment, .image: .uploadEvents
+            }
         }
     }
 
@@ -39,6 +48,19 @@ public struct RoomChange: Equatable, Sendable {
     public var sequence: UInt64
     /// The room's revision after the change.
     public var revision: UInt64
+    /// Set for `attachment` and `image`.
+    package var upload: FinishedUpload?
+
+    /// The `room` of the kind `image`. Its `roomName` is empty, so only the empty prefix matches it.
+    package static let noRoom = UniqueID(high: 0, low: 0)
+
+    /// Leaves the room's name and position to be filled in.
+    package init(_ upload: FinishedUpload, in room: UniqueID?) {
+        self.init(
+            kind: room == nil ? .image : .attachment, room: room ?? Self.noRoom, roomName: "",
+            user: "", sequence: 0, revision: 0)
+        self.upload = upload
+    }
 
     package init(
         kind: Kind, room: UniqueID, roomName: String, user: String, sequence: UInt64,
@@ -50,6 +72,21 @@ public struct RoomChange: Equatable, Sendable {
         self.user = user
         self.sequence = sequence
         self.revision = revision
+    }
+}
+
+/// An image whose last byte has become safe.
+package struct FinishedUpload: Equatable, Sendable {
+    package let id: String
+    package let name: String
+    package let length: UInt64
+    package let owner: String?
+
+    package init(id: String, name: String, length: UInt64, owner: String?) {
+        self.id = id
+        self.name = name
+        self.length = length
+        self.owner = owner
     }
 }
 

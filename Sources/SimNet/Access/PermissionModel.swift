@@ -168,7 +168,10 @@ package enum PermissionModel {
                 if case .putSource(_, let source, _, _)? = part.command(to: Queues.self) {
                     var rooms = Right("moderate", source.rooms, isWrite: false)
                     rooms.isPrefix = true
-                    needs.alternatives.append([rooms])
+                    if source.events != [.image] { needs.alternatives.append([rooms]) }
+                    if source.events.contains(.image) {
+                        needs.alternatives.append([Right("image", nil, isWrite: false)])
+                    }
                 }
                 if part.service == Images.number { addImages(part, caller, node, to: &needs) }
             }

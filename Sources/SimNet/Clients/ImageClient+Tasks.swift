@@ -50,6 +50,9 @@ extension ImageClient {
             let length = prng.chance(1, in: 20) ? 0 : drawLength(upTo: 600)
             begin(.creating, newImage(length, suffix: isShared ? "s" : ""))
             if isAttached { current.room = room }
+            if settings.speaksHTTP, !isShared, prng.chance(2, in: 3) {
+                phase = .posting(drawProperties(), attempt: 0)
+            }
         }
     }
 

@@ -53,6 +53,8 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     enum Phase: Equatable, Sendable {
         case idle
         case creating, queryingOffset, removing
+        /// Creates the upload and sends its first bytes in one request, with an idempotency key.
+        case posting(NewImage, attempt: Int)
         case sending(Append)
         case reading(Range<UInt64>)
         /// A request that is sent once and changes nothing that the client relies on.
@@ -161,6 +163,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         sentAt = now
         switch phase {
         case .creating: send(.image(current.id, .make(drawProperties())))
+        case .posting(let new, let attempt): post(new, attempt: attempt)
         case .queryingOffset: send(.images(.state, current.id))
         case .removing: send(drawRemoval())
         case .sending(let append): continueAppend(append)
@@ -179,7 +182,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         ])
     }
 
-    private mutating func send(_ message: ServiceMessage) {
+    mutating func send(_ message: ServiceMessage) {
         out.emit(.request(.service(message, request: nil)))
     }
 
@@ -222,6 +225,8 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         // The last good copies of an older image may have been on lost disks.
         case .reading where current.id != finalImage: finishTask(keeps: true)
         case .probing: finishTask(keeps: false)
+        case .posting(let new, let attempt):
+            proceed(to: .posting(new, attempt: attempt + 1), after: 20..<300)
         case .creating, .queryingOffset, .removing, .reading, .idle:
             proceed(to: phase, after: 20..<300)
         }
@@ -238,6 +243,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
             onReply(reply, toReadOf: range)
         // A late reply to an append that the client has discarded.
         case (_, .images): break
+        case (.posting(_, let attempt), _) where sentAt != nil: onPosted(message, attempt: attempt)
         case (.removing, .answered(let answer)) where answer.service != Images.number:
             guard let part = answer.firstResult else { return onRefusal() }
             onMessage(.answered(part))

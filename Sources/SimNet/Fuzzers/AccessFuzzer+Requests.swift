@@ -30,7 +30,10 @@ extension AccessFuzzer {
         case 0: return .lock(name, .release(fence: nil))
         case 1: return .queue(name, .send(NewMessage(Array("{\"data\":1}".utf8))))
         case 2:
-            let source = SourceDefinition(rooms: prng.pick(Self.names + [""]))
+            var source = SourceDefinition(rooms: prng.pick(Self.names + ["", ""]))
+            if source.rooms.isEmpty {
+                source.events = prng.pick([source.events, [.image], [.attachment, .image]])
+            }
             let commands: [QueueCommand] = [
                 .purge, .receive(ReceiveOptions()), .cancelNamed("a"), .putSource("a", source),
                 .putSource("a", source), .deleteSource("a"),

@@ -27,7 +27,7 @@ extension MessageCounts {
         (
             "responses",
             [
-                "image.taken", "image.added", "image.superseded", "image.otherEpoch", "image.noted",
+                "image.added", "image.superseded", "image.otherEpoch", "image.noted",
                 "image.appointed",
             ], "answers a command that only nodes submit"
         ),

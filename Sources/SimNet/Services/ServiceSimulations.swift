@@ -19,7 +19,7 @@ package func makeServiceCheckers() -> [any ServiceChecker] {
     serviceSimulations.map { $0.makeChecker() } + [
         ImageChecker(), WaiterChecker(), JobChecker(), GroupChecker(), ThrottleChecker(),
         AttemptChecker(),
-        ScheduleChecker(), SourceChecker(), KeyChecker(), CounterChecker(),
+        ScheduleChecker(), SourceChecker(), KeyChecker(), CounterChecker(), UploadJobChecker(),
     ]
 }
 

@@ -17,6 +17,8 @@ struct ImageFiles: Sendable {
     private var unsyncedRemovals: [TextKey] = []
     /// The pending operations. The first one is in progress.
     var operations: [(number: UInt64, step: ImageFileStep)] = []
+    /// The pending hashes, which have a thread of their own.
+    var digests: [(number: UInt64, step: ImageFileStep)] = []
     /// The disk is full until this time.
     var fullUntil: Int64 = 0
     /// How many bytes all files may have together.
@@ -48,6 +50,12 @@ struct ImageFiles: Sendable {
             guard case .bytes(_, let hash) = perform(.read(id: id, offset: offset, count: count))
             else { return .failed }
             return .bytes([], hash: hash)
+        case .readPart(let id, let part, let piece, let start):
+            let whole = perform(.read(id: id, offset: start, count: piece.length))
+            guard case .bytes(let bytes, let hash) = whole else { return .failed }
+            return .bytes(
+                Array(bytes.dropFirst(Int(part.lowerBound - start)).prefix(part.count)), hash: hash)
+        case .digest(let bytes): return .bytes([], hash: imageHash(of: bytes))
         case .probe(let id, let length):
             let isPresent = files[TextKey(id)].map { $0.count >= length } ?? false
             return .probed(isPresent: isPresent, hasLostName: false, sharers: [])
@@ -103,6 +111,7 @@ struct ImageFiles: Sendable {
     mutating func crash(_ loss: Loss, at now: Int64, from prng: inout Prng) {
         if let step = operations.first?.step { interrupt(step, at: now, from: &prng) }
         operations.removeAll()
+        digests.removeAll()
         guard loss.isPowerLoss else { return }
         for key in exchange(&dirty, with: []) where files.contains(key) {
             files[key] = synced[key] ?? []

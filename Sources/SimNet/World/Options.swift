@@ -52,6 +52,8 @@ public struct Load: Equatable, Sendable {
     var hasBusyBackend = false
     /// Further clients use sources and jobs with names, which the reference model does not know.
     package var usesSources = false
+    /// A worker gets a job for each finished upload.
+    package var followsUploads = false
     /// The size of a history from which a further client erases authors; 0 for no such client.
     package var archiveBytes = 0
     /// The size of a history whose every message a bot edits; 0 for no bot.

@@ -52,6 +52,13 @@ public enum Workload {
         if options.load.usesSources {
             clients += sourceAndKeyClients(from: clients.count, options, nodes, seed, &prng)
         }
+        if options.load.followsUploads {
+            clients.append(
+                client(
+                    clients.count, uploadJobSimulation, think: .milliseconds(400), options, nodes,
+                    seed
+                ) { _ in })
+        }
         // Without a focus, half of the service clients are operators already.
         if options.load.replacementAt > .zero
             || options.load.changesMembers && !options.load.focus.isEmpty

@@ -276,7 +276,8 @@ extension World: Driver {
             step(host, .transfer(event.payload == 0 ? nil : hosts[Int(event.payload) - 1].id))
         case .transfer: break
         case .remoteCall: receiveFromCluster(event, host)
-        case .imageFile where event.epoch == environment.hosts[host].processEpoch: onImageFile(host)
+        case .imageFile where event.epoch == environment.hosts[host].processEpoch:
+            if event.other == 0 { onImageFile(host) } else { onImageDigest(host) }
         case .messageBatch where event.epoch == environment.hosts[host].processEpoch:
             onMessageBatch(host)
         case .storageResult where event.epoch == environment.hosts[host].processEpoch:

@@ -53,7 +53,7 @@ extension World {
                 name != image.name || !hosts[host].has(image.length, of: id)
             else { return }
             failImages("\(hosts[host].id) names \(id) '\(name)', which is wrong or too early")
-        case .read, .list, .hash, .probe: break
+        case .read, .readPart, .list, .hash, .probe, .digest: break
         }
     }
 
@@ -155,6 +155,12 @@ extension World {
     /// Without a core, for example when an operator has removed all of its members, the images are
     /// on other nodes.
     func checkImages(on core: [Int]) throws(Violation) {
+        if let host = core.first, options.keysOutlastRun {
+            let ids = nodes[host].state.images.table.values.map(\.key.text).filter(isSimulatedImage)
+            try ImageChecker.require(
+                Set(ids.map(uploadName)).count == ids.count,
+                "a repeated POST has made two of \(ids)")
+        }
         for case .images(let client) in clients where !core.isEmpty {
             for image in client.images
             where image.isComplete && !image.isShared && !imageChecks.givenUp.contains(image.id) {

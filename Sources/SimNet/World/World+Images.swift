@@ -2,6 +2,12 @@
 extension World {
     /// A node requests an operation on the file of an image.
     mutating func submitImageOperation(_ step: ImageFileStep, _ number: UInt64, _ host: Int) {
+        if case .digest = step {
+            hosts[host].images.digests.append((number, step))
+            return push(
+                .imageFile, at: now + 2 * environment.diskDelay(host), host: host, other: 1,
+                epoch: environment.hosts[host].processEpoch)
+        }
         hosts[host].images.operations.append((number, step))
         if hosts[host].images.operations.count == 1 { beginImageOperation(host) }
     }
@@ -14,6 +20,12 @@ extension World {
             delay += stepFailures.prng.interval(from: .zero, to: .seconds(8)).nanoseconds
         }
         push(.imageFile, at: now + delay, host: host, epoch: environment.hosts[host].processEpoch)
+    }
+
+    mutating func onImageDigest(_ host: Int) {
+        guard !hosts[host].images.digests.isEmpty else { return }
+        let (number, step) = hosts[host].images.digests.removeFirst()
+        self.step(host, .imageFile(number, hosts[host].images.perform(step)))
     }
 
     /// Completes the operation in progress.
@@ -107,16 +119,17 @@ extension ImageFileStep {
         switch self {
         case .read(let id, let offset, let count), .hash(let id, let offset, let count):
             (id, offset..<offset + count)
-        case .write, .assignName, .remove, .list, .probe: nil
+        case .readPart(let id, _, let piece, let start): (id, start..<start + piece.length)
+        case .write, .assignName, .remove, .list, .probe, .digest: nil
         }
     }
 
     fileprivate var fallibleStep: FallibleStep? {
         switch self {
         case .write: .imageWrite
-        case .read, .hash: .imageRead
+        case .read, .readPart, .hash: .imageRead
         case .assignName: .imageName
-        case .remove, .list, .probe: nil
+        case .remove, .list, .probe, .digest: nil
         }
     }
 }

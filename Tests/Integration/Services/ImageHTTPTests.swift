@@ -129,8 +129,6 @@ extension Live {
             #expect(
                 try sendRequest("POST", node, "/images", ["Upload-Length": "99999999999999"]).status
                     == 413)
-            let named = ["Upload-Length": "5", "Idempotency-Key": "a"]
-            #expect(try sendRequest("POST", node, "/images", named).status == 400)
             let refused = try HTTPAnswer.exchange(
                 node.ports.http,
                 "GET \(location) HTTP/1.1\r\nHost: a\r\nTus-Resumable: 0.2\r\nConnection: close\r\n\r\n"

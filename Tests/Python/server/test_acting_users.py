@@ -60,6 +60,10 @@ def begin(who: Caller, room: str, user: str, key: str = "parley-user") -> tuple[
     metadata = ",".join(f"{k} {base64.b64encode(v.encode()).decode()}" for k, v in pairs.items())
     fields = {"Upload_Length": "5", "Content_Type": BYTES, "Upload_Metadata": metadata}
     status, headers, body = send(who.nodes, who.nodes.access, "POST", "/images", b"he", 1, **fields)
+    if status != 201:
+        # The libraries send a key, which must not change the explanation.
+        fields["Idempotency_Key"] = "refused"
+        assert send(who.nodes, who.nodes.access, "POST", "/images", b"he", 1, **fields)[2] == body
     assert ("Parley-Owner" in headers) == (status == 201)
     return status, headers["Location"] or json.loads(body).get("cause")
 

@@ -53,6 +53,9 @@ def test_other_pages_cannot_use_up_the_keys_of_programs(cluster: Cluster) -> Non
     page = {"Origin": "http://elsewhere.example"}
     assert fetch(cluster, "DELETE", "/images/a", **page)[0] == 404
     assert fetch(cluster, "DELETE", "/images/a", **page, Idempotency_Key="order-17")[0] == 403
+    upload = {"Upload_Length": "0", **page}
+    assert fetch(cluster, "POST", "/images", **upload)[0] == 201
+    assert fetch(cluster, "POST", "/images", **upload, Idempotency_Key="order-17")[0] == 400
 
 
 def test_loopback_addresses_do_not_count_for_a_browser_elsewhere(cluster: Cluster) -> None:

@@ -7,7 +7,7 @@ import Testing
 
 private func put(
     _ id: String = "s", _ rooms: String, limit: Int = Queues.maxLength,
-    events: [RoomChange.Kind] = RoomChange.Kind.allCases
+    events: [RoomChange.Kind] = RoomChange.Kind.allCases.filter { $0 != .image }
 ) -> QueueCommand {
     var definition = SourceDefinition(rooms: rooms)
     (definition.limit, definition.events) = (limit, events)
@@ -75,6 +75,33 @@ struct SourcesTests {
             let expected = prefixes.indices.filter { name.utf8.starts(with: prefixes[$0].utf8) }
             #expect(found.sorted() == expected.map { "\($0)" })
         }
+    }
+
+    @Test("an image without a room gets a job, or a gap, that names no room")
+    func images() {
+        var log = ServiceLog<Queues>()
+        _ = log.apply(put("s", "", limit: 1, events: [.image]))
+        var queues = log.service
+        for id in ["i", "j", "k"] {
+            var entry = applied()
+            let upload = FinishedUpload(id: id, name: "a\"b.png", length: 5, owner: "web/ann")
+            queues.react(to: RoomChange(upload, in: nil), &entry)
+        }
+        let room = #""source":"s","room_id":null,"sequence_number":"#
+        #expect(
+            queues.bodies == [
+                #"{"kind":"image",\#(room)0,"revision":0,"room_name":null,"username":null,"#
+                    + #""image_id":"i","length":5,"name":"a\"b.png","owner":"web/ann"}"#
+            ])
+        var entry = applied()
+        for command in [QueueCommand.purge, .runSource("s", .active)] {
+            _ = try? queues.apply(command, to: "a", &entry)
+        }
+        #expect(
+            queues.bodies == [
+                #"{"kind":"gap",\#(room)1,"revision":0,"skipped":2,"room_deleted":false,"#
+                    + #""room_name":null,"username":null}"#
+            ])
     }
 
     @Test("at most 16 sources match a room, in whichever order they are defined")

@@ -36,7 +36,8 @@ struct StorageSpaceTests {
             let point = SnapshotPoint(index: LogIndex(index), term: Term(1))
             let bytes = [UInt8](repeating: 0, count: 64 << 10)
             return (0..<count).prefix {
-                node.storage.fits(SnapshotChunk(point: point, number: $0, count: count, bytes: bytes))
+                node.storage.fits(
+                    SnapshotChunk(point: point, number: $0, count: count, bytes: bytes))
             }.count
         }
         node.expect(.measured(free: 3 << 20), [.limitsChanged])
@@ -54,7 +55,8 @@ struct StorageSpaceTests {
         node.expect(.restored(bytes: 30 << 20), [])
         node.expect(.measured(free: 1 << 30), [.limitsChanged])
         node.state.otherBytes = 10 << 20
-        node.expect(.measured(free: 1 << 30), [.limitsChanged, .disk(.closeSegment), .proposeEntry])
+        node.expect(
+            .measured(free: 1 << 30), [.limitsChanged, .disk(.closeSegment), .proposeEntry])
         node.expect(.measured(free: 1 << 30), [.limitsChanged])
     }
 

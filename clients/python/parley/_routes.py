@@ -200,7 +200,7 @@ ROUTES: dict[str, Route] = {
     "image.begin": Route(
         "POST", "/images",
         [],
-        ["Upload-Length", "Upload-Metadata", "Upload-Checksum"], False, False),
+        ["Upload-Length", "Upload-Metadata", "Upload-Checksum", "Idempotency-Key"], True, False),
     "image.list": Route(
         "GET", "/images",
         ["after", "unfinished", "owner", "room", "consistency"],

@@ -172,7 +172,7 @@ private func describe(_ schedule: Parley.Schedule) -> JSON {
 
 private func describe(_ source: Parley.Source) -> JSON {
     [
-        json(source.rooms), json(source.events.map(\.rawValue)), json(source.timeLimit),
+        json(source.rooms), json(source.allEvents.map(\.rawValue)), json(source.timeLimit),
         json(source.jobs), json(source.skipped),
     ]
 }

@@ -3,7 +3,7 @@ extension ImageEdge {
         HTTPRoute(
             "image.begin", .post, "/images",
             "Begin a tus 1.0 upload; the first bytes may come with it",
-            headers: [length, metadata, checksum, noKey, noRoom, noUser],
+            headers: [length, metadata, checksum, noRoom, noUser] + missingExtensions,
             body: .bytes(bytesType, isRequired: false),
             responses: [
                 HTTPResponseSpec(
@@ -77,7 +77,7 @@ extension ImageEdge {
         ])
     private static let append = HTTPRoute(
         "image.append", .patch, "/images/{id}", "Send the next bytes of an upload",
-        headers: [offset, checksum], body: .bytes(bytesType, isRequired: true),
+        headers: [offset, checksum, noTrailer], body: .bytes(bytesType, isRequired: true),
         responses: [
             HTTPResponseSpec(204, "the bytes are stored", headers: progress),
             HTTPResponseSpec(404, "there is no such upload"),
@@ -118,7 +118,8 @@ extension ImageEdge {
         let new = NewImage(
             length: length, name: metadata?.fileName ?? "", metadata: metadata?.text ?? "", at: .now
         )
-        return .image(hexString(randomBytes(16)), .make(new))
+        let isShort = request.dataLength > 0 || request.has(CommonFields.idempotencyKey)
+        return .image(hexString(randomBytes(16)), isShort ? .begin(new) : .make(new))
     }
 
     // MARK: Fields
@@ -145,12 +146,29 @@ extension ImageEdge {
             example: "sha1 2jmj7l5rSw0yVb/vlWAYkK/YBwk="
         ) { Checksum($0) == nil ? nil : $0 },
         "The algorithm, and the checksum of this request's body in Base64.")
-    /// Each upload gets a new id and timestamp, so a retried request would not be recognized.
-    private static let noKey = Field(
-        CommonFields.idempotencyKey.name,
-        .refused(
-            "If the response was lost, start another upload: one that makes no progress expires after a day."
-        ), "")
+    /// Ignoring them would lose the client's data or its checksum.
+    private static let missingExtensions: [AnyField] = [
+        Field(
+            "Upload-Concat",
+            .refused(
+                "Parley lacks the tus extension concatenation: turn off parallel uploads in the client."
+            ), ""),
+        Field(
+            "Upload-Defer-Length",
+            .refused("Parley lacks the tus extension creation-defer-length: send Upload-Length."),
+            ""),
+        noTrailer,
+    ]
+    private static let noTrailer = Field(
+        "Trailer",
+        FieldType<String>.string.map { names, _ throws(HTTPProblem) in
+            guard names.lowercased().contains("upload-checksum") else { return names }
+            throw .invalid(
+                "Trailer",
+                "Parley lacks the tus extension checksum-trailer: send Upload-Checksum as a header field."
+            )
+        } as FieldType<String>, ""
+    ).list()
     private static let noRoom = Field("Parley-Room", .refused("It belongs in Upload-Metadata."), "")
     private static let noUser = Field("Parley-User", .refused("It belongs in Upload-Metadata."), "")
     private static let offset = Field(

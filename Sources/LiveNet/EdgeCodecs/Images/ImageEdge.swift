@@ -20,7 +20,7 @@ public enum ImageEdge: ServiceEdge {
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         let id = message.key
         switch message.command(to: Images.self) {
-        case .make(let new)?:
+        case .make(let new)?, .begin(let new, _, _)?:
             var request = HTTPRequest(.post, "images")
             request.fields.append("Upload-Length", "\(new.length)")
             if !new.metadata.isEmpty { request.fields.append("Upload-Metadata", new.metadata) }
@@ -52,7 +52,7 @@ public enum ImageEdge: ServiceEdge {
     ) -> HTTPResponse {
         let id = answer.key
         switch answer.answer(of: Images.self) {
-        case .made?:
+        case .made?, .taken?:
             var response = HTTPResponse(
                 HTTPStatus(201),
                 fields: [
@@ -86,7 +86,7 @@ public enum ImageEdge: ServiceEdge {
             return HTTPProblem(.notFound, "No such image", "There is no image \(id).").response
         case .list(let images, let next)?: return page.response((images, nil, next))
         case .uploads(let uploads, let next)?: return page.response((nil, uploads, next))
-        case .exists?, .taken?, .added?, .superseded?, .otherEpoch?, .noted?, .appointed?, nil:
+        case .exists?, .added?, .superseded?, .otherEpoch?, .noted?, .appointed?, nil:
             return HTTPProblem(.outcomeUnknown).response
         }
     }

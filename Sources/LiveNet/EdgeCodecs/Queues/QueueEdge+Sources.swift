@@ -3,10 +3,10 @@ extension QueueEdge {
     static let sourceRoutes = [
         HTTPRoute(
             "queue.source", .put, "/queue/{name}/sources/{id}",
-            "Create or replace a source, which sends a job for each event of some rooms",
+            "Create or replace a source, which sends a job for each event of some rooms, or for each finished upload",
             body: .object(
                 [rooms, events] + QueueFields.options + [QueueFields.limit],
-                example: #"{"rooms": "ticket/", "events": ["message", "edited", "deleted"]}"#),
+                example: #"{"rooms": "", "events": ["message", "edited", "deleted"]}"#),
             responses: [
                 .ok("the source", source),
                 HTTPResponseSpec(429, "too many sources match one room, or exist"),
@@ -52,7 +52,10 @@ extension QueueEdge {
         default: SourceDefinition(rooms: "").events.map(\.name),
         "The events that get a job. A job has `kind`, `source`, `room_id`, `room_name`, `username`, `sequence_number` and `revision`, and `changed_by` if another user made the change. "
             + "A job for skipped events, a gap, also has `skipped` and `room_deleted`; its `sequence_number` is the first "
-            + "message to read again, and its `revision` the one before the gap.")
+            + "message to read again, and its `revision` the one before the gap. "
+            + "The jobs of finished uploads, `attachment` and `image`, also have `image_id`, `name`, `length` and `owner`. "
+            + "`image` is for those without a room, and needs empty `rooms` and the permission `read image*:`."
+    )
 
     private static let unknownSource = HTTPResponseSpec(404, "there is no such source")
     private static let sourceID = Schema.string("The ID of the source.")
@@ -88,5 +91,6 @@ extension QueueEdge {
 
     static let notModerator = HTTPProblem(.forbidden).explained(
         by: "This needs a token with `read moderate*:PREFIX`, where PREFIX is the rooms of the "
-            + "existing source; nothing was done.")
+            + "existing source, and with `read image*:` if that has the kind `image`; nothing was done."
+    )
 }

@@ -23,6 +23,7 @@ final class ImageDirectory {
     private var unsynced: [(id: String, descriptor: Int32)] = []
     private var hasNewNames = false
     private let writer = DirectWriter()
+    private let verifier = PieceVerifier()
 
     /// Many small images would otherwise leave no inode for the next log segment.
     private static let reservedInodes = 256
@@ -56,11 +57,14 @@ final class ImageDirectory {
         case .write(let id, let offset, let bytes):
             return write(bytes, to: id, at: Int(offset)) ? .done : .failed
         case .read(let id, let offset, let count):
-            let other = separateFiles[id] ?? names[id] ?? nil
-            let bytes =
-                read(file(of: id), offset, count)
-                ?? other.flatMap { read("\(path)/\($0)", offset, count) }
-            return bytes.map { .bytes($0, hash: sha256($0)) } ?? .failed
+            return read(image: id, offset, count).map { .bytes($0, hash: sha256($0)) } ?? .failed
+        case .readPart(let id, let part, let piece, let start):
+            return verifier.read(
+                Int(part.lowerBound - start)..<Int(part.upperBound - start), of: piece
+            ) {
+                read(image: id, start + UInt64($0.lowerBound), UInt64($0.count))
+            }
+        case .digest: preconditionFailure("a digest needs no file")
         case .hash(let id, let offset, let count):
             return read(file(of: id), offset, count).map { .bytes([], hash: sha256($0)) } ?? .failed
         case .probe(let id, let length):
@@ -91,6 +95,14 @@ final class ImageDirectory {
     private func status(of path: String) -> stat? {
         var status = stat()
         return stat(path, &status) == 0 ? status : nil
+    }
+
+    /// Uses the readable name if the internal one fails.
+    private func read(image id: String, _ offset: UInt64, _ count: UInt64) -> [UInt8]? {
+        read(file(of: id), offset, count)
+            ?? (separateFiles[id] ?? names[id] ?? nil).flatMap {
+                read("\(path)/\($0)", offset, count)
+            }
     }
 
     private func read(_ path: String, _ offset: UInt64, _ count: UInt64) -> [UInt8]? {

@@ -23,6 +23,7 @@ final class ImageStore: @unchecked Sendable {
     private let loop: Loop
     private var waker: Waker!
     private let directory: ImageDirectory
+    private let hasher: PieceHasher
     /// The results that follow a write which is not synced yet. Those of writes name their image.
     private var held: [(number: UInt64, result: ImageFileResult, written: String?)] = []
     /// The images are on the same file system as the data directory.
@@ -39,6 +40,7 @@ final class ImageStore: @unchecked Sendable {
         sharesDataDisk =
             stat(path, &own) == 0 && stat(dataPath, &data) == 0 && own.st_dev == data.st_dev
         self.loop = loop
+        hasher = PieceHasher(loop: loop) { onResult($0, .bytes([], hash: $1)) }
         waker = loop.addWaker { [unowned self] in
             let (done, failure) = monitor.locked {
                 if exchange(&resultBytes, with: 0) >= Self.maximumResultBytes { monitor.signal() }
@@ -52,12 +54,14 @@ final class ImageStore: @unchecked Sendable {
 
     /// Queues a step for the thread.
     func perform(_ number: UInt64, _ step: ImageFileStep) {
+        if case .digest(let bytes) = step { return hasher.hash(number, bytes) }
         monitor.locked { steps.append((number, step)) }
         monitor.signal()
     }
 
     /// Lets the thread finish its queue, then joins it.
     func stop() {
+        hasher.stop()
         monitor.locked { isStopping = true }
         monitor.signal()
         pthread_join(thread, nil)

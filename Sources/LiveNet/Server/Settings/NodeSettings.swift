@@ -21,6 +21,8 @@ public struct NodeSettings: Sendable {
     public var tcp: Endpoint?
     public var dataDirectory: String
     public var imageDirectory: String
+    /// How long browsers and proxies may keep a download without asking again.
+    public var imageCacheLifetime = Interval.zero
     /// What to do if the end of the log is damaged and may have been acknowledged.
     public var lostTail = LostTailPolicy.repairFromPeers
     /// The members' shared key.
@@ -87,6 +89,7 @@ public struct NodeSettings: Sendable {
         }
         dataDirectory = source.path("DATA_DIR") ?? "data/\(node)"
         imageDirectory = source.path("SHARED_DIR") ?? dataDirectory + "/images"
+        imageCacheLifetime = try source.seconds("IMAGE_CACHE_LIFETIME", in: 0...31_536_000) ?? .zero
         if members.count == 1 { lostTail = .refuse }
         if try source.flag("ACCEPT_LOSS") { lostTail = .accept }
         try readKeys(source)

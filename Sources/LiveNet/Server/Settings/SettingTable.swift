@@ -70,6 +70,9 @@ extension Setting {
         .init("port", "port", "HTTP: health, status, metrics (8000)"),
         .init("bind", "address[:port]", "where the HTTP and TCP edges listen (0.0.0.0:7000)"),
         .init("shared_dir", "directory", "where uploaded images go (DATA_DIR/images)"),
+        .init(
+            "image_cache_lifetime", "seconds",
+            "how long browsers and CDNs may keep a downloaded image, even if it is deleted (0)"),
         .init("image_quota", "50G", "the maximum total size of images (unlimited)"),
         .init("raft_heartbeat_ms", "100", "the leader's heartbeat interval (100)"),
         .init("raft_election_ms", "400-800", "the election timeout (400-800)"),

@@ -64,6 +64,15 @@ public struct StoredPiece: Wire {
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self = try reader.read(Self.init)
     }
+
+    /// Writes the peer message with this piece, except for `bytes`, which must follow it.
+    package func writeHeadOfMessage(to writer: inout ByteWriter) {
+        var empty = self
+        empty.bytes = []
+        PeerMessage.images(.store(empty)).write(to: &writer)
+        writer.bytes.removeLast()
+        writer.write(count: bytes.count)
+    }
 }
 
 /// A client's request to upload or download the content of an image. Everything else is an
@@ -72,7 +81,9 @@ public enum ImageRequest: Wire {
     /// Starts a series of pieces at this offset. With `hasChecksum`, none of them is added to the
     /// image before `finish`.
     case append(id: String, at: UInt64, hasChecksum: Bool)
-    /// The next piece, with its SHA-256.
+    /// Like `append` at offset 0, under the lease that the same request has just got from `begin`.
+    case appendFirst(id: String, UploadLease, hasChecksum: Bool)
+    /// The next piece, with its SHA-256. Without that, the node computes it while it sends the piece on.
     case piece([UInt8], hash: [UInt8])
     /// Ends this series of pieces. The image need not be complete.
     case finish
@@ -89,6 +100,8 @@ public enum ImageRequest: Wire {
         case .finish: writer.write(byte: 2)
         case .read(let id, let offset, let count): writer.write(kind: 3, id, offset, count)
         case .discard: writer.write(byte: 4)
+        case .appendFirst(let id, let lease, let hasChecksum):
+            writer.write(kind: 5, id, lease, hasChecksum)
         }
     }
 
@@ -97,7 +110,7 @@ public enum ImageRequest: Wire {
     package var isExpected: Bool {
         switch self {
         case .append: false
-        case .piece, .finish, .discard, .read: true
+        case .appendFirst, .piece, .finish, .discard, .read: true
         }
     }
 
@@ -108,6 +121,7 @@ public enum ImageRequest: Wire {
         case 2: self = .finish
         case 3: self = try reader.read(Self.read)
         case 4: self = .discard
+        case 5: self = try reader.read(Self.appendFirst)
         default: throw .malformed
         }
     }
@@ -155,6 +169,11 @@ public enum ImageFileStep: Writable {
     case hash(id: String, offset: UInt64, count: UInt64)
     /// Check that the file has at least this length, without reading it. The result is `probed`.
     case probe(id: String, length: UInt64)
+    /// Read a part of the piece that begins at `start`. The result has the piece's hash only if that
+    /// part is intact; the rest may not have been read.
+    indirect case readPart(id: String, Range<UInt64>, of: ImagePiece, start: UInt64)
+    /// Compute the hash of these bytes. This does not wait for the operations on files.
+    case digest([UInt8])
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -165,6 +184,10 @@ public enum ImageFileStep: Writable {
         case .list: writer.write(byte: 4)
         case .hash(let id, let offset, let count): writer.write(kind: 5, id, offset, count)
         case .probe(let id, let length): writer.write(kind: 6, id, length)
+        case .readPart(let id, let part, let piece, let start):
+            writer.write(kind: 7, id, part.lowerBound, part.upperBound)
+            writer.write(fields: piece, start)
+        case .digest(let bytes): writer.write(kind: 8, bytes)
         }
     }
 }

@@ -182,9 +182,11 @@ package struct ImagePermissions {
     package func obstacle(to request: ClientRequest) -> FailureCause? {
         let (id, new): (String, NewImage?)
         switch request {
-        case .service(let message, _) where message.service == Images.number:
+        case .service(let sent, _):
+            guard let message = sent.imageRequest else { return nil }
             (id, new) = (message.key, message.command(to: Images.self)?.newImage)
-        case .images(.append(let image, _, _)): (id, new) = (image, nil)
+        case .images(.append(let image, _, _)), .images(.appendFirst(let image, _, _)):
+            (id, new) = (image, nil)
         default: return nil
         }
         guard let room = new?.room ?? images[id]?.room else { return nil }
@@ -202,6 +204,16 @@ package struct ImagePermissions {
         case .muted?: return FailureCause(like: .muted)
         default: return nil
         }
+    }
+}
+
+extension ServiceMessage {
+    /// This message if it is about images, or the only command of a batch that is. A command with an
+    /// idempotency key travels that way.
+    package var imageRequest: ServiceMessage? {
+        if service == Images.number { return self }
+        // The count and the first command's service. Other batches are not worth decoding.
+        return service == 0 && body.starts(with: [1, Images.number]) ? batch?.commands.first : nil
     }
 }
 

@@ -192,7 +192,8 @@ struct MembershipView {
             return state.services.obstacle(toLeaving: leaver, others: remaining)
         }
         // Without retirement: it may only be restarting, which must not cost the last copy of an image.
-        guard !state.effectiveVersion.supports(.retirement), let contact = raft.progress[leaver]?.lastContact, now - contact < Self.leaverTimeout,
+        guard !state.effectiveVersion.supports(.retirement),
+            let contact = raft.progress[leaver]?.lastContact, now - contact < Self.leaverTimeout,
             state.images.hasLastCopy(leaver, others: remaining)
         else { return nil }
         return .images(leaver: leaver, count: 0)

@@ -148,15 +148,21 @@ public struct ServiceTable: Sendable {
         _ command: EncodedCommand, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ServiceReply {
         // An earlier command of the entry may have changed this.
-        if command.service == Chat.number { entry.reportsAllRoomChanges = followsRooms }
+        entry.reportsAllRoomChanges = followsRooms
         guard command.isCommand else { throw .malformed }
         if command.service == Chat.number { return try chat.apply(encoded: command, &entry) }
-        if command.service == Images.number, let reply = refusal(ofAttachment: command, &entry) {
-            return reply
-        }
         guard let index = index(of: command.service) else { throw .malformed }
         defer { summarize(index) }
-        return try others[index].apply(encoded: command, &entry)
+        guard command.service == Images.number else {
+            return try others[index].apply(encoded: command, &entry)
+        }
+        if let reply = refusal(ofAttachment: command, &entry) { return reply }
+        let known = entry.roomChanges.count
+        let reply = try others[index].apply(encoded: command, &entry)
+        if entry.roomChanges.count > known {
+            chat.rooms.describeRoom(of: &entry.roomChanges[known])
+        }
+        return reply
     }
 
     /// Changes one service other than chat, in place; nil if it is not in the table.

@@ -89,9 +89,10 @@ struct JobAgent: ServiceAgent {
     {
         guard node.configuration.access == .closed else { return nil }
         guard let access = node.clients.access(of: connection) else { return [] }
-        return (access.read + access.write).filter {
+        let prefixes = (access.read + access.write).filter {
             $0.covers(Permission(toFollowRooms: $0.name))
         }.map(\.name)
+        return prefixes + (access.allows(.followImages) ? [JobSource.allImages] : [])
     }
 }
 
@@ -107,14 +108,17 @@ extension Permission {
         self.init(ChatRequest.moderationScope, prefix, isWrite: false)
         isPrefix = true
     }
+
+    fileprivate static let followImages = Permission(Images.scope, nil, isWrite: false)
 }
 
 extension ServiceMessage {
-    /// What defining a source needs besides the permission for its queue; nil for other messages.
-    var sourcePermission: Permission? {
+    /// What defining a source needs besides the permission for its queue; empty for other messages.
+    var sourcePermissions: [Permission] {
         guard body.first == QueueCommand.putSourceKind,
             case .putSource(_, let definition, _, _)? = command(to: Queues.self)
-        else { return nil }
-        return Permission(toFollowRooms: definition.rooms)
+        else { return [] }
+        return (definition.followsRooms ? [Permission(toFollowRooms: definition.rooms)] : [])
+            + (definition.followsImages ? [.followImages] : [])
     }
 }

@@ -16,7 +16,9 @@ extension NodeStorage {
             return true
         }
         let bytes = disk.transfer.bytes + chunk.bytes.count
-        guard bytes <= usage.available + usage.unfinished - usage.logBallast / 4 else { return false }
+        guard bytes <= usage.available + usage.unfinished - usage.logBallast / 4 else {
+            return false
+        }
         if chunk.number == disk.transfer.chunks {
             (disk.transfer.chunks, disk.transfer.bytes) = (chunk.number + 1, bytes)
         }

@@ -10,7 +10,9 @@ extension Plan {
         var plan = Plan()
         for fault in Fault.allCases where options[fault] > .zero {
             // With one host, that is an ordinary crash.
-            if fault == .crashOfAll, options.nodes == 1, options.ablation.excludes(.crash) { continue }
+            if fault == .crashOfAll, options.nodes == 1, options.ablation.excludes(.crash) {
+                continue
+            }
             var prng = Stream.fault(fault).prng(seed)
             plan.faults += faults(fault, options, &prng)
         }

@@ -146,7 +146,8 @@ extension ConversationFuzzer {
         let isCreated = upload.creates && reply != .bytes([])
         try step(
             .answer(.images(reply)),
-            then: isCreated ? stored(0, isComplete: false, upload) : response)
+            then: isCreated
+                ? stored(reply == .wrongOffset(7) ? 7 : 0, isComplete: false, upload) : response)
         try checkUploadIsOver()
     }
 

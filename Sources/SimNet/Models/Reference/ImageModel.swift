@@ -35,17 +35,17 @@ struct ImageModel: Sendable {
             let appointed = Coordinator(node: node, epoch: entry.fence)
             coordinator = appointed
             return .done(.appointed(appointed))
-        case (.make, _?), (.makeWithin, _?), (.makeFor, _?): return .refused(.exists)
-        case (.makeWithin(let new, let quota), nil) where !fits(new.length, in: quota, for: caller):
-            return .refused(.overQuota)
-        case (.makeFor(let new, let quota?, let owner), nil)
-        where !fits(new.length, in: quota, for: owner):
-            return .refused(.overQuota)
-        case (.make(let new), nil), (.makeWithin(let new, _), nil), (.makeFor(let new, _, _), nil):
+        case (.make, _?), (.makeWithin, _?), (.makeFor, _?), (.begin, _?): return .refused(.exists)
+        case (.make(let new), nil), (.makeWithin(let new, _), nil), (.makeFor(let new, _, _), nil),
+            (.begin(let new, _, _), nil):
+            let owner = command.owner ?? caller
+            if let quota = command.quota, !fits(new.length, in: quota, for: owner) {
+                return .refused(.overQuota)
+            }
             images[id] = Image(
-                properties: new, owner: command.owner ?? caller, room: new.room,
-                progressAt: entry.stamp)
-            return .done(.made)
+                properties: new, owner: owner, room: new.room, progressAt: entry.stamp)
+            guard case .begin = command, new.length > 0 else { return .done(.made) }
+            return apply(.take, to: id, entry)
         case (_, nil): return .refused(.absent)
         case (_, let image?) where image.hiddenAt != nil: return .refused(.absent)
         case (.remove, _?):

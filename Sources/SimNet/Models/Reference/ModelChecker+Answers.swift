@@ -93,7 +93,8 @@ extension ModelChecker {
         case (.invalidContent, _): return false
         // The `images` checker judges the quota.
         case (.stateFull, .service(let message, _))
-        where limits.imageQuota > 0 && message.command(to: Images.self)?.newImage != nil:
+        where limits.imageQuota > 0
+            && (message.batch?.commands.first ?? message).command(to: Images.self)?.newImage != nil:
             return true
         // A retry that gets its stored answer needs no space.
         case (.stateFull, _) where hasStoredAnswer(pending.request, connection, step, node):

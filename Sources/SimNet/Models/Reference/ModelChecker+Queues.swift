@@ -93,6 +93,8 @@ extension ServiceMessage {
     /// `RequestedCommands` judge those changes.
     var withoutAdaptations: ServiceMessage {
         if let command = roomCommand { return .room(key, RoomCommand(command.action, by: nil)) }
+        // A closed node adds its quota to a new image.
+        if let new = command(to: Images.self)?.newImage { return .image(key, .make(new)) }
         // A node may submit it again, for the rest of its wait.
         if var options = finalReceive {
             (options.wait, options.readBlocks) = (.zero, nil)

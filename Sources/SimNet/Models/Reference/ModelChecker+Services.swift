@@ -265,10 +265,6 @@ extension ServiceMessage {
     /// its caller.
     fileprivate func isLogged(_ request: ServiceMessage) -> Bool {
         guard self != request else { return true }
-        // A closed node adds its quota to a new image.
-        if let new = command(to: Images.self)?.newImage {
-            return key == request.key && new == request.command(to: Images.self)?.newImage
-        }
         guard service == request.service else { return false }
         if let logged = bulk, let sent = request.bulk {
             return logged.items.elementsEqual(sent.items) { logged, sent in

@@ -21,7 +21,12 @@ extension QueueModel {
         }
 
         func mayBeChanged(by moderated: [String]?) -> Bool {
-            moderated?.contains { progress.definition.rooms.utf8.starts(with: $0.utf8) } ?? true
+            progress.definition.events.allSatisfy { kind in
+                let name = kind == .image ? JobSource.allImages : progress.definition.rooms
+                return moderated?.contains {
+                    kind == .image ? $0 == name : name.utf8.starts(with: $0.utf8)
+                } ?? true
+            }
         }
 
         /// A gap job must say whether its room still exists, so events that are not selected count
@@ -162,25 +167,32 @@ extension QueueStep {
         _ event: RoomChange, gap: (skipped: Int, isDeleted: Bool)? = nil,
         from source: inout QueueModel.Source
     ) {
+        let room = event.kind == .image ? nil : event.room.description
         let body = JSONWriter.object {
             $0.field("kind", gap == nil ? event.kind.name : "gap")
             $0.field("source", source.progress.id)
-            $0.field("room_id", event.room.description)
+            $0.field("room_id", room)
             $0.field("sequence_number", event.sequence)
             $0.field("revision", event.revision)
             if let gap {
                 $0.field("skipped", gap.skipped)
                 $0.field("room_deleted", gap.isDeleted)
             }
-            $0.field("room_name", event.roomName)
-            $0.field("username", gap == nil ? event.user : nil)
+            $0.field("room_name", room == nil ? nil : event.roomName)
+            $0.field("username", gap == nil && event.upload == nil ? event.user : nil)
             if gap == nil, let initiator = event.changedBy { $0.field("changed_by", initiator) }
+            if gap == nil, let upload = event.upload {
+                $0.field("image_id", upload.id)
+                $0.field("length", upload.length)
+                $0.field("name", upload.name)
+                $0.field("owner", upload.owner)
+            }
         }
         let definition = source.progress.definition
         var job = NewMessage(body)
         (job.priority, job.attempts) = (definition.priority, definition.attempts)
         job.options = definition.options
-        job.options.group = event.room.description
+        job.options.group = room ?? ""
         _ = send(job, origin: nil)
         deliver()
         source.progress.jobs += 1

@@ -180,7 +180,10 @@ struct ServiceModel: Sendable {
                 }
                 if rooms[number].isClosed { return .refused(ImageAnswer.roomClosed.encoded()) }
             }
-            return images.apply(change, to: TextKey(command.key), entry).encoded
+            let id = TextKey(command.key)
+            let wasComplete = images.images[id]?.isComplete == true
+            defer { if !wasComplete { reportIfComplete(id) } }
+            return images.apply(change, to: id, entry).encoded
         }
         if let change = command.roomCommand {
             let answer = rooms.execute(
@@ -195,6 +198,18 @@ struct ServiceModel: Sendable {
             return apply(change, to: TextKey(command.key)).encoded
         }
         return .waiting
+    }
+
+    private mutating func reportIfComplete(_ id: TextKey) {
+        guard rooms.isFollowed, let image = images.images[id], image.isComplete else { return }
+        let upload = FinishedUpload(
+            id: id.text, name: image.properties.name, length: image.properties.length,
+            owner: image.owner)
+        guard let number = image.room.flatMap(rooms.find) else {
+            return rooms.reported.append(RoomChange(upload, in: nil))
+        }
+        rooms.report(.attachment, in: number, user: "")
+        rooms.reported[rooms.reported.count - 1].upload = upload
     }
 
     /// Each write gets a version that is higher than all earlier ones in the whole cache.
@@ -313,6 +328,12 @@ struct ServiceModel: Sendable {
 
     /// A retry at another node is the same request, even if that node adapts it differently.
     private static func identity(of command: ServiceMessage) -> ServiceMessage {
+        if case .begin(let new, _, _)? = command.command(to: Images.self) {
+            let plain = NewImage(
+                length: new.length, name: new.name, metadata: new.metadata,
+                at: WallTime(milliseconds: 0))
+            return .image("", .begin(plain))
+        }
         if let change = command.roomCommand {
             var plain = RoomCommand(change.action, by: change.requester.user)
             plain.roles = change.roles

@@ -21,26 +21,26 @@ package struct ImageChecker: ServiceChecker {
         var touched: [String] = []
         while index < applied, let entry = node.pointee.raft.log.entry(at: index.next) {
             index = entry.index
-            guard case .command = entry.kind, let command = try? Command(decoding: entry.payload),
-                case .service(let message) = command.operation,
-                let change = message.command(to: Images.self)
-            else { continue }
-            switch change {
-            case .appoint:
-                let new = node.pointee.state.epoch << 40 + entry.index.rawValue
-                // An appointment that was refused because its session had expired is not in the
-                // state.
-                let isNew = appointments.insert([command.session.rawValue, command.sequence])
-                    .inserted
-                if isNew, new <= node.pointee.state.images.coordinator?.epoch ?? 0 {
-                    epochs.append(new)
+            guard case .command = entry.kind else { continue }
+            for command in Command.all(in: entry.payload) {
+                guard case .service(let message) = command.operation else { continue }
+                switch message.command(to: Images.self) {
+                case .appoint?:
+                    let new = node.pointee.state.epoch << 40 + entry.index.rawValue
+                    // An appointment that was refused because its session had expired is not in the
+                    // state.
+                    let isNew = appointments.insert([command.session.rawValue, command.sequence])
+                        .inserted
+                    if isNew, new <= node.pointee.state.images.coordinator?.epoch ?? 0 {
+                        epochs.append(new)
+                    }
+                case .add(let new)?:
+                    touched.append(message.key)
+                    guard epochs.contains(new.epoch) else { continue }
+                    let end = new.pieces.reduce(new.start) { $0 + $1.length }
+                    added[message.key] = max(added[message.key] ?? 0, end)
+                default: break
                 }
-            case .add(let new):
-                touched.append(message.key)
-                guard epochs.contains(new.epoch) else { continue }
-                let end = new.pieces.reduce(new.start) { $0 + $1.length }
-                added[message.key] = max(added[message.key] ?? 0, end)
-            case .make, .makeWithin, .makeFor, .take, .hold, .lose, .remove: break
             }
         }
         epochs.removeFirst(epochs.count - 1)

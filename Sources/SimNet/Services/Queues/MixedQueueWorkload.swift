@@ -42,6 +42,7 @@ struct MixedQueueWorkload: ServiceWorkload {
         default:
             var source = SourceDefinition(rooms: prng.pick(["", "room 0", "room g", "b", "a"]))
             if prng.chance(1, in: 2) { source.events = RoomChange.Kind.allCases }
+            if !source.rooms.isEmpty { source.events.removeAll { $0 == .image } }
             let kept = prng.pick(source.events)
             source.events = source.events.filter { $0 == kept || prng.chance(1, in: 2) }
             (source.priority, source.attempts) = (prng.pick([0, 5]), prng.int(in: 1..<4))

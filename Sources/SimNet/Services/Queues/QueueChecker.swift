@@ -111,7 +111,8 @@ struct QueueChecker: QueueHistoryChecker {
         exercised += 1
         let (number, queue) = (delivery.receipt.message, request.queue)
         guard let body = delivery.body,
-            queue == SourceWorkload.queue || bodies.contains(Self.digest(body))
+            [SourceWorkload.queue, UploadJobWorkload.queue].contains(queue)
+                || bodies.contains(Self.digest(body))
                 || lostJobs.contains(number) && body == Queues.lostBody
         else {
             throw Violation(Self.name, "message \(number) of \(queue) has a body that nobody sent")

@@ -63,36 +63,24 @@ struct SourceChecker: QueueHistoryChecker {
 
     private mutating func add(_ id: UInt64, _ body: [UInt8]?, group: String?) throws(Violation) {
         if lostJobs.contains(id), body == Queues.lostBody { return hasUnreadableJob = true }
-        let text = String(decoding: body ?? [], as: UTF8.self)
-        // Names come last, so they cannot be taken for one of these fields.
-        let members = text.split(separator: ",").map { $0.split { "{}\":".contains($0) } }
-        func field(_ name: Substring) -> String {
-            String(members.first { $0.first == name }?.last ?? "")
-        }
-        guard let room = UniqueID(field("room_id")), group == room.description,
-            let sequence = UInt64(field("sequence_number")),
-            let revision = UInt64(field("revision"))
-        else { throw Violation(Self.name, "job \(id) is \(text), in group \(group ?? "")") }
-        guard field("source") == SourceWorkload.source else { return }
+        let job = SourceJob(body)
+        guard let room = UniqueID(job["room_id"]), group == room.description,
+            let sequence = UInt64(job["sequence_number"]),
+            let revision = UInt64(job["revision"])
+        else { throw Violation(Self.name, "job \(id) is \(job), in group \(group ?? "")") }
+        guard job["source"] == SourceWorkload.source else { return }
         jobs[id] = Job(
-            kind: field("kind"), room: room, sequence: sequence, revision: revision,
-            skipped: UInt64(field("skipped")) ?? 0,
-            endsRoom: field("kind") == "room_deleted" || field("room_deleted") == "true")
+            kind: job["kind"], room: room, sequence: sequence, revision: revision,
+            skipped: UInt64(job["skipped"]) ?? 0,
+            endsRoom: job["kind"] == "room_deleted" || job["room_deleted"] == "true")
     }
 
     // MARK: The end of a run
 
     mutating func finished(_ state: ReplicatedState) throws(Violation) {
         guard let source = Self.source(in: state), var rooms = start else { return }
-        for kind in JobState.allCases {
-            var after: UInt64? = 0
-            while let last = after,
-                case .jobs(let page, let next, _)? = Self.answer(
-                    .jobs(kind, after: last, limit: 100), state)
-            {
-                for job in page { try add(job.id, job.body, group: job.group) }
-                after = next
-            }
+        for job in state.jobs(in: SourceWorkload.queue) {
+            try add(job.id, job.body, group: job.group)
         }
         // Nothing tells which event a lost job was about. `ModelChecker` knows.
         guard !hasUnreadableJob else { return }
@@ -174,14 +162,7 @@ struct SourceChecker: QueueHistoryChecker {
         }
     }
 
-    private static func answer(_ query: QueueQuery, _ state: ReplicatedState) -> QueueAnswer? {
-        state.services.state(of: Queues.self)?.answer(query, of: SourceWorkload.queue, at: .zero)
-    }
-
     private static func source(in state: ReplicatedState) -> JobSource? {
-        guard case .source(let source)? = answer(.source(SourceWorkload.source), state) else {
-            return nil
-        }
-        return source
+        state.source(SourceWorkload.source, of: SourceWorkload.queue)
     }
 }

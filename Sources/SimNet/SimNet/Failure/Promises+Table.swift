@@ -65,6 +65,7 @@ extension Promises {
         throttle: A paused queue delivers nothing, and a queue with a rate limit no more than that in any period.
         told: Everything that clients are told is true: all answers, lists and room events agree with the reference model, as of the entry that the node had applied.
         unready: A node that is unable to serve for some time refuses requests that it could only answer much later, and keeps no client waiting for a lock or a message.
+        upload-jobs: Each finished upload gets exactly one job from a source that follows uploads, or else is covered by a gap.
         waiting: No client waits for an available lock or message, locks are granted in request order, and no work is kept for disconnected clients.
         """#
 }

@@ -21,7 +21,9 @@ struct HTTPClientEnd: Sendable {
         _ request: ClientRequest, _ codecs: HTTPCodecs
     ) -> (bytes: [UInt8], replies: [ServerMessage])? {
         if case .images(let step) = request { return send(step, request) }
-        guard var encoded = codecs.request(request) else { return nil }
+        guard var encoded = Self.post(request, codecs) ?? codecs.request(request) else {
+            return nil
+        }
         encoded.fields.append(access)
         begin(request, isForHead: encoded.method == .head)
         return (encoded.encoded, [])
@@ -31,10 +33,7 @@ struct HTTPClientEnd: Sendable {
     /// request.
     mutating func pipelineProxied(_ codecs: HTTPCodecs) -> [UInt8] {
         let request = ClientRequest.service(.locks(.state, "another's"), request: nil)
-        // Images are queried with HEAD. The parser has one mode for all pending responses, so
-        // nothing is pipelined after such a request.
-        guard case (let last, false)? = pending.last, case .service(let message, _) = last,
-            message.service != Images.number, let encoded = codecs.request(request)
+        guard case (.service, false)? = pending.last, let encoded = codecs.request(request)
         else { return [] }
         pending.append((request, true))
         return encoded.encoded
@@ -48,6 +47,17 @@ struct HTTPClientEnd: Sendable {
     }
 
     // MARK: Images
+
+    /// A `begin` with an idempotency key becomes a `POST` with the image's first bytes.
+    private static func post(_ request: ClientRequest, _ codecs: HTTPCodecs) -> HTTPRequest? {
+        guard let (command, new, key) = request.postedImage,
+            var post = codecs.request(.service(command, request: nil))
+        else { return nil }
+        post.fields.append("Idempotency-Key", key)
+        post.fields.append("Content-Type", "application/offset+octet-stream")
+        post.body = imageContent(of: command.key, count: min(new.length, 300))
+        return post
+    }
 
     /// The pieces of an upload are chunks of one request, so the client may send the next one
     /// without waiting.
@@ -79,7 +89,7 @@ struct HTTPClientEnd: Sendable {
             var fields: HTTPFields = ["Range": "bytes=\(offset)-\(offset + count - 1)"]
             fields.append(access)
             return (HTTPRequest(method: .get, target: "/images/\(id)", fields: fields).encoded, [])
-        case .discard: return nil
+        case .appendFirst, .discard: return nil
         }
     }
 
@@ -122,6 +132,13 @@ struct HTTPClientEnd: Sendable {
     private func answer(
         _ response: HTTPResponse, to request: ClientRequest, _ codecs: HTTPCodecs
     ) throws(UnexpectedResponse) -> ServerMessage {
+        if request.postedImage != nil, response.status.code == 201 {
+            guard let id = response.fields["location"]?.split(separator: "/").last,
+                let offset = response.fields["upload-offset"].flatMap({ UInt64($0) })
+            else { throw UnexpectedResponse(text: "a new upload has no location or no offset") }
+            return .answered(
+                ServiceMessage(Images.self, String(id), answer: .added(offset), toQuery: false))
+        }
         if let answer = response.fields[HostCodec.answerField] {
             guard let bytes = Base64.decode(answer.utf8),
                 let message = try? ServiceMessage(decoding: bytes)
@@ -163,6 +180,16 @@ struct HTTPClientEnd: Sendable {
             }
             return .failed(error)
         }
+    }
+}
+
+extension ClientRequest {
+    fileprivate var postedImage: (command: ServiceMessage, new: NewImage, key: String)? {
+        guard case .service(let message, _) = self, let batch = message.batch, let key = batch.key,
+            let command = batch.commands.first,
+            case .begin(let new, _, _)? = command.command(to: Images.self)
+        else { return nil }
+        return (command, new, key)
     }
 }
 

@@ -27,7 +27,9 @@ extension World {
         }
         var bytes = encoded
         let isImage = if case .images = request { true } else { false }
-        if !isImage, clientLinks[client].prng.chance(1, in: 4) {
+        // Images are queried with HEAD, and the parser has one mode for all pending responses.
+        let isUploader = if case .images = clients[client] { true } else { false }
+        if !isUploader, clientLinks[client].prng.chance(1, in: 4) {
             bytes += clientLinks[client].http?.pipelineProxied(codecs) ?? []
         }
         for segment in World.split(bytes, &clientLinks[client].prng, &environment.statistics) {
@@ -184,7 +186,9 @@ extension World {
         case .forward(let request):
             if let sent = request.nodeRequest { perform(.sendRequest(sent), connection, host) }
         case .piece(let bytes):
-            let piece = ImageRequest.piece(bytes, hash: imageHash(of: bytes))
+            // A live node hashes only short pieces at once.
+            let piece = ImageRequest.piece(
+                bytes, hash: bytes.count < 32 ? imageHash(of: bytes) : [])
             post(.toNode(.request(connection, .images(piece))), host)
         // One upload in four with a checksum has the wrong one.
         case .verify:

@@ -216,6 +216,7 @@ public struct OptionField: Sendable {
         OptionField("bursts", \.load.hasBursts),
         OptionField("chat-bursts", \.load.hasChatBursts),
         OptionField("sources", \.load.usesSources),
+        OptionField("upload-jobs", \.load.followsUploads),
         OptionField("archive", \.load.archiveBytes),
         OptionField("stream", \.load.streamBytes),
         OptionField("backlog-jobs", \.load.backlogBytes),

@@ -112,6 +112,14 @@ extension Subject {
                 20% focus +guests
                 """),
         Subject(
+            "upload-jobs", "Finished uploads become jobs, or gaps while their queue is full.",
+            weight: 3, mixes: generalMixes,
+            reaches: "upload-jobs",
+            draws: """
+                focus image; upload-jobs yes
+                50% focus +guests
+                """),
+        Subject(
             "operators", "Operators list, add and remove members, and make mistakes.",
             weight: 1, mixes: generalMixes,
             reaches: "members leaderReplaced",

@@ -116,6 +116,9 @@ package enum Trace {
         case .list: "list"
         case .hash(let id, let offset, let count): "hash \(count) bytes of \(id) at \(offset)"
         case .probe(let id, _): "probe \(id)"
+        case .readPart(let id, let part, _, _):
+            "read \(part.count) bytes of \(id) at \(part.lowerBound)"
+        case .digest(let bytes): "hash \(bytes.count) received bytes"
         }
     }
 

@@ -54,7 +54,8 @@ extension DoctorCommand.Report {
         for duplicate in JSONObject(answer.response.body).objects("duplicates") {
             bad("\(node) says that \(duplicate.cell("node")) runs twice", remedy)
         }
-        let blocks = try? BlockReport(server.requestWithToken("GET", "/blocks", within: .seconds(5)))
+        let blocks = try? BlockReport(
+            server.requestWithToken("GET", "/blocks", within: .seconds(5)))
         if let blocks, blocks.unrecoverable + blocks.images.unavailable > 0 {
             bad("\(node) has damaged data of which it finds no good copy", remedy)
         }

@@ -5,7 +5,8 @@ enum SourceCommand {
                parley source list QUEUE
                parley source get|delete QUEUE ID
 
-        set      create or replace a source, which sends a job to the queue for each event of some rooms
+        set      create or replace a source, which sends a job to the queue for each event of some rooms,
+                 or for each finished upload
         list     list the sources of a queue. SKIPPED counts the events that got no job, and GAPS the
                  rooms that are still owed a gap job for them
         get      show one source
@@ -13,7 +14,7 @@ enum SourceCommand {
 
           --rooms PREFIX      the rooms whose names begin with this; '' for all
           --events LIST       some of message,edited,deleted,users,room_created,room_deleted (the default)
-                              and room_updated,room_closed,room_reopened
+                              and room_updated,room_closed,room_reopened,attachment,image
           --limit N           skip events while the queue has this many jobs (default 1000000)
         \(JobOptions.usageWithoutGroup)
 

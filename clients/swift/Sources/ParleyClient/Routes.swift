@@ -195,7 +195,7 @@ struct Route: Sendable {
         "image.begin": Route(
             method: "POST", path: "/images",
             query: [],
-            headers: ["Upload-Length", "Upload-Metadata", "Upload-Checksum"], takesKey: false, isShareable: false),
+            headers: ["Upload-Length", "Upload-Metadata", "Upload-Checksum", "Idempotency-Key"], takesKey: true, isShareable: false),
         "image.list": Route(
             method: "GET", path: "/images",
             query: ["after", "unfinished", "owner", "room", "consistency"],

@@ -49,6 +49,7 @@ extension StepState {
                     .ask("make within") {
                         .image("new\($0)", .makeWithin(image(length: 1), quota: 1 << 40))
                     },
+                    .ask("begin") { .image("new\($0)", .begin(image(length: 1))) },
                     .ask("remove") { .image("i\($0)", .remove) },
                     .ask("list") { _ in .images(.list, "") },
                     .ask("uploads") { _ in .images(.uploads, "") },
