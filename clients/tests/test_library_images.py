@@ -7,7 +7,7 @@ import json
 import os
 import re
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +29,13 @@ REFUSALS = {
     "update": problem(503, "Unavailable"),
     "full table": problem(429, "Too many keys"),
 }
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    """Not shared: a source for all rooms is refused if other tests have left 16 for any room."""
+    with Cluster(tmp_path_factory.mktemp("images")) as nodes:
+        yield nodes
 
 
 def write(path: Path, size: int) -> Path:
