@@ -94,9 +94,15 @@ export async function aLiveInboxIsRightAfterItsNodeDiesAndEndsWithItsToken() {
 export async function gapsAreReported() {
   const parley = connect();
   const ann = parley.room(name, { user: "ann" });
-  // Long messages, because a room trims its history in blocks.
-  for (let n = 0; n < 30; n++) await ann.send("🍵".repeat(5000));
-  const [first, second] = await receive(parley.room(name, { user: "ben", since: 1 }), 2);
+  let readers = 0;
+  const read = () => receive(parley.room(name, { user: `ben${readers++}`, since: 1 }), 2);
+  // A new cluster has the default limits until its leader has proposed those of its settings.
+  await until(async () => {
+    // Long messages, because a room trims its history in blocks.
+    for (let n = 0; n < 30; n++) await ann.send("🍵".repeat(5000));
+    return (await read())[0].sequence > 2;
+  });
+  const [first, second] = await read();
   assert.deepEqual([first.sequence > 2, first.gap, second.gap], [true, true, false]);
 }
 
