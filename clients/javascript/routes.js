@@ -100,6 +100,11 @@ export const routes = {
     query: [],
     headers: ["Idempotency-Key"], takesKey: true, isShareable: true,
   },
+  "queue.ackMany": {
+    method: "POST", path: "/queue/{name}/acks",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true, isShareable: true,
+  },
   "queue.nack": {
     method: "POST", path: "/queue/{name}/nack",
     query: ["delay", "refund"],

@@ -11,9 +11,18 @@ extension HTTPProblem {
         $0.optional(
             "limit", "The name of the limit that refused the request, such as `caller_rate`."
         ) { $0.limit?.rawValue }
+        $0.optional(
+            "no_room", "With `limit`: true if freeing memory or disk space in the cluster lifts it."
+        ) { $0.limit?.isLackOfRoom }
         $0.optional("cause", "Why the user is refused: `banned`, `muted` or `revoked`.") {
             $0.cause?.rawValue
         }
+        $0.include(optional: timesShape) { $0.tokenTimes }
+    }
+    static let timesShape = Shape<TokenTimes> {
+        $0.member("node_time", "If a token is refused for its times: the node's clock.") { $0.now }
+        $0.optional("token_expired_at", "The token's `exp`, if it has passed.") { $0.expiredAt }
+        $0.optional("token_valid_from", "The token's `nbf`, if it is ahead.") { $0.validFrom }
     }
     static let existingRoom = Shape<UniqueID?> {
         $0.optional("room_id", "The room that already has the name, if you may see it.") { $0 }

@@ -41,9 +41,13 @@ extension ClientLoop {
         do throws(TokenError) {
             access = try keys.access(in: token, at: loop.wallTime)
         } catch {
-            guard case .keysUnavailable = error else { throw .unauthenticated("\(error)") }
-            // The token may be valid, and another node may have its key.
-            throw HTTPProblem(.unavailable).explained(by: "\(error)")
+            if case .keysUnavailable = error {
+                // The token may be valid, and another node may have its key.
+                throw HTTPProblem(.unavailable).explained(by: "\(error)")
+            }
+            var problem = HTTPProblem.unauthenticated("\(error)")
+            problem.tokenTimes = error.times
+            throw problem
         }
         guard !view.revocations.isRevoked(access) else {
             throw HTTPProblem(.unauthenticated).explained(by: FailureCause(revoked: access))

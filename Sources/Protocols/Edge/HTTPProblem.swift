@@ -12,6 +12,7 @@ public struct HTTPProblem: Error, Equatable, Sendable {
     /// The limit that the request has reached, if any.
     public var limit: Limit?
     public var cause: RefusalCause?
+    package var tokenTimes: TokenTimes?
 
     public init(_ status: HTTPStatus, _ title: String, _ detail: String) {
         self.status = status
@@ -75,5 +76,18 @@ extension HTTPProblem {
         var problem = HTTPProblem(.forbidden)
         problem.detail = "This needs a token with \(message.rights); nothing was done."
         return problem
+    }
+}
+
+/// The times for which a token was refused. A client can tell from them whose clock is wrong.
+package struct TokenTimes: Equatable, Sendable {
+    package let now: WallTime
+    package let expiredAt: WallTime?
+    package let validFrom: WallTime?
+
+    package init(now: WallTime, expiredAt: WallTime? = nil, validFrom: WallTime? = nil) {
+        self.now = now
+        self.expiredAt = expiredAt
+        self.validFrom = validFrom
     }
 }

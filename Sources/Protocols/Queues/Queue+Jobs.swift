@@ -21,6 +21,22 @@ extension Queue {
         }
     }
 
+    mutating func acknowledgeEach(
+        _ receipts: [QueueReceipt], _ entry: inout AppliedEntry, _ work: inout QueueWork
+    ) -> QueueAnswer {
+        entry.work += 2 * (receipts.count - 1) * Work.item
+        var outcomes = [Bool](repeating: true, count: receipts.count)
+        for (index, receipt) in receipts.enumerated() {
+            if isCurrent(receipt) {
+                complete(receipt.message, &entry, &work)
+            } else {
+                _ = refuse([receipt], &entry, &work)
+                outcomes[index] = false
+            }
+        }
+        return .acknowledgedEach(outcomes)
+    }
+
     /// Ends a failed delivery. The message becomes available again after the delay, or a dead
     /// letter if it has used its last attempt.
     mutating func fail(

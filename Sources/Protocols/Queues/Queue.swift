@@ -89,6 +89,7 @@ struct Queue: Equatable, Sendable {
             }
             for receipt in receipts { complete(receipt.message, &entry, &work) }
             answer = .acknowledged
+        case .acknowledgeEach(let receipts): answer = acknowledgeEach(receipts, &entry, &work)
         case .complete(let receipt, let result):
             guard isCurrent(receipt) else { return refuse([receipt], &entry, &work) }
             updateMessage(receipt.message) { message in

@@ -62,6 +62,8 @@ public enum QueueAnswer: Wire {
     case notModerator
     /// Nothing was received, because the next job is not in `ReceiveOptions.readBlocks`.
     case unread
+    /// For each receipt, true if its message was removed, and false if the receipt is stale.
+    case acknowledgedEach([Bool])
 
     /// The first bytes of `received` and `job`.
     static let receivedKind: UInt8 = 2
@@ -104,6 +106,7 @@ public enum QueueAnswer: Wire {
         case .sourceDeleted: writer.write(byte: 29)
         case .notModerator: writer.write(byte: 30)
         case .unread: writer.write(byte: 31)
+        case .acknowledgedEach(let outcomes): writer.write(kind: 32, outcomes)
         }
     }
 
@@ -141,6 +144,7 @@ public enum QueueAnswer: Wire {
         case 29: self = .sourceDeleted
         case 30: self = .notModerator
         case 31: self = .unread
+        case 32: self = .acknowledgedEach(try reader.read())
         default: throw .malformed
         }
     }

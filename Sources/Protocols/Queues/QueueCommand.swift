@@ -63,6 +63,8 @@ public enum QueueCommand: Wire {
     case extendBlocked(QueueReceipt, Interval)
     /// Moves payloads from a block to a new one. Only the leader proposes this.
     case repack(block: UInt64, [MovedPayload])
+    /// Like one `acknowledge` for each receipt: a stale one does not affect the others.
+    case acknowledgeEach([QueueReceipt])
 
     /// The first byte of `receive`.
     static let receiveKind: UInt8 = 1
@@ -92,9 +94,13 @@ public enum QueueCommand: Wire {
         case .deleteSource(let id, _): return .deleteSource(id)
         case .send, .acknowledge, .giveBack, .extend, .revive, .purge, .purgeDead,
             .refund, .cancelJob, .retryJob, .awaitJob, .configure, .unschedule, .runSchedule,
-            .cancelNamed, .releaseJobs, .runSource, .allowSourceJobs, .repack:
+            .cancelNamed, .releaseJobs, .runSource, .allowSourceJobs, .repack, .acknowledgeEach:
             return self
         }
+    }
+
+    var isReceiptList: Bool {
+        if case .acknowledgeEach = self { true } else { false }
     }
 
     public var encodedSizeHint: Int {
@@ -136,6 +142,7 @@ public enum QueueCommand: Wire {
             writer.write(kind: addedFieldsMarker, result)
         case .extendBlocked(let receipt, let time): writer.write(kind: 25, receipt, time)
         case .repack(let block, let payloads): writer.write(kind: 26, block, payloads)
+        case .acknowledgeEach(let receipts): writer.write(kind: 27, receipts)
         }
     }
 
@@ -173,6 +180,7 @@ public enum QueueCommand: Wire {
         case 24: self = .allowSourceJobs(try reader.read())
         case 25: self = .extendBlocked(try reader.read(), try reader.read())
         case 26: self = .repack(block: try reader.read(), try reader.read())
+        case 27: self = .acknowledgeEach(try reader.read())
         default: throw .malformed
         }
     }

@@ -15,6 +15,8 @@ extension Queues {
             guard receipts.count != 1 else { return }
             try ensure("The number of receipts", receipts.count, in: 1...maxMessagesPerCommand)
             try ensure(Set(receipts).count == receipts.count, "The receipts must differ")
+        case .acknowledgeEach(let receipts):
+            try ensure("The number of receipts", receipts.count, in: 1...maxMessagesPerCommand)
         case .giveBack(_, let delay), .refund(_, let delay):
             try ensure("delay", delay, in: .zero...maxJobDelay)
         case .extend(_, let time), .extendBlocked(_, let time):
@@ -80,7 +82,7 @@ extension Queues {
         case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs, .repack: throw .nodesOnly
         case .acknowledge, .giveBack, .refund, .revive, .purge, .purgeDead, .fail, .cancelJob,
             .retryJob, .awaitJob, .configure, .unschedule, .cancelNamed, .deleteSource,
-            .complete(_, nil):
+            .acknowledgeEach, .complete(_, nil):
             break
         }
     }
@@ -89,7 +91,8 @@ extension Queues {
     public static func isSuccess(_ answer: QueueAnswer) -> Bool {
         switch answer {
         case .sent, .received, .acknowledged, .givenBack, .extended, .revived, .purged, .canceled,
-            .retried, .settings, .schedule, .unscheduled, .ran, .replaced, .source, .sourceDeleted:
+            .retried, .settings, .schedule, .unscheduled, .ran, .replaced, .source, .sourceDeleted,
+            .acknowledgedEach:
             true
         case .full, .empty, .stale, .state, .list, .dead, .job, .jobs, .notFound, .notDead,
             .schedules, .tooMany, .tooFrequent, .sources, .notModerator, .unread:
@@ -122,7 +125,7 @@ extension Queues {
         case .cancelJob(let number): return holds { $0.message(number) != nil }
         case .retryJob(let number): return holds { $0.index.dead.contains(number) }
         case .unschedule(let id): return isFirst && schedules.all.contains(Pair(name, TextKey(id)))
-        case .revive, .purge, .purgeDead, .configure: return true
+        case .revive, .purge, .purgeDead, .configure, .acknowledgeEach: return true
         case .cancelNamed(let job): return holds { !$0.index.jobs(named: job).isEmpty }
         case .awaitJob, .schedule, .runSchedule, .releaseJobs, .putSource, .deleteSource,
             .runSource, .allowSourceJobs, .repack:
@@ -153,6 +156,7 @@ extension Queues {
         case .purgeDead: traits.since = purgeDeadSince
         case .repack: traits.since = ClusterFeature.repacking.version
         case .refund: traits.since = refundSince
+        case .acknowledgeEach: traits.since = ClusterFeature.receiptLists.version
         case .extendBlocked: traits.since = ClusterFeature.blockedJobs.version
         case .complete, .completeIfRoom, .fail, .report:
             traits = CommandTraits(growsState: false, since: jobsSince, growsIfRoom: true)
@@ -176,7 +180,7 @@ extension Queues {
     public static func entrySharing(of command: QueueCommand) -> EntrySharing {
         switch command {
         case .send, .receive, .acknowledge, .giveBack, .extend, .refund, .complete, .fail, .report,
-            .completeIfRoom, .extendBlocked:
+            .completeIfRoom, .extendBlocked, .acknowledgeEach:
             .always
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .unschedule, .awaitJob, .configure,
             .schedule, .runSchedule, .cancelNamed, .releaseJobs, .putSource, .deleteSource,

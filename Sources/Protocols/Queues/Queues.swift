@@ -107,6 +107,7 @@ public struct Queues: Service {
             entry.version.supports(.provisionalDeliveries) || !command.hasAddedFields,
             entry.version.supports(.jobBlocks) || !command.hasLargeLimit,
             entry.version.supports(.sources) || !command.needsSourcesVersion,
+            entry.version.supports(.receiptLists) || !command.isReceiptList,
             entry.hasJobs || Queues.traits(of: command).since < Queues.jobsSince
         else { throw .malformed }
         let name = TextKey(name)

@@ -137,6 +137,8 @@ public struct ClusterFeature: Sendable {
     public static let shortUploads = Self(version: 26)
     /// Sources can follow the completion of uploads.
     public static let uploadEvents = Self(version: 26)
+    /// One command acknowledges a list of receipts, with an outcome for each.
+    public static let receiptLists = Self(version: 27)
 }
 
 extension UInt32 {

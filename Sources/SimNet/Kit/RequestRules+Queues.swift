@@ -28,6 +28,7 @@ extension RequestRules {
         case .acknowledge(let receipts):
             return (1...100).contains(receipts.count)
                 && receipts.indices.allSatisfy { !receipts[..<$0].contains(receipts[$0]) }
+        case .acknowledgeEach(let receipts): return (1...100).contains(receipts.count)
         case .giveBack(_, let delay), .refund(_, let delay): return jobDelays.contains(delay)
         case .extend(_, let time), .extendBlocked(_, let time): return visibilities.contains(time)
         case .completeIfRoom(let receipt, let result):

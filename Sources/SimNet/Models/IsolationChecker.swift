@@ -146,7 +146,7 @@ extension ClientRequest {
         if case .deleteMessage? = message.roomCommand?.action { return true }
         if case .release? = message.command(to: Locks.self) { return true }
         switch message.command(to: Queues.self) {
-        case .acknowledge?, .purge?, .purgeDead?: return true
+        case .acknowledge?, .acknowledgeEach?, .purge?, .purgeDead?: return true
         default: return false
         }
     }

@@ -143,7 +143,7 @@ struct AccessRefusal: Error, CustomStringConvertible {
     let response: HTTPResponse
     let description: String
 
-    var clock: ClockRefusal? { response.status.code == 401 ? ClockRefusal(response.detail) : nil }
+    var clock: ClockRefusal? { ClockRefusal(response) }
 
     /// Returns nil unless the response is an authentication or authorization failure.
     init?(_ response: HTTPResponse, to token: ClientToken?) {

@@ -157,7 +157,8 @@ final class NodeLink: WebSocketClientHandler {
             if needsRenewal { renew(after: Self.renewalRetrySeconds) }
             // A node with open access also sends this error, but keeps serving.
             refusal = "the node refuses the token: \(reason)"
-            if let clock = ClockRefusal(reason), clock.isSkewed,
+            let nodeTime = reader.string("data", "node_time")
+            if let clock = ClockRefusal(nodeTime: nodeTime, message: reason), clock.isSkewed,
                 skewedNodes.insert(server.url).inserted
             {
                 ClientToken.adapt(to: clock)

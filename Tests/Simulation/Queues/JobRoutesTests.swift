@@ -62,7 +62,7 @@ struct JobRoutesTests {
         let commands: [QueueCommand] = [
             .send(named), .cancelNamed("ticket/7"), .putSource("a/b", source), .deleteSource("s"),
             .putSource("s", SourceDefinition(rooms: "")),
-            .complete(receipt, result: nil),
+            .complete(receipt, result: nil), .acknowledgeEach([receipt, receipt]),
             .send(message), .complete(receipt, result: [0x31]), .giveBack(receipt, delay: .zero),
             .fail(receipt, JobFailure(delay: .zero)), .fail(receipt, JobFailure(error: "a\n\"")),
             .fail(receipt, JobFailure(isFinal: true)), .cancelJob(8), .retryJob(8),

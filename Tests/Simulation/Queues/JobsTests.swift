@@ -52,6 +52,18 @@ struct JobsTests {
         #expect(table.drain() == [1, 4, 6, 2, 5, 3])
     }
 
+    @Test("each receipt of a list has its own outcome, and releases its own group")
+    func receiptList() {
+        var table = Table()
+        for group in ["a", "b", "c"] { table.send(group: group, count: 2) }
+        let held = table.take()
+        _ = table.apply(.cancelJob(held[1].message))
+        let answer = table.apply(.acknowledgeEach(held + [held[0]]))
+        #expect(answer == .acknowledgedEach([true, false, true, false]))
+        #expect(table.view().totals.completed == 2)
+        #expect(table.drain() == [2, 4, 6])
+    }
+
     @Test("priority orders the first jobs of groups, but not the jobs within a group")
     func groupPriority() {
         var table = Table()

@@ -89,6 +89,10 @@ ROUTES: dict[str, Route] = {
         "POST", "/queue/{name}/ack",
         [],
         ["Idempotency-Key"], True, True),
+    "queue.ackMany": Route(
+        "POST", "/queue/{name}/acks",
+        [],
+        ["Idempotency-Key"], True, True),
     "queue.nack": Route(
         "POST", "/queue/{name}/nack",
         ["delay", "refund"],

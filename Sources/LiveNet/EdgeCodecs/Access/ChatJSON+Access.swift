@@ -28,6 +28,9 @@ extension ChatJSON {
         text.text(#"{"type":"authenticate_error","data":{"error":"#, problem.detail)
         text.text(#","error_code":"#, RequestError.unauthenticated.code)
         text.text(#","cause":"#, ifAny: problem.cause?.rawValue)
+        if let times = problem.tokenTimes {
+            HTTPProblem.timesShape.appendMembers(of: times, to: &text)
+        }
         text.text("}}")
         return text
     }

@@ -47,6 +47,14 @@ public enum TokenError: Error, Equatable, Sendable, CustomStringConvertible {
         }
     }
 
+    package var times: TokenTimes? {
+        switch self {
+        case .notYetValid(let start, let now): TokenTimes(now: now, validFrom: start)
+        case .expired(let end, let now): TokenTimes(now: now, expiredAt: end)
+        default: nil
+        }
+    }
+
     public var description: String {
         switch self {
         case .malformed: "this is not a signed JWT, which has three parts with dots between them"
@@ -82,6 +90,7 @@ public enum TokenError: Error, Equatable, Sendable, CustomStringConvertible {
         case .audience(let expected, let claim):
             "the token is for another service: its `\(claim)` must be "
                 + expected.map { "`\($0)`" }.joined(separator: " or ")
+        // The libraries of 1.2 and earlier match these two sentences.
         case .notYetValid(let start, let now):
             "the token is valid from \(CivilTime(start).text); here it is \(CivilTime(now).text)"
         case .expired(let end, let now):

@@ -22,7 +22,10 @@ extension ChatJSON {
         case .images: preconditionFailure("images travel over HTTP")
         case .failed(let error): failed(error, cause ?? "\(error.explanation)", &out)
         }
-        if let limit { out.text(#","limit":"#, limit.rawValue) }
+        if let limit {
+            out.text(#","limit":"#, limit.rawValue)
+            out.text(#","no_room":"#, limit.isLackOfRoom)
+        }
         if let name { out.text(#","cause":"#, name.rawValue) }
         out.append(literal: "}}")
     }

@@ -22,6 +22,9 @@ extension QueueEdge {
         case .acknowledge, .complete, .giveBack, .refund, .fail, .extend, .report, .completeIfRoom,
             .extendBlocked:
             return workerRequest(for: command, name)
+        case .acknowledgeEach(let receipts):
+            let body = JSONWriter.object { $0.field("receipts", receipts.map(\.text)) }
+            return HTTPRequest(.post, "queue", name, "acks", body: body)
         case .purge: return HTTPRequest(.delete, "queue", name)
         case .purgeDead: return HTTPRequest(.delete, "queue", name, "dead")
         case .revive: return HTTPRequest(.post, "queue", name, "dead", "requeue")

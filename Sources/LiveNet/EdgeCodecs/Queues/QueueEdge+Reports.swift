@@ -19,6 +19,12 @@ extension QueueEdge {
                 request.key, isDropped ? .complete(receipt, result: nil) : .acknowledge([receipt]))
         },
         HTTPRoute(
+            "queue.ackMany", .post, "/queue/{name}/acks",
+            "Acknowledge several jobs, each by itself",
+            body: .object([receipts], example: #"{"receipts": ["8-9", "10-11"]}"#),
+            responses: [.ok("each receipt has an outcome", acknowledgedEach)], isShareable: true
+        ) { .queue($0.key, .acknowledgeEach($0[receipts])) },
+        HTTPRoute(
             "queue.nack", .post, "/queue/{name}/nack", "Return a job to the queue",
             query: [retryDelay, refund],
             body: .object(
@@ -54,6 +60,20 @@ extension QueueEdge {
     static let extended = reported("message kept")
     private static let stale = HTTPResponseSpec(409, "the job is not yours any more")
 
+    static let acknowledgedEach = Shape<(home: Home, outcomes: [Bool])> {
+        $0.status("receipts processed")
+        $0.custom(
+            "outcomes",
+            .array(
+                .choice(["acknowledged", "stale"]),
+                "One for each receipt, in order. `stale` means that the job is not yours any more. It does not stop a batch."
+            )
+        ) { answer, json in
+            json.list(answer.outcomes) { $0.append(literal: $1 ? #""acknowledged""# : #""stale""#) }
+        }
+        $0.include(QueueShapes.home) { $0.home }
+    }
+
     private static func reported(_ status: String) -> Shape<Home> {
         Shape {
             $0.status(status)
@@ -61,6 +81,10 @@ extension QueueEdge {
         }
     }
 
+    private static let receipts = Field(
+        required: "receipts",
+        .list(of: QueueFields.receiptType, 1...Queues.maxMessagesPerCommand),
+        "The deliveries whose jobs are done, and have no result.")
     /// A result that cannot be stored is nil, so that it never fails the acknowledgment.
     private static let result = Field(
         "result",

@@ -32,6 +32,8 @@ public enum QueueEdge: ServiceEdge {
                 (home(of: name), jobs, context.request.receivesOne), in: context)
         case .empty?: return HTTPProblem(.notFound, "Nothing to take", "Queue is empty").response
         case .acknowledged?: return acknowledged.response(home(of: name), in: context)
+        case .acknowledgedEach(let outcomes)?:
+            return acknowledgedEach.response((home(of: name), outcomes), in: context)
         case .givenBack?: return givenBack.response(home(of: name))
         case .extended?: return extended.response(home(of: name))
         case .stale?:

@@ -31,11 +31,11 @@ enum QueueFields {
     static let visibility = Field(
         "visibility", .seconds(Queues.minVisibility...Queues.maxDelay), default: 30,
         "The lease: seconds from now during which no other worker gets the job.")
+    static let receiptType = FieldType<QueueReceipt>.parsed(
+        "the receipt that came with the job", example: "8-9"
+    ) { QueueReceipt($0.withoutSurroundingSpace) }
     static let receipt = Field(
-        required: "receipt",
-        .parsed("the receipt that came with the job", example: "8-9") {
-            QueueReceipt($0.withoutSurroundingSpace)
-        }, "Identifies one delivery of a job.")
+        required: "receipt", receiptType, "Identifies one delivery of a job.")
 
     static let name = FieldType.label.bytes(1...TextRules.maximumName)
 

@@ -65,6 +65,16 @@ public enum Limit: String, CaseIterable, Sendable {
         "\(info.cause); nothing was done, \(info.advice ?? "try again in a second")"
     }
 
+    /// True if freeing memory or disk space lifts the limit, so a worker can wait for that.
+    public var isLackOfRoom: Bool {
+        switch self {
+        case .state, .stateShare, .pendingGrowth, .disk, .diskHeadroom, .jobMemory, .jobDisk,
+            .compaction:
+            true
+        default: false
+        }
+    }
+
     public var info: Info {
         guard let info = infos[self] else { preconditionFailure("\(self) is not described") }
         return info

@@ -55,6 +55,12 @@ struct QueueStep {
             outcome = .done(.ran(job: nil))
         case .send(let new): outcome = send(new, origin: nil)
         case .acknowledge(let receipts): outcome = work(command, on: receipts, by: commandID)
+        case .acknowledgeEach(let receipts):
+            let outcomes = receipts.map { receipt in
+                let outcome = work(.acknowledge([receipt]), on: [receipt], by: commandID)
+                return if case .done = outcome { true } else { false }
+            }
+            outcome = .done(.acknowledgedEach(outcomes))
         case .complete(let receipt, _), .giveBack(let receipt, _), .fail(let receipt, _),
             .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _),
             .extendBlocked(let receipt, _):

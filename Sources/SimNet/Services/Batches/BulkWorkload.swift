@@ -17,6 +17,8 @@ struct BulkWorkload: ServiceWorkload {
     /// The names of the locks, queues, values and registers that all such clients share.
     private let names: [String]
     private var slots = [Slot](repeating: Slot(), count: 4)
+    /// Only some clients do, because a cluster may never reach the version for them.
+    private let sendsReceiptLists: Bool
     /// Commands that give up what the client was granted.
     private var releases: [ServiceMessage] = []
     /// The versions last seen, by position in `names`.
@@ -27,6 +29,7 @@ struct BulkWorkload: ServiceWorkload {
     init(_ options: WorkloadOptions, _ id: ClientID) {
         tag = options.tag ?? "c\(id.rawValue)"
         self.options = options
+        sendsReceiptLists = id.rawValue % 2 == 0
         names = options.keys.prefix(2).map { $0 + " bulk" }
         cacheVersions = names.map { _ in 0 }
         registerVersions = cacheVersions
@@ -208,6 +211,9 @@ struct BulkWorkload: ServiceWorkload {
             releases.append(.lock(answer.key, .release(fence: grant.fence)))
         }
         guard case .received(let messages)? = answer.answer(of: Queues.self) else { return }
+        if sendsReceiptLists, messages.count > 1 {
+            return releases.append(.queue(answer.key, .acknowledgeEach(messages.map(\.receipt))))
+        }
         for receipt in messages.map(\.receipt) {
             let command: QueueCommand =
                 receipt.delivery % 3 == 0

@@ -1,7 +1,7 @@
 /// A command or query to a queue, as a client sent it.
 struct QueueRequest: Sendable {
     let queue: String
-    let command: QueueCommand?
+    var command: QueueCommand?
     let query: QueueQuery?
     /// When the client first sent it.
     let at: Instant
@@ -10,10 +10,30 @@ struct QueueRequest: Sendable {
     /// It has an idempotency key. If the key expires, a late retry may take effect again, even after
     /// the client has its answer.
     let mayRepeat: Bool
+    /// If it stands for one receipt of an `acknowledgeEach`: the position of that.
+    fileprivate var receiptPosition: Int?
+
+    /// A list of receipts must keep the promises of separate acknowledgments.
+    fileprivate var parts: [QueueRequest] {
+        guard case .acknowledgeEach(let receipts)? = command else { return [self] }
+        return receipts.enumerated().map { position, receipt in
+            var part = self
+            part.command = .acknowledge([receipt])
+            part.receiptPosition = position
+            return part
+        }
+    }
+
+    fileprivate func ownAnswer(in answer: QueueAnswer?) -> QueueAnswer? {
+        guard let receiptPosition, case .acknowledgedEach(let outcomes)? = answer,
+            outcomes.indices.contains(receiptPosition)
+        else { return answer }
+        return outcomes[receiptPosition] ? .acknowledged : .stale
+    }
 }
 
-/// A checker of what the clients of queues send and receive. It sees the commands of a batch one by
-/// one, and needs no access to the nodes.
+/// A checker of what the clients of queues send and receive. It sees the commands of a batch and
+/// the receipts of a list one by one, and needs no access to the nodes.
 protocol QueueHistoryChecker: RequestChecker where PendingRequest == [QueueRequest] {
     /// By default, all queues but that of `KeyWorkload`, whose jobs may be replaced.
     static func covers(_ queue: String) -> Bool
@@ -37,11 +57,12 @@ extension QueueHistoryChecker {
         where part.service == Queues.number && !BatchWorkload.sharedNames.contains(part.key)
             && Self.covers(part.key)
         {
-            requests.append(
+            requests +=
                 QueueRequest(
                     queue: part.key, command: part.command(to: Queues.self),
                     query: part.isQuery ? try? QueueQuery(decoding: part.body) : nil, at: now,
-                    position: position, mayRepeat: batch?.key != nil))
+                    position: position, mayRepeat: batch?.key != nil
+                ).parts
         }
         for request in requests { began(request) }
         return requests.isEmpty ? nil : requests
@@ -53,7 +74,8 @@ extension QueueHistoryChecker {
         for request in pending {
             var part = answer
             if case .done(let parts)? = answer?.batchAnswer { part = parts[request.position] }
-            try ended(request, part?.answer(of: Queues.self), client, at: now)
+            try ended(
+                request, request.ownAnswer(in: part?.answer(of: Queues.self)), client, at: now)
         }
     }
 }
@@ -166,7 +188,7 @@ extension QueueCommand {
     /// The receipts of a worker's command; empty for other commands.
     var receipts: [QueueReceipt] {
         switch self {
-        case .acknowledge(let receipts): receipts
+        case .acknowledge(let receipts), .acknowledgeEach(let receipts): receipts
         case .complete(let receipt, _), .giveBack(let receipt, _), .fail(let receipt, _),
             .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _),
             .completeIfRoom(let receipt, _), .extendBlocked(let receipt, _):

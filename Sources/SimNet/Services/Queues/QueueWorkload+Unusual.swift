@@ -183,8 +183,11 @@ extension QueueWorkload {
         switch prng.below(10) {
         case 0:
             let count: UInt64 = prng.pick([0, 100, 101])
-            return .acknowledge((0..<count).map { QueueReceipt(message: $0, delivery: 0) })
-        case 1: return .acknowledge([receipt, receipt])
+            let receipts = (0..<count).map { QueueReceipt(message: $0, delivery: 0) }
+            return sendsReceiptLists ? .acknowledgeEach(receipts) : .acknowledge(receipts)
+        case 1:
+            return sendsReceiptLists
+                ? .acknowledgeEach([receipt, receipt]) : .acknowledge([receipt, receipt])
         case 2:
             return prng.pick([.giveBack(receipt, delay: delay), .refund(receipt, delay: delay)])
         case 3: return .extend(receipt, visibility)

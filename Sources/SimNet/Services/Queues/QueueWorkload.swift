@@ -10,6 +10,8 @@ struct QueueWorkload: ServiceWorkload {
     /// The prefix of its messages.
     let tag: String
     let options: WorkloadOptions
+    /// Only some clients do, because the first list stalls a client until the cluster supports it.
+    let sendsReceiptLists: Bool
     /// The deliveries that it has to process, oldest first.
     private(set) var work: [Item<QueueReceipt>] = []
     /// The last receipt that it used up or gave up on.
@@ -34,6 +36,7 @@ struct QueueWorkload: ServiceWorkload {
     init(_ options: WorkloadOptions, _ id: ClientID) {
         tag = options.tag ?? "c\(id.rawValue)"
         self.options = options
+        sendsReceiptLists = id.rawValue % 2 == 0 && !options.mayMeetOldNodes
     }
 
     /// Shows that a message can be sent, received and acknowledged.
@@ -125,7 +128,12 @@ struct QueueWorkload: ServiceWorkload {
         case 3 where options.mayMeetOldNodes, 9 where options.mayMeetOldNodes:
             command = .extend(receipt, visibility)
         case 3: command = .completeIfRoom(receipt, result: options.value(text))
-        // Over HTTP, each message is acknowledged in its own request.
+        case 5..<8 where sendsReceiptLists:
+            // Some have expired meanwhile. The others must not suffer from that.
+            let items = (prng.chance(1, in: 3) ? oldReceipt.map { [$0] } ?? [] : []) + work
+            command = .acknowledgeEach(
+                items.filter { $0.queue == item.queue }.prefix(100).map(\.value))
+        // HTTP has no route that acknowledges all receipts or none.
         case 4 where !options.speaksHTTP, 5 where !options.speaksHTTP:
             command = .acknowledge(work.filter { $0.queue == item.queue }.prefix(100).map(\.value))
         case 4..<8: command = .acknowledge([receipt])
@@ -256,6 +264,9 @@ struct QueueWorkload: ServiceWorkload {
             if queue == finalQueue { hasAcknowledged = true }
             for receipt in command.receipts { drop(receipt, queue) }
             followUp = command.lookupAfterward.map { .queues($0, queue) }
+        case (.acknowledgeEach(let receipts), .acknowledgedEach(let outcomes)):
+            for receipt in receipts { drop(receipt, queue) }
+            return outcomes.count == receipts.count
         // Drop only the first receipt: the others may still be valid.
         case (_, .stale) where !command.receipts.isEmpty: drop(command.receipts[0], queue)
         case (.configure, .settings(let settings)):

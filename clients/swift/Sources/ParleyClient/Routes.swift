@@ -84,6 +84,10 @@ struct Route: Sendable {
             method: "POST", path: "/queue/{name}/ack",
             query: [],
             headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
+        "queue.ackMany": Route(
+            method: "POST", path: "/queue/{name}/acks",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "queue.nack": Route(
             method: "POST", path: "/queue/{name}/nack",
             query: ["delay", "refund"],

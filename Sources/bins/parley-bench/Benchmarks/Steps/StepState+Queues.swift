@@ -73,6 +73,7 @@ extension StepState {
         let data = denseJSON(bytes: min(size, Queues.maxProgressBytes))
         return [
             .ask("acknowledge") { acknowledge(receipts, page: $0) },
+            .ask("acknowledge each") { queue(.acknowledgeEach(page($0, of: receipts))) },
             .ask("give back") { queue(.giveBack(receipts[$0], delay: .zero)) },
             .ask("refund") { queue(.refund(receipts[$0], delay: .zero)) },
             .ask("extend") { queue(.extend(receipts[$0], .seconds(9))) },
@@ -178,7 +179,11 @@ extension StepState {
     }
 
     private static func acknowledge(_ receipts: [QueueReceipt], page: Int) -> ServiceMessage {
-        queue(.acknowledge(Array(receipts.dropFirst(page * 100 % receipts.count).prefix(100))))
+        queue(.acknowledge(Self.page(page, of: receipts)))
+    }
+
+    private static func page(_ number: Int, of receipts: [QueueReceipt]) -> [QueueReceipt] {
+        Array(receipts.dropFirst(number * 100 % receipts.count).prefix(100))
     }
 
     /// Sends and receives jobs, each in its own group.
