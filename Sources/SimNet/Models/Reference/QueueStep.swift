@@ -47,20 +47,11 @@ struct QueueStep {
             for job in jobs.reversed() { cancel(job) }
             outcome = jobs.first.map { .done(.canceled($0.view.state)) } ?? .refused(.notFound)
         case .releaseJobs(let time):
-            let due = queue.jobs.indices.compactMap { i in queue.jobs[i].view.at.map { ($0, i) } }
-            for (at, index) in due.sorted(by: <).prefix(entry.limits.queueWorkPerEntry)
-            where at <= time {
-                requeue(index, after: .zero)
-            }
+            releaseJobs(through: time)
             outcome = .done(.ran(job: nil))
         case .send(let new): outcome = send(new, origin: nil)
         case .acknowledge(let receipts): outcome = work(command, on: receipts, by: commandID)
-        case .acknowledgeEach(let receipts):
-            let outcomes = receipts.map { receipt in
-                let outcome = work(.acknowledge([receipt]), on: [receipt], by: commandID)
-                return if case .done = outcome { true } else { false }
-            }
-            outcome = .done(.acknowledgedEach(outcomes))
+        case .acknowledgeEach(let receipts): outcome = acknowledgeEach(receipts, by: commandID)
         case .complete(let receipt, _), .giveBack(let receipt, _), .fail(let receipt, _),
             .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _),
             .extendBlocked(let receipt, _):
@@ -147,6 +138,16 @@ struct QueueStep {
         notifyWatchers(of: job.canceledView)
     }
 
+    private mutating func acknowledgeEach(_ receipts: [QueueReceipt], by commandID: CommandID)
+        -> ExpectedOutcome<QueueAnswer>
+    {
+        let outcomes = receipts.map { receipt in
+            let outcome = work(.acknowledge([receipt]), on: [receipt], by: commandID)
+            return if case .done = outcome { true } else { false }
+        }
+        return .done(.acknowledgedEach(outcomes))
+    }
+
     /// Executes a worker's command for all its receipts, or for none.
     private mutating func work(
         _ command: QueueCommand, on receipts: [QueueReceipt], by commandID: CommandID
@@ -188,6 +189,14 @@ struct QueueStep {
             return .done(.acknowledged)
         }
         return .done(.givenBack)
+    }
+
+    private mutating func releaseJobs(through time: WallTime) {
+        let due = queue.jobs.indices.compactMap { i in queue.jobs[i].view.at.map { ($0, i) } }
+        for (at, index) in due.sorted(by: <).prefix(entry.limits.queueWorkPerEntry) where at <= time
+        {
+            requeue(index, after: .zero)
+        }
     }
 
     /// The dead letters that one command may revive or remove.
