@@ -410,6 +410,11 @@ export const routes = {
     query: ["prefix", "listed", "after", "limit", "consistency"],
     headers: [], takesKey: false, isShareable: false,
   },
+  "user.badge": {
+    method: "GET", path: "/users/{user}/badge",
+    query: ["prefix"],
+    headers: [], takesKey: false, isShareable: true,
+  },
   "room.subscribe": {
     method: "PUT", path: "/rooms/{room}/subscribers/{user}",
     query: ["username"],
@@ -427,7 +432,7 @@ export const routes = {
   },
   "room.restrict": {
     method: "PUT", path: "/rooms/{room}/restrictions/{user}",
-    query: ["restriction", "username"],
+    query: ["restriction", "duration", "username"],
     headers: ["Idempotency-Key"], takesKey: true, isShareable: true,
   },
   "room.unrestrict": {

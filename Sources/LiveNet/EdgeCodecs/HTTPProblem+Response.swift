@@ -17,6 +17,7 @@ extension HTTPProblem {
         $0.optional("cause", "Why the user is refused: `banned`, `muted` or `revoked`.") {
             $0.cause?.rawValue
         }
+        $0.include(optional: RoomShapes.restrictionDetails) { $0.restriction }
         $0.include(optional: timesShape) { $0.tokenTimes }
     }
     static let timesShape = Shape<TokenTimes> {

@@ -84,8 +84,15 @@ extension Chat {
             rooms.removeUser(name, from: room, by: initiator, at: origin.at, &entry)
         case .subscribe(let name): rooms.subscribe(name, to: room, &entry)
         case .unsubscribe(let name): rooms.unsubscribe(name, from: room, &entry)
-        case .restrict(let name, let restriction):
+        case .restrict(let name, let restriction, _)
+        where !entry.version.supports(.restrictionRecords):
             rooms.restrict(name, to: restriction, in: room, at: origin.at, &entry)
+        case .restrict(let name, nil, _):
+            rooms.lift(from: name, in: room, by: initiator, at: origin.at, &entry)
+        case .restrict(let name, let restriction?, let terms):
+            let new = RestrictionRecord(
+                restriction, terms, by: initiator, at: origin.at, stamp: entry.stamp)
+            return .restricted(rooms.impose(new, on: name, in: room, at: origin.at, &entry))
         }
         return .done
     }

@@ -42,6 +42,8 @@ extension Chat {
         case .inbox(let prefix, let paging, let visibility):
             return rooms.inbox(
                 prefix, paging, visibility, of: user, examined: &examined, admin: admin)
+        case .badge(let prefix, let visibility):
+            return rooms.badge(prefix, visibility, of: user, examined: &examined)
         }
     }
 
@@ -93,7 +95,7 @@ extension Chat {
     private static func page(ofUsersIn room: Room, _ paging: Paging) -> RoomAnswer {
         guard let users = room.users else { return .failed(.invalidState) }
         let answer = page(of: users, paging)
-        guard !room.roles.isEmpty, case .names(let names, _, let next) = answer else {
+        guard !room.roles.isEmpty, case .names(let names, _, let next, _) = answer else {
             return answer
         }
         return .roles(names, names.map(room.role), next: next)
@@ -106,9 +108,11 @@ extension Chat {
             case .restricted: page(of: room.restrictions, paging)
             case .readers: page(of: room.readPositions, paging)
             }
-        guard case .names(let names, let total, let next) = answer else { return answer }
+        guard case .names(let names, let total, let next, _) = answer else { return answer }
         let entries = names.map {
-            RosterEntry(position: room.readPosition(of: $0), restriction: room.restriction(of: $0))
+            RosterEntry(
+                position: room.readPosition(of: $0), restrictions: room.records(of: TextKey($0)),
+                isRevoked: false)
         }
         return .roster(entries, total: total, next: next)
     }
@@ -138,6 +142,7 @@ extension Room {
             details.readSequence.map { history.unreadableCount(after: $0) } ?? 0
         (details.isClosed, details.role, details.data) = (isClosed, role(of: user), data)
         (details.isSubscribed, details.restriction) = (isSubscribed(user), restriction(of: user))
+        details.restrictionDetails = restrictionDetails(of: user)
         return details
     }
 

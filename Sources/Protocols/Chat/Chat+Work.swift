@@ -2,6 +2,10 @@
 extension Chat {
     /// About the most that a query can take, with messages of ordinary length.
     package func maxWork(of query: ChatQuery) -> Int {
+        if case .badge(_, let visibility) = query.subject {
+            let candidates = min(rooms.maxCandidates(visibility, of: query.requester.user), count)
+            return Work.operation + Work.examining(rooms: Rooms.badgeCost * candidates)
+        }
         let (examined, items) =
             switch query.subject {
             case .inbox(_, let paging, let visibility):
@@ -13,7 +17,7 @@ extension Chat {
             case .history(let range): (0, range.limit)
             case .roster(_, let paging): (0, paging.limit)
             case .changes, .members, .users: (0, ChatQuery.maximumScatteredItems)
-            case .rooms, .room, .message, .signal: (0, 0)
+            case .rooms, .room, .message, .signal, .badge: (0, 0)
             }
         return Work.page + Work.examining(rooms: min(examined, count)) + 8
             * min(max(items, 0), Paging.maximumLimit)
@@ -36,7 +40,7 @@ extension RoomAnswer {
         case .rooms(let page, _): page.count * Work.item
         case .inbox(let page, _): page.count * 2 * Work.item
         case .roster(let page, _, _): page.count * Work.item
-        case .names(let names, _, _), .roles(let names, _, _): names.count / 4
+        case .names(let names, _, _, _), .roles(let names, _, _, _): names.count / 4
         default: 0
         }
     }

@@ -45,7 +45,7 @@ public struct Chat: Service {
 
     public static func isList(_ query: ChatQuery) -> Bool {
         switch query.subject {
-        case .rooms, .inbox: true
+        case .rooms, .inbox, .badge: true
         case .room, .history, .members, .users, .signal, .message, .changes, .roster: false
         }
     }
@@ -162,6 +162,10 @@ public struct Chat: Service {
         var examined = 0
         return .room(answer(query, of: key, examined: &examined) { $0 })
     }
+
+    public var nextExpiry: ClusterTime? { rooms.restrictionExpiry.next }
+
+    public mutating func expire(_ entry: inout AppliedEntry) { rooms.expireRestrictions(&entry) }
 
     /// Ends a slice of the memberships of a session.
     public mutating func endSession(

@@ -20,17 +20,29 @@ public struct ChatQuery: Wire {
         /// Like `rooms`, but by latest activity, and with each room's last message.
         case inbox(prefix: String, Paging, RoomVisibility = RoomVisibility())
         case roster(Roster, Paging)
+        /// The totals of the user's private and subscribed rooms.
+        case badge(prefix: String, RoomVisibility = RoomVisibility())
+
+        /// The answer lists users, or is about one.
+        package var namesUsers: Bool {
+            switch self {
+            case .members, .users, .roster, .badge: true
+            case .rooms, .room, .history, .signal, .message, .changes, .inbox: false
+            }
+        }
     }
 
     public var subject: Subject
     public var requester: RoomRequester
     /// For `inbox`: only the user's private and subscribed rooms.
     public var isListedOnly = false
+    /// That of the caller's token. The answer marks the users whom it has revoked.
+    public var issuer: String?
 
     /// The longest page of changes, or of an inbox. Each item may be in another evicted block.
     public static let maximumScatteredItems = 100
 
-    /// A query as a client sends it. The node fills in the role.
+    /// A query as a client sends it. The node fills in the role and the issuer.
     public init(_ subject: Subject, by user: String?) {
         self.subject = subject
         requester = RoomRequester(user)
@@ -50,8 +62,11 @@ public struct ChatQuery: Wire {
         case .inbox(let prefix, let paging, let visibility):
             writer.write(kind: isListedOnly ? 10 : 9, prefix, paging, visibility)
         case .roster(let roster, let paging): writer.write(kind: 11, roster, paging)
+        case .badge(let prefix, let visibility): writer.write(kind: 12, prefix, visibility)
         }
         requester.write(to: &writer)
+        // Recordings have queries that end here.
+        if let issuer { writer.write(issuer) }
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
@@ -67,9 +82,11 @@ public struct ChatQuery: Wire {
         case 9: subject = try reader.read(Subject.inbox)
         case 10: (subject, isListedOnly) = (try reader.read(Subject.inbox), true)
         case 11: subject = try reader.read(Subject.roster)
+        case 12: subject = try reader.read(Subject.badge)
         default: throw .malformed
         }
         requester = try reader.read()
+        if !reader.isAtEnd { issuer = try reader.string() }
     }
 }
 

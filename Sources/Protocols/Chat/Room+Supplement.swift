@@ -15,8 +15,8 @@ struct RoomSupplement: Sendable {
         case data
         /// Follows the revision pages.
         case deletedPage
-        /// Follows all others.
         case restriction = 17
+        case restrictionRecords
     }
 
     private var data: [UInt8]?
@@ -30,6 +30,7 @@ struct RoomSupplement: Sendable {
     private var roles: OrderedMap<TextKey, UserRole>.Iterator
     private var isClosed: Bool
     private var restrictions: OrderedMap<TextKey, Restriction>.Iterator
+    private var records: OrderedMap<TextKey, [RestrictionRecord]>.Iterator?
 
     init(_ room: Room) {
         data = room.data
@@ -43,6 +44,7 @@ struct RoomSupplement: Sendable {
         roles = room.roles.makeIterator()
         isClosed = room.isClosed
         restrictions = room.restrictions.makeIterator()
+        records = room.restrictionRecords?.value.byUser.makeIterator()
     }
 
     /// Returns false if no part is left.
@@ -72,6 +74,8 @@ struct RoomSupplement: Sendable {
             isClosed = false
         } else if let (user, restriction) = restrictions.next() {
             writer.item { $0.write(kind: Part.restriction.rawValue, user.text, restriction) }
+        } else if let (user, own) = records?.next() {
+            writer.item { $0.write(kind: Part.restrictionRecords.rawValue, user.text, own) }
         } else {
             return false
         }
@@ -129,6 +133,15 @@ extension Rooms {
             let user = TextKey(try reader.string())
             isValid = table.read(id) { $0.restrictions.lastKey.map { $0 < user } ?? true }
             setRestriction(try Restriction(from: &reader), of: user, in: id)
+        case .restrictionRecords:
+            let user = TextKey(try reader.string())
+            let records: [RestrictionRecord] = try reader.values(limit: 2)
+            isValid = table.read(id) { room in
+                RestrictionRecords.isValid(records)
+                    && room.restrictions[user] == records[0].restriction
+                    && room.restrictionRecords?.value.byUser.lastKey.map { $0 < user } ?? true
+            }
+            setRecords(records, of: user, in: id)
         }
         guard isValid == true else { throw .malformed }
     }
@@ -137,7 +150,9 @@ extension Rooms {
 extension Room {
     /// False if the part would be out of order after those that were restored.
     fileprivate func canBeFollowed(by part: RoomSupplement.Part) -> Bool {
-        guard host == nil, !isClosed && restrictions.isEmpty || part == .restriction,
+        if part == .restrictionRecords { return !restrictions.isEmpty }
+        guard host == nil, restrictionRecords == nil,
+            !isClosed && restrictions.isEmpty || part == .restriction,
             roles.isEmpty || part == .role || part == .closure
         else {
             return false
@@ -149,7 +164,7 @@ extension Room {
         case .revision, .change, .revisionPage: return isEarly && history.deletions.count == 0
         case .deletedPage, .privacy: return isEarly
         case .user: return readPositions.isEmpty
-        case .restriction: return !isPrivate
+        case .restriction, .restrictionRecords: return !isPrivate
         case .readPosition, .role, .closure: return true
         }
     }

@@ -37,6 +37,8 @@ public struct Room: Equatable, Sendable {
     public internal(set) var inboxUsers = OrderedMap<TextKey, Nothing>()
     /// The muted and banned users of a public room.
     public internal(set) var restrictions = OrderedMap<TextKey, Restriction>()
+    /// Nil while no restriction has a record.
+    var restrictionRecords: Box<RestrictionRecords>?
     /// The listed users who are no `editor`.
     package internal(set) var roles = OrderedMap<TextKey, UserRole>()
     public internal(set) var isPrivate = false
@@ -44,7 +46,7 @@ public struct Room: Equatable, Sendable {
     public internal(set) var isClosed = false
     /// For each user who has read anything, the number of the last such message, without its epoch.
     public internal(set) var readPositions = OrderedMap<TextKey, UInt64>()
-    /// Estimated memory use of `inboxUsers`, `restrictions`, `roles` and `readPositions`.
+    /// Estimated memory use of `inboxUsers`, restrictions, `roles` and `readPositions`.
     var userBytes = 0
     /// The connections of each member.
     var userConnections = OrderedMap<Pair<TextKey, MemberConnection>, Nothing>()
@@ -122,6 +124,7 @@ public struct Room: Equatable, Sendable {
         keys.shrinkBlocks(to: length)
         inboxUsers.shrinkBlocks(to: length)
         restrictions.shrinkBlocks(to: length)
+        restrictionRecords?.value.shrinkBlocks(to: length)
         roles.shrinkBlocks(to: length)
         readPositions.shrinkBlocks(to: length)
         userConnections.shrinkBlocks(to: length)

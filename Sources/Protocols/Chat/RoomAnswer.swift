@@ -16,14 +16,18 @@ public enum RoomAnswer: Wire {
     /// `next` is the `after` of the next page; nil at the end.
     case rooms([RoomInfo], next: String?)
     case history(HistoryPage)
-    /// A page of members or users, and how many there are in all.
-    case names([String], total: Int, next: String?)
+    /// A page of members or users, and how many there are in all. `revoked` has those of the page
+    /// whom the query's issuer has revoked.
+    case names([String], total: Int, next: String?, revoked: [String] = [])
     /// A page of users of whom some are no `editor`, with the role of each.
-    case roles([String], [UserRole], next: String?)
+    case roles([String], [UserRole], next: String?, revoked: [String] = [])
     case message(ChatMessage)
     case inbox([InboxEntry], next: String?)
     /// A page of a `Roster`, and how many users it has in all.
     case roster([RosterEntry], total: Int, next: String?)
+    /// To a mute or a ban: the restriction in force, and the mute that follows it, if any.
+    case restricted([RestrictionRecord])
+    case badge(InboxTotals)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -35,11 +39,15 @@ public enum RoomAnswer: Wire {
         case .readPosition(let position): writer.write(kind: 5, position)
         case .rooms(let rooms, let next): writer.write(kind: 6, rooms, next)
         case .history(let page): writer.write(kind: 7, page)
-        case .names(let names, let total, let next): writer.write(kind: 8, names, total, next)
-        case .roles(let names, let roles, let next): writer.write(kind: 9, names, roles, next)
+        case .names(let names, let total, let next, let revoked):
+            writer.write(kind: 8, names, total, next, revoked)
+        case .roles(let names, let roles, let next, let revoked):
+            writer.write(kind: 9, names, roles, next, revoked)
         case .message(let message): writer.write(kind: 10, message)
         case .inbox(let entries, let next): writer.write(kind: 11, entries, next)
         case .roster(let page, let total, let next): writer.write(kind: 12, page, total, next)
+        case .restricted(let records): writer.write(kind: 13, records)
+        case .badge(let totals): writer.write(kind: 14, totals)
         }
     }
 
@@ -58,6 +66,8 @@ public enum RoomAnswer: Wire {
         case 10: self = try reader.read(Self.message)
         case 11: self = try reader.read(Self.inbox)
         case 12: self = try reader.read(Self.roster)
+        case 13: self = try reader.read(Self.restricted)
+        case 14: self = try reader.read(Self.badge)
         default: throw .malformed
         }
     }
@@ -128,6 +138,7 @@ public struct RoomDetails: Wire {
     public var role = UserRole.editor
     public var isSubscribed = false
     public var restriction: Restriction?
+    public var restrictionDetails: RestrictionDetails?
     /// The application's JSON value.
     public var data: [UInt8]?
 
@@ -145,19 +156,22 @@ public struct RoomDetails: Wire {
         // Sessions have stored answers in which the first byte is only `isPrivate`.
         var flags: UInt8 = (isPrivate ? 1 : 0) | (isClosed ? 2 : 0) | (data == nil ? 0 : 16)
         if unreadableCount > 0 || isSubscribed || restriction != nil { flags |= 32 }
+        if restrictionDetails != nil { flags |= 64 }
         writer.write(kind: flags | role.rawValue << 2, lastSequence, revision, readSequence)
         data?.write(to: &writer)
+        restrictionDetails?.write(to: &writer)
         if flags & 32 != 0 { writer.write(fields: unreadableCount, isSubscribed, restriction) }
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         let flags = try reader.byte()
-        guard flags < 64, let role = UserRole(rawValue: flags >> 2 & 3) else { throw .malformed }
+        guard flags < 128, let role = UserRole(rawValue: flags >> 2 & 3) else { throw .malformed }
         self.init(
             isPrivate: flags & 1 != 0, lastSequence: try reader.read(), revision: try reader.read(),
             readSequence: try reader.read())
         (isClosed, self.role) = (flags & 2 != 0, role)
         if flags & 16 != 0 { data = try reader.byteString() }
+        if flags & 64 != 0 { restrictionDetails = try RestrictionDetails(from: &reader) }
         guard flags & 32 != 0 else { return }
         (unreadableCount, isSubscribed) = (try reader.number(), try reader.flag())
         restriction = try reader.read()

@@ -53,8 +53,8 @@ public struct RoomCommand: Wire {
         case update(RoomEdit)
         case subscribe(String)
         case unsubscribe(String)
-        /// Nil lifts the user's restriction.
-        case restrict(String, Restriction?)
+        /// Nil lifts all of the user's restrictions.
+        case restrict(String, Restriction?, RestrictionTerms = RestrictionTerms())
 
         public static func publish(content: String, data: [UInt8]?, clientMessageID: String?)
             -> Self
@@ -134,6 +134,8 @@ public struct RoomCommand: Wire {
     var since: UInt32 {
         switch action {
         case .setRole, .setClosed: UserRole.since
+        case .restrict(_, _, let terms) where !terms.isEmpty:
+            ClusterFeature.restrictionRecords.version
         case .subscribe, .unsubscribe, .restrict: ClusterFeature.subscriptions.version
         case .update: ClusterFeature.roomUpdates.version
         case .create where data != nil: ClusterFeature.roomUpdates.version
@@ -186,7 +188,11 @@ extension RoomCommand.Action: Wire {
         case .update(let update): writer.write(kind: 11, update)
         case .subscribe(let user): writer.write(kind: 12, user)
         case .unsubscribe(let user): writer.write(kind: 13, user)
-        case .restrict(let user, let restriction): writer.write(kind: 14, user, restriction)
+        case .restrict(let user, let restriction, let terms):
+            writer.write(byte: 14)
+            if !terms.isEmpty { writer.writeExtensionMarker() }
+            writer.write(fields: user, restriction)
+            if !terms.isEmpty { terms.write(to: &writer) }
         }
     }
 
@@ -205,7 +211,12 @@ extension RoomCommand.Action: Wire {
         case 11: self = try reader.read(Self.update)
         case 12: self = try reader.read(Self.subscribe)
         case 13: self = try reader.read(Self.unsubscribe)
-        case 14: self = try reader.read(Self.restrict)
+        case 14:
+            let hasTerms = try reader.skipExtensionMarker()
+            let (user, restriction): (String, Restriction?) = try (reader.read(), reader.read())
+            let terms = hasTerms ? try RestrictionTerms(from: &reader) : RestrictionTerms()
+            guard hasTerms != terms.isEmpty else { throw .malformed }
+            self = .restrict(user, restriction, terms)
         default: throw .malformed
         }
     }

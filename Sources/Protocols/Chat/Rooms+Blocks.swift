@@ -65,7 +65,7 @@ extension Rooms {
         case .inbox(let prefix, let paging, let visibility):
             let page = inboxPage(prefix, paging, visibility, of: query.requester.user)
             return page?.positions.flatMap { blocks(readByInboxEntryOf: $0.room) } ?? []
-        case .rooms, .room, .members, .users, .signal, .roster: return []
+        case .rooms, .room, .members, .users, .signal, .roster, .badge: return []
         }
     }
 

@@ -125,6 +125,7 @@ extension Rooms {
             deletedLists.append((room.position, room.inboxUsers.makeIterator()))
         }
         restrictionCount -= room.restrictions.count
+        restrictionExpiry.cancel(id)
         countByOwner.add(-1, to: room.owner)
         keyExpiry.cancel(id)
         byteCount -= room.baseBytes + room.contentBytes

@@ -132,16 +132,8 @@ extension Rooms {
             if let position, start.map({ $0 < position }) ?? true { positions.append(position) }
         }
         func isIncluded(_ position: InboxPosition) -> Bool {
-            guard let name = table.read(position.room, { $0.name }), prefix.matches(name) else {
-                return false
-            }
             let listed = RoomPosition(LogIndex(position.creationIndex), position.room)
-            let isListed = user.map { roomsByUser.contains(Pair(TextKey($0), listed)) } == true
-            guard isListed || !visibility.isListedOnly else { return false }
-            guard publicPositions.contains(listed) else {
-                return isListed || visibility.includes(name, isPrivate: true)
-            }
-            return visibility.includes(name) && !hides(position.room, from: user, visibility)
+            return isInInbox(listed, prefix, visibility, of: user)
         }
         var page: [InboxPosition] = []
         for position in positions.sorted() where position != page.last && isIncluded(position) {
@@ -151,6 +143,21 @@ extension Rooms {
             page.append(position)
         }
         return (page, false, candidates.count)
+    }
+
+    func isInInbox(
+        _ room: RoomPosition, _ prefix: RoomVisibility.Pattern, _ visibility: RoomVisibility,
+        of user: String?
+    ) -> Bool {
+        guard let name = table.read(room.second, { $0.name }), prefix.matches(name) else {
+            return false
+        }
+        let isListed = user.map { roomsByUser.contains(Pair(TextKey($0), room)) } == true
+        guard isListed || !visibility.isListedOnly else { return false }
+        guard publicPositions.contains(room) else {
+            return isListed || visibility.includes(name, isPrivate: true)
+        }
+        return visibility.includes(name) && !hides(room.second, from: user, visibility)
     }
 
     /// An upper bound for the number of `candidates`, without looking at them.

@@ -56,6 +56,27 @@ extension Rooms {
         check("a connection that left is not indexed", connections.count == usersByKey.count)
         check("the sizes of the rooms add up", byteCount == bytes && membershipCount == memberships)
         checkUsers(&check, listed: listed)
+        checkRestrictions(&check)
+    }
+
+    private func checkRestrictions(_ check: inout Invariants) {
+        var timers = 0
+        for (id, room) in table {
+            let end = room.firstRestrictionEnd?.first
+            check(
+                "the first end of a restriction has a timer", restrictionExpiry.time(of: id) == end)
+            if end != nil { timers += 1 }
+            guard let records = room.restrictionRecords?.value else { continue }
+            let ends = records.byUser.compactMap { user, own in own[0].end.map { Pair($0, user) } }
+            check("the ends of restrictions are indexed", records.ends.map(\.key) == ends.sorted())
+            for (user, own) in records.byUser {
+                check(
+                    "the strictest of a user's restrictions is in force",
+                    RestrictionRecords.isValid(own) && room.restrictions[user] == own[0].restriction
+                )
+            }
+        }
+        check("a deleted room has no timer for restrictions", restrictionExpiry.count == timers)
     }
 
     /// `listed` is the number of users on the lists of existing rooms.
@@ -68,6 +89,9 @@ extension Rooms {
             for (user, _) in room.readPositions { bytes += Room.bytes(ofReader: user) }
             for (user, _) in room.roles { bytes += Room.bytes(ofRestricted: user) }
             for (user, _) in room.restrictions { bytes += Room.bytes(ofRestricted: user) }
+            for (user, records) in room.restrictionRecords?.value.byUser ?? .init() {
+                bytes += RestrictionRecords.byteCount(of: records, user)
+            }
             check("the sizes of a room's users add up", room.userBytes == bytes)
         }
         check("owners are charged for their rooms", countByOwner == owners)

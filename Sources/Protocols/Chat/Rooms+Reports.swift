@@ -20,6 +20,19 @@ extension Rooms {
         }
     }
 
+    /// `moderator` is nil for a restriction that has ended by itself.
+    func report(
+        _ kind: RoomChange.Kind, _ record: RestrictionRecord, of user: String, in id: UniqueID,
+        by moderator: String?, at: WallTime, _ entry: inout AppliedEntry
+    ) {
+        let known = entry.roomChanges.count
+        report(kind, in: id, user: user, by: moderator, &entry)
+        guard entry.roomChanges.count > known else { return }
+        entry.roomChanges[known].restriction = RestrictionChange(
+            name: record.restriction.name, at: at, until: record.details?.until,
+            reason: record.details?.reason ?? "")
+    }
+
     /// Adds the name and position of its room to a change that another service has reported.
     package func describeRoom(of change: inout RoomChange) {
         let found = table.read(change.room) {

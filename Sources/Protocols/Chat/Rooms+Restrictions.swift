@@ -1,12 +1,11 @@
-/// What a moderator has imposed on a user in one public room.
-public enum Restriction: UInt8, WireCase, CaseIterable {
-    /// The user may do only what a `reader` of a private room may.
-    case muted = 1
-    /// The user cannot use the room, and is neither a member nor a subscriber.
-    case banned = 2
-
-    var failure: RoomFailure { self == .muted ? .muted : .banned }
-}
+// Mutes and bans.
+//
+// One without an end replaces whatever the user has. One with an end is added, and the strictest
+// applies. So no end lifts another restriction:
+//
+//     muted for good, then banned for a day    banned | muted ...
+//     banned for good, then muted for a day    banned ...
+//     muted for a week, then for a day         muted for the week
 
 extension Room {
     @inline(__always)  // A call would copy the room.
@@ -14,11 +13,28 @@ extension Room {
         guard !restrictions.isEmpty, let user else { return nil }
         return restrictions[TextKey(user)]
     }
+
+    /// Of the restriction in force.
+    @inline(__always)  // A call would copy the room.
+    public func restrictionDetails(of user: String?) -> RestrictionDetails? {
+        guard let restrictionRecords, let user else { return nil }
+        return restrictionRecords.value.byUser[TextKey(user)]?.first?.details
+    }
+
+    /// The restriction in force, and the mute that follows it, if any.
+    func records(of user: TextKey) -> [RestrictionRecord] {
+        restrictionRecords?.value.byUser[user]
+            ?? restrictions[user].map { [RestrictionRecord($0)] } ?? []
+    }
+
+    var firstRestrictionEnd: Pair<ClusterTime, TextKey>? {
+        restrictionRecords?.value.ends.first?.key
+    }
 }
 
 extension Rooms {
     /// Up to this number, restrictions are admitted in a full cluster, even from the caller that has
-    /// filled it. They take at most a few megabytes.
+    /// filled it. They take at most about 30 MB.
     package var hasManyRestrictions: Bool { restrictionCount >= 10_000 }
 
     package func restriction(of user: String?, in room: UniqueID) -> Restriction? {
@@ -32,7 +48,93 @@ extension Rooms {
             && table.read(room) { visibility.includes($0.name, isPrivate: true) } == false
     }
 
-    /// Mutes or bans a user; nil lifts either.
+    /// Mutes or bans a user, and returns the restrictions that the user has now.
+    mutating func impose(
+        _ new: RestrictionRecord, on name: String, in id: UniqueID, at: WallTime,
+        _ entry: inout AppliedEntry
+    ) -> [RestrictionRecord] {
+        let old = table.read(id) { $0.records(of: TextKey(name)) } ?? []
+        let records: [RestrictionRecord]
+        if new.end == nil {
+            // A repeated request must not hide who was first.
+            let isRepeated =
+                old.count == 1 && old[0].end == nil && old[0].restriction == new.restriction
+                && old[0].details.map { TextKey($0.reason) }
+                    == new.details.map { TextKey($0.reason) }
+            guard !isRepeated else { return old }
+            records = [new]
+        } else {
+            guard !old.contains(where: { $0.covers(new) }) else { return old }
+            let kept = old.filter { !new.covers($0) }
+            records = new.restriction == .banned ? [new] + kept : kept + [new]
+        }
+        replaceRecords(of: name, with: records, in: id, at: at, &entry)
+        report(.restricted, new, of: name, in: id, by: new.imposedBy, at: at, &entry)
+        return records
+    }
+
+    /// Lifts all restrictions of a user.
+    mutating func lift(
+        from name: String, in id: UniqueID, by moderator: String, at: WallTime,
+        _ entry: inout AppliedEntry
+    ) {
+        let old = table.read(id) { $0.records(of: TextKey(name)) } ?? []
+        guard !old.isEmpty else { return }
+        replaceRecords(of: name, with: [], in: id, at: at, &entry)
+        for record in old {
+            report(.unrestricted, record, of: name, in: id, by: moderator, at: at, &entry)
+        }
+    }
+
+    /// Ends the restrictions that are due, up to `StateLimits.expiriesPerEntry`.
+    mutating func expireRestrictions(_ entry: inout AppliedEntry) {
+        for _ in 0..<entry.limits.expiriesPerEntry {
+            guard let (id, time) = restrictionExpiry.first, time <= entry.stamp,
+                case let user?? = table.read(id, { $0.firstRestrictionEnd?.second })
+            else { return }
+            var records = table.read(id) { $0.records(of: user) } ?? []
+            let ended = records.removeFirst()
+            let at = ended.details?.until ?? WallTime(milliseconds: 0)
+            replaceRecords(of: user.text, with: records, in: id, at: at, &entry)
+            report(.unrestricted, ended, of: user.text, in: id, by: nil, at: at, &entry)
+            entry.work += 2 * Work.item
+        }
+    }
+
+    private mutating func replaceRecords(
+        of name: String, with records: [RestrictionRecord], in id: UniqueID, at: WallTime,
+        _ entry: inout AppliedEntry
+    ) {
+        setRecords(records, of: TextKey(name), in: id)
+        if records.first?.restriction == restriction(of: name, in: id) {
+            // An inbox shows the details.
+            notifyInbox(ofSubscriber: name, about: id, &entry)
+        } else {
+            restrict(name, to: records.first?.restriction, in: id, at: at, &entry)
+        }
+    }
+
+    mutating func setRecords(_ records: [RestrictionRecord], of user: TextKey, in id: UniqueID) {
+        let end = change(id) { room -> ClusterTime? in
+            let old = room.restrictionRecords?.value.byUser[user] ?? []
+            room.restrictionRecords.update(default: RestrictionRecords()) {
+                $0.set(records, of: user)
+            }
+            if room.restrictionRecords?.value.byUser.isEmpty == true {
+                room.restrictionRecords = nil
+            }
+            room.userBytes += RestrictionRecords.byteCount(of: records, user)
+            room.userBytes -= RestrictionRecords.byteCount(of: old, user)
+            return room.firstRestrictionEnd?.first
+        }
+        if case let end?? = end {
+            restrictionExpiry.schedule(id, at: end)
+        } else {
+            restrictionExpiry.cancel(id)
+        }
+    }
+
+    /// Changes the restriction in force, and tells those whom it concerns.
     mutating func restrict(
         _ name: String, to restriction: Restriction?, in id: UniqueID, at: WallTime,
         _ entry: inout AppliedEntry

@@ -28,6 +28,8 @@ public struct Rooms: Equatable, Sendable {
     var deletedLists: [(room: RoomPosition, users: OrderedMap<TextKey, Nothing>.Iterator)] = []
     /// The mutes and bans in all rooms.
     var restrictionCount = 0
+    /// The rooms in which a restriction has an end, by the first one.
+    var restrictionExpiry = TimerHeap<ClusterTime, UniqueID>()
     /// How often a message was edited or deleted, or a room was deleted, since cluster version 13.
     package internal(set) var erasureCount: UInt64 = 0
     /// The entry of the last erasure; zero if that was before cluster version 15.
@@ -438,6 +440,7 @@ public struct Rooms: Equatable, Sendable {
         usersByKey.shrinkBlocks(to: length)
         connections.shrinkBlocks(to: length)
         keyExpiry.shrinkBlocks(to: length)
+        restrictionExpiry.shrinkBlocks(to: length)
         table.updateAll { $0.shrinkBlocks(to: length) }
     }
 

@@ -11,14 +11,21 @@ public enum Roster: UInt8, WireCase, CaseIterable {
 /// A user on a `Roster`.
 public struct RosterEntry: Wire {
     public var position: ReadPosition
-    public var restriction: Restriction?
+    /// The restriction in force, and the mute that follows it, if any.
+    public var restrictions: [RestrictionRecord]
+    /// The query's issuer has revoked the user.
+    public var isRevoked: Bool
 
-    public init(position: ReadPosition, restriction: Restriction?) {
+    public init(position: ReadPosition, restrictions: [RestrictionRecord], isRevoked: Bool) {
         self.position = position
-        self.restriction = restriction
+        self.restrictions = restrictions
+        self.isRevoked = isRevoked
     }
 
-    public func write(to writer: inout ByteWriter) { writer.write(fields: position, restriction) }
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: position, restrictions, isRevoked)
+    }
+
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self = try reader.read(Self.init)
     }

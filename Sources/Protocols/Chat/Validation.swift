@@ -104,8 +104,12 @@ extension RoomCommand.Action {
         case .publish(let draft): draft.fieldFault
         case .addUser(let user), .setRole(let user, _), .subscribe(let user):
             TextRules.fault(ofName: user, in: "user")
-        case .removeUser(let user), .unsubscribe(let user), .restrict(let user, _):
+        case .removeUser(let user), .unsubscribe(let user):
             TextRules.fault(ofReference: user, in: "user")
+        case .restrict(_, nil, let terms) where !terms.isEmpty:
+            "duration and reason need a restriction"
+        case .restrict(let user, _, let terms):
+            TextRules.fault(ofReference: user, in: "user") ?? terms.fault
         case .deleteRoom, .edit, .deleteMessage, .markRead, .setClosed: nil
         }
     }

@@ -37,6 +37,7 @@ extension ChatAgent {
             confirmation.room.details?.role = room.role(of: user)
             confirmation.room.details?.isSubscribed = room.isSubscribed(user)
             confirmation.room.details?.restriction = room.restriction(of: user)
+            confirmation.room.details?.restrictionDetails = room.restrictionDetails(of: user)
         }
         // Count the size of the member list: thousands may join a room of thousands at once, and
         // every member is notified of each join.

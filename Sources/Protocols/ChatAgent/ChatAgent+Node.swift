@@ -76,7 +76,7 @@ extension ChatAgent: ServiceAgent {
                 info.messages[index] = .room(key, command)
                 if case .create = command.action { info.createsRoom = true }
                 // Moderators can stop a user who has filled the cluster, but not without bounds.
-                if case .restrict(_, _?) = command.action, info.growth != .full,
+                if case .restrict(_, _?, _) = command.action, info.growth != .full,
                     node.state.rooms.hasManyRestrictions
                 {
                     info.growth = .small

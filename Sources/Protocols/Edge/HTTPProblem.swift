@@ -13,6 +13,7 @@ public struct HTTPProblem: Error, Equatable, Sendable {
     public var limit: Limit?
     public var cause: RefusalCause?
     package var tokenTimes: TokenTimes?
+    package var restriction: RestrictionDetails?
 
     public init(_ status: HTTPStatus, _ title: String, _ detail: String) {
         self.status = status
@@ -61,6 +62,7 @@ extension HTTPProblem {
         var problem = explained(by: cause?.text)
         problem.limit = cause?.limit ?? limit
         problem.cause = cause?.name ?? self.cause
+        problem.restriction = cause?.restriction
         // tus requires this status for an upload that is too large.
         if cause?.limit == .uploadSize { problem.status = HTTPStatus(413) }
         return problem

@@ -15,6 +15,14 @@ extension Node {
         {
             return cause
         }
+        if error == .muted || error == .banned {
+            guard
+                let details = RoomUse(request)?.restriction(in: core.state, tokenUser: access?.user)
+            else { return nil }
+            var cause = FailureCause("\(error.explanation)", name: error.cause)
+            cause.restriction = details
+            return cause
+        }
         return text(of: error, for: request, access).map { FailureCause($0) }
     }
 
@@ -53,6 +61,10 @@ extension Node {
     private func missingPermission(for request: ClientRequest, of access: Access) -> String? {
         if access.forbidsSending, request.userWrites.contains(where: \.isMessage) {
             return "The token has `no_send`, so it cannot send or edit messages; nothing was done."
+        }
+        if access.forbidsCreating, request.createsOrDeletesRoom {
+            return
+                "The token has `no_create`, so it cannot create or delete rooms; nothing was done."
         }
         let info =
             switch request {
@@ -150,6 +162,13 @@ private struct RoomUse {
             (key, user, command) = (room, change.requester.user, change)
         case .openSession, .watch, .images: return nil
         }
+    }
+
+    func restriction(in state: ReplicatedState, tokenUser: String?) -> RestrictionDetails? {
+        var name = user ?? tokenUser
+        if case .subscribe(let subscriber)? = action { name = subscriber }
+        guard let id = UniqueID(key) else { return nil }
+        return state.rooms.table.read(id) { $0.restrictionDetails(of: name) } ?? nil
     }
 
     func fault(tokenUser: String?) -> String? {

@@ -10,9 +10,11 @@ struct UserWrite {
 }
 
 extension Node {
-    /// Applies `no_send` and the revocations of users, and notes whose rate the request counts toward.
+    /// Applies `no_send`, `no_create` and the revocations of users, and notes whose rate the request
+    /// counts toward.
     mutating func checkUserWrites(of candidate: inout Candidate, by access: Access) -> RequestError?
     {
+        if access.forbidsCreating, candidate.request.createsOrDeletesRoom { return .forbidden }
         guard access.forbidsSending || access.mayActForOthers else { return nil }
         let isLimited = core.configuration.limits.userRate > 0
         guard access.forbidsSending || isLimited || core.state.revocations.count > 0 else {
@@ -40,6 +42,21 @@ extension Node {
 }
 
 extension ClientRequest {
+    var createsOrDeletesRoom: Bool {
+        let commands: [RoomCommand?] =
+            switch self {
+            case .service(let message, _): (message.batch?.commands ?? [message]).map(\.roomCommand)
+            case .chat(let request) where request.message == nil: [request.change?.command]
+            case .chat, .openSession, .watch, .images: []
+            }
+        return commands.contains {
+            switch $0?.action {
+            case .create?, .deleteRoom?: true
+            default: false
+            }
+        }
+    }
+
     /// `ImagePermissions` judges the bytes of an upload, whose user only the state knows.
     var userWrites: [UserWrite] {
         switch self {

@@ -138,7 +138,7 @@ struct RoomGap: Wire {
         switch event.kind {
         case .message, .edited, .deleted: sequence = min(sequence, event.sequence)
         case .users, .roomCreated, .roomDeleted, .roomUpdated, .roomClosed, .roomReopened,
-            .attachment, .image:
+            .attachment, .image, .restricted, .unrestricted:
             sequence = min(sequence, event.sequence &+ 1)
         }
     }
@@ -174,6 +174,8 @@ extension RoomChange.Kind {
         case .roomReopened: "room_reopened"
         case .attachment: "attachment"
         case .image: "image"
+        case .restricted: "restricted"
+        case .unrestricted: "unrestricted"
         }
     }
 }
@@ -185,6 +187,12 @@ extension JobSource {
             $0.field("room_name", event.room == RoomChange.noRoom ? nil : event.roomName)
             $0.field("username", event.upload == nil ? event.user : nil)
             if let initiator = event.changedBy { $0.field("changed_by", initiator) }
+            if let restriction = event.restriction {
+                $0.field("restriction", restriction.name)
+                $0.field("at", restriction.at)
+                $0.field("until", restriction.until)
+                $0.field("reason", restriction.reason.isEmpty ? nil : restriction.reason)
+            }
             guard let upload = event.upload else { return }
             $0.field("image_id", upload.id)
             $0.field("length", upload.length)

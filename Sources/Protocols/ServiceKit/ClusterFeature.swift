@@ -139,6 +139,8 @@ public struct ClusterFeature: Sendable {
     public static let uploadEvents = Self(version: 26)
     /// One command acknowledges a list of receipts, with an outcome for each.
     public static let receiptLists = Self(version: 27)
+    /// A mute or ban records who imposed it, when and why, can have an end, and is reported to sources.
+    public static let restrictionRecords = Self(version: 28)
 }
 
 extension UInt32 {

@@ -21,6 +21,10 @@ public struct RoomChange: Equatable, Sendable {
         case attachment = 9
         /// An image without a room is complete.
         case image = 10
+        /// A user was muted or banned.
+        case restricted = 11
+        /// A mute or a ban was lifted, or has ended by itself.
+        case unrestricted = 12
 
         /// What a source follows unless it names its events. Workers rely on this list not growing.
         public static let defaults: [Kind] = [
@@ -33,6 +37,7 @@ public struct RoomChange: Equatable, Sendable {
             case .message, .edited, .deleted, .users, .roomCreated, .roomDeleted: .sources
             case .roomUpdated, .roomClosed, .roomReopened: .roomUpdates
             case .attachment, .image: .uploadEvents
+            case .restricted, .unrestricted: .restrictionRecords
             }
         }
     }
@@ -42,7 +47,7 @@ public struct RoomChange: Equatable, Sendable {
     public var roomName: String
     /// The message's author, the user whose entry has changed, or who changed the room itself.
     public var user: String
-    /// Who made the change, if that was not `user`.
+    /// Who made the change, if that was not `user`. For a restriction: the moderator, if any.
     public var changedBy: String?
     /// The message's sequence number, or else the room's last one.
     public var sequence: UInt64
@@ -50,6 +55,8 @@ public struct RoomChange: Equatable, Sendable {
     public var revision: UInt64
     /// Set for `attachment` and `image`.
     package var upload: FinishedUpload?
+    /// Set for `restricted` and `unrestricted`.
+    package var restriction: RestrictionChange?
 
     /// The `room` of the kind `image`. Its `roomName` is empty, so only the empty prefix matches it.
     package static let noRoom = UniqueID(high: 0, low: 0)
@@ -87,6 +94,22 @@ package struct FinishedUpload: Equatable, Sendable {
         self.name = name
         self.length = length
         self.owner = owner
+    }
+}
+
+/// The mute or ban that has begun or ended.
+package struct RestrictionChange: Equatable, Sendable {
+    package let name: String
+    /// The time of the change.
+    package let at: WallTime
+    package let until: WallTime?
+    package let reason: String
+
+    package init(name: String, at: WallTime, until: WallTime?, reason: String) {
+        self.name = name
+        self.at = at
+        self.until = until
+        self.reason = reason
     }
 }
 

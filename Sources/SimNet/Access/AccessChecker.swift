@@ -174,6 +174,7 @@ package struct AccessChecker: Checker {
                 || !old.write.allSatisfy { covers(write, $0) }
                 || !old.read.allSatisfy { covers(read, $0) }
                 || token?.forbidsSending == true && !old.forbidsSending
+                || token?.forbidsCreating == true && !old.forbidsCreating
             // A node need not recognize that a different entry is a wider one.
             func lacks(_ scopes: [Scope], _ other: Scope) -> Bool {
                 !scopes.contains { PermissionModel.isSame($0.description, other.description) }

@@ -19,7 +19,7 @@ extension PermissionModel {
         case .joinRoom(let room, let user, _, _), .joinWithUpdates(let room, let user, _):
             return needs(.read, room, as: user, mayBeForeign: true, node).writing(as: user)
         case .deleteRoom(let room, let user):
-            return needs(.write, room, as: user, mayBeForeign: true, node)
+            return needs(.write, room, as: user, mayBeForeign: true, node).creatingOrDeletingRoom
         case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
             guard let message = request.message else { preconditionFailure("it has no message") }
             let (id, user) = (message.room, message.user)
@@ -47,7 +47,7 @@ extension PermissionModel {
         if let command = message.roomCommand { return needs(of: command, message.key, node) }
         guard let query = message.chatQuery else { return nil }
         switch query.subject {
-        case .rooms, .inbox: return needs(toActAs: query.requester.user)
+        case .rooms, .inbox, .badge: return needs(toActAs: query.requester.user)
         case .signal(let signal): return needs(of: signal, node)
         case .roster: return needs(.inspect, UniqueID(message.key), as: query.requester.user, node)
         case .room, .history, .members, .users, .message, .changes:
@@ -77,14 +77,15 @@ extension PermissionModel {
                 users == nil
                     ? [Right("room", key), Right("moderate", key, subject: user)]
                     : [Right("moderate", key)])
-            return needs.writing(as: user)
+            return needs.writing(as: user).creatingOrDeletingRoom
         case .markRead: return needs(.read, id, as: user, node).writing(as: user)
         case .addUser, .setRole, .setClosed, .update, .restrict:
             return needs(.moderate, id, as: user, node).writing(as: user)
         case .removeUser: return needs(.moderate, id, as: user, node)
         case .publish, .edit:
             return needs(.write, id, as: user, node).writing(as: user, isMessage: true)
-        case .deleteRoom, .deleteMessage: return needs(.write, id, as: user, node)
+        case .deleteRoom: return needs(.write, id, as: user, node).creatingOrDeletingRoom
+        case .deleteMessage: return needs(.write, id, as: user, node)
         case .subscribe(let name), .unsubscribe(let name):
             let room = id.flatMap { node.pointee.state.room($0) }
             var own = needs(.read, id, as: name, node).writing(as: name)

@@ -44,6 +44,7 @@ package enum PermissionModel {
         /// The users in whose names it writes, and whether it sends or edits a message.
         var writers: [String?] = []
         var hasMessage = false
+        var createsOrDeletesRoom = false
 
         package init(alternatives: [[Right]] = []) { self.alternatives = alternatives }
 
@@ -54,11 +55,18 @@ package enum PermissionModel {
             writers += part.writers
             if part.isUncertain { isUncertain = true }
             if part.hasMessage { hasMessage = true }
+            if part.createsOrDeletesRoom { createsOrDeletesRoom = true }
         }
 
         func writing(as user: String?, isMessage: Bool = false) -> Needs {
             var needs = self
             (needs.writers, needs.hasMessage) = ([user], isMessage)
+            return needs
+        }
+
+        var creatingOrDeletingRoom: Needs {
+            var needs = self
+            needs.createsOrDeletesRoom = true
             return needs
         }
 
@@ -75,6 +83,7 @@ package enum PermissionModel {
 
         package func areMet(by token: Access) -> Bool {
             if hasMessage, token.forbidsSending { return false }
+            if createsOrDeletesRoom, token.forbidsCreating { return false }
             if var right = writeIfReadable, grants(token, right) {
                 right.isWrite = true
                 guard grants(token, right) else { return false }

@@ -20,12 +20,12 @@ package struct TokenScopes: Sendable {
 
     package func token(
         issuer: String = "web", user: String?, issued: WallTime? = nil, expires: WallTime,
-        forbidsSending: Bool = false
+        forbidsSending: Bool = false, forbidsCreating: Bool = false
     ) -> Access {
         Access(
             issuer: issuer, user: user, issued: issued, expires: expires,
             write: write.compactMap { Scope($0) }, read: read.compactMap { Scope($0) },
-            forbidsSending: forbidsSending)
+            forbidsSending: forbidsSending, forbidsCreating: forbidsCreating)
     }
 
     private mutating func add(_ right: PermissionModel.Right, _ prng: inout Prng) {

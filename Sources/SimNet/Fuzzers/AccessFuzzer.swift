@@ -108,7 +108,7 @@ package struct AccessFuzzer {
         return TokenScopes(for: needs ?? .init(), hasGap: prng.chance(1, in: 3), &prng)
             .token(
                 issuer: issuer, user: user, issued: issued, expires: drawExpiry(),
-                forbidsSending: prng.chance(1, in: 5))
+                forbidsSending: prng.chance(1, in: 5), forbidsCreating: prng.chance(1, in: 5))
     }
 
     private mutating func present(_ token: Access?, _ index: Int) throws(Violation) {
@@ -135,7 +135,8 @@ package struct AccessFuzzer {
             Access(
                 issuer: old.issuer, user: prng.chance(1, in: 5) ? other.user : old.user,
                 issued: other.issued, expires: other.expires, write: write, read: read,
-                forbidsSending: other.forbidsSending), index)
+                forbidsSending: other.forbidsSending, forbidsCreating: other.forbidsCreating), index
+        )
     }
 
     private mutating func passTime() throws(Violation) {

@@ -126,7 +126,7 @@ private struct MessageKinds: Sendable {
         // Kind 6 stands for a signal, which is counted as a chat request, and 10 for a listed inbox.
         let queries = [
             "rooms", "room", "history", "members", "users", nil, "message", "changes", "inbox",
-            nil, "roster",
+            nil, "roster", "badge",
         ]
         for case (let kind, let name?) in zip(UInt8(1)..., queries) {
             add("room.query.\(name)", .query(Chat.number), kind, isRequest: true)

@@ -64,7 +64,7 @@ package struct ChatChecker: Checker {
         _ client: ClientID, _ observation: Observation, at now: Instant
     ) throws(Violation) {
         self.now = now
-        exercised += try roles.observed(client, observation)
+        exercised += try roles.observed(client, observation, at: now)
         switch observation {
         case .submitted(let room, let name): submit(name, to: room)
         case .refused(let room, let name):

@@ -59,7 +59,7 @@ extension World {
     /// Draws a token that allows little more than this request, or sometimes a little less.
     mutating func drawAccess(for request: ClientRequest, _ client: Int, _ host: Int) -> Access {
         let user = clients[client].user
-        if case .service(let message, _) = request, case .inbox? = message.chatQuery?.subject {
+        if case .service(let message, _) = request, message.chatQuery?.subject.readsInbox == true {
             return drawInboxAccess(client, host)
         }
         // What a backend sees and may do in rooms depends on all of its token.
@@ -104,6 +104,15 @@ extension World {
                 request, nodes[host], at: reading, wall: clock.wall(at: now), &prng)
         } catch {
             fail(error)
+        }
+    }
+}
+
+extension ChatQuery.Subject {
+    fileprivate var readsInbox: Bool {
+        switch self {
+        case .inbox, .badge: true
+        default: false
         }
     }
 }

@@ -337,6 +337,10 @@ ROUTES: dict[str, Route] = {
         "GET", "/users/{user}/inbox",
         ["prefix", "listed", "after", "limit", "consistency"],
         [], False, False),
+    "user.badge": Route(
+        "GET", "/users/{user}/badge",
+        ["prefix"],
+        [], False, True),
     "room.subscribe": Route(
         "PUT", "/rooms/{room}/subscribers/{user}",
         ["username"],
@@ -351,7 +355,7 @@ ROUTES: dict[str, Route] = {
         [], False, False),
     "room.restrict": Route(
         "PUT", "/rooms/{room}/restrictions/{user}",
-        ["restriction", "username"],
+        ["restriction", "duration", "username"],
         ["Idempotency-Key"], True, True),
     "room.unrestrict": Route(
         "DELETE", "/rooms/{room}/restrictions/{user}",

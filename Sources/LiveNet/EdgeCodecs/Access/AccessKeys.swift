@@ -110,6 +110,7 @@ public final class AccessKeys {
         }
         if try Self.isSet("read_only", claims) { granted.isReadOnly = true }
         if try Self.isSet("no_send", claims) { granted.forbidsSending = true }
+        if try Self.isSet("no_create", claims) { granted.forbidsCreating = true }
         guard claims.has("exp"), let expires = try Self.times("exp", claims).min() else {
             throw .missing("exp")
         }
@@ -123,7 +124,8 @@ public final class AccessKeys {
         let access = Access(
             issuer: issuer, user: user, issued: issued, expires: expires, write: granted.write,
             read: granted.read, isReadOnly: granted.isReadOnly,
-            forbidsSending: granted.forbidsSending, maxUploadSize: try Self.maxUploadSize(claims))
+            forbidsSending: granted.forbidsSending, forbidsCreating: granted.forbidsCreating,
+            maxUploadSize: try Self.maxUploadSize(claims))
         // Callers are revoked by name, so the name must fit in a revocation's key.
         guard access.caller.utf8.count <= TextRules.maximumName else {
             throw .invalid(
@@ -251,7 +253,8 @@ public final class AccessKeys {
     /// Creates a token signed with the issuer's derived key.
     public static func token(
         issuer: String, user: String? = nil, read: [Scope] = [], write: [Scope] = [],
-        isReadOnly: Bool = false, forbidsSending: Bool = false, maxUploadSize: Int? = nil,
+        isReadOnly: Bool = false, forbidsSending: Bool = false, forbidsCreating: Bool = false,
+        maxUploadSize: Int? = nil,
         issued: WallTime? = nil, expires: WallTime, cluster: EncryptionKey
     ) -> String {
         var claims = JSONWriter()
@@ -264,6 +267,7 @@ public final class AccessKeys {
         if !write.isEmpty { claims.field("write", write.map(\.description)) }
         if isReadOnly { claims.field("read_only", true) }
         if forbidsSending { claims.field("no_send", true) }
+        if forbidsCreating { claims.field("no_create", true) }
         if let maxUploadSize { claims.field("max_upload_size", maxUploadSize) }
         claims.endObject()
         return token(claims: claims.bytes, key: key(of: issuer, cluster: cluster))

@@ -24,17 +24,20 @@ public struct IssuerPolicy: Sendable {
         var isReadOnly: Bool
         /// A token cannot send unless one of its matching rules lets it.
         var forbidsSending: Bool
+        /// The same for creating and deleting rooms.
+        var forbidsCreating: Bool
 
         /// A rule without conditions applies to every token.
         public init(
             when conditions: [Condition], write: [Scope], read: [Scope], isReadOnly: Bool = false,
-            forbidsSending: Bool = false
+            forbidsSending: Bool = false, forbidsCreating: Bool = false
         ) {
             self.conditions = conditions
             self.write = write
             self.read = read
             self.isReadOnly = isReadOnly
             self.forbidsSending = forbidsSending
+            self.forbidsCreating = forbidsCreating
         }
     }
 
@@ -128,7 +131,8 @@ public struct IssuerPolicy: Sendable {
         return Rule(
             when: [], write: matching.flatMap(\.write), read: matching.flatMap(\.read),
             isReadOnly: writing.isEmpty,
-            forbidsSending: !writing.isEmpty && writing.allSatisfy(\.forbidsSending))
+            forbidsSending: !writing.isEmpty && writing.allSatisfy(\.forbidsSending),
+            forbidsCreating: !writing.isEmpty && writing.allSatisfy(\.forbidsCreating))
     }
 
     /// Some providers let anybody enter any email address (OpenID Connect Core, 5.1).

@@ -11,8 +11,9 @@ extension ChatEdge {
             let error = RequestError(failure)
             let cause = context.causes[0]?.text ?? explanation(of: error, for: context.request)
             let other: UniqueID? = if case .nameTaken(let other) = failure { other } else { nil }
-            return HTTPProblem(inRoom: error).explained(by: cause)
-                .response(with: HTTPProblem.existingRoom, other)
+            var problem = HTTPProblem(inRoom: error).explained(by: cause)
+            problem.restriction = context.causes[0]?.restriction
+            return problem.response(with: HTTPProblem.existingRoom, other)
         case .room(let info):
             var response = RoomShapes.room.response((info, nil))
             guard !answer.isQuery else { return response }
@@ -30,18 +31,26 @@ extension ChatEdge {
         case .readPosition(let position): return RoomShapes.position.response((room, position))
         case .history(let page): return RoomShapes.page.response((room, page))
         case .message(let message): return RoomShapes.message.response((room, message))
-        case .names(let names, let total, let next):
+        case .names(let names, let total, let next, let revoked):
             guard case .members? = context.request.chatQuery?.subject else {
-                return RoomShapes.users.response((room, names, [], next))
+                return RoomShapes.users.response((room, names, [], next, revoked))
             }
-            return RoomShapes.members.response((room, names, total, next))
-        case .roles(let names, let roles, let next):
-            return RoomShapes.users.response((room, names, roles, next))
+            return RoomShapes.members.response((room, names, total, next, revoked))
+        case .roles(let names, let roles, let next, let revoked):
+            return RoomShapes.users.response((room, names, roles, next, revoked))
         case .roster(let entries, let total, let next):
             guard case .roster(.restricted, _)? = context.request.chatQuery?.subject else {
                 return RoomShapes.subscribers.response((room, entries, total, next))
             }
             return RoomShapes.restrictions.response((room, entries, next))
+        case .restricted(let records):
+            guard case .restrict(let user, _, _)? = command?.action else {
+                return HTTPProblem(.outcomeUnknown).response
+            }
+            return RoomShapes.restricted.response((room, user, records))
+        case .badge(let totals):
+            return RoomShapes.badge.response(
+                (context.request.chatQuery?.requester.user ?? "", totals))
         case .done where answer.isQuery:
             return RoomShapes.signalSent.response((), status: .accepted)
         case .done: return status(of: command?.action, in: room)
@@ -50,7 +59,7 @@ extension ChatEdge {
 
     private static func explanation(of error: RequestError, for request: ServiceMessage) -> String {
         switch request.chatQuery?.subject {
-        case .inbox?: "More than 20,000 rooms match; use a longer prefix"
+        case .inbox?, .badge?: "More than 20,000 rooms match; use a longer prefix"
         case .signal?: error.explanationOfPost ?? error.explanation(of: nil)
         default: error.explanation(of: request.roomCommand?.action)
         }
@@ -63,8 +72,9 @@ extension ChatEdge {
         case .removeUser(let user)?: RoomShapes.userRemoved.response((room, user))
         case .subscribe(let user)?: RoomShapes.subscribed.response((room, user))
         case .unsubscribe(let user)?: RoomShapes.unsubscribed.response((room, user))
-        case .restrict(let user, let new?)?: RoomShapes.restricted.response((room, user, new))
-        case .restrict(let user, nil)?: RoomShapes.unrestricted.response((room, user))
+        case .restrict(let user, let new?, _)?:
+            RoomShapes.restricted.response((room, user, [RestrictionRecord(new)]))
+        case .restrict(let user, nil, _)?: RoomShapes.unrestricted.response((room, user))
         case .update?: RoomShapes.updated.response(room)
         case .setClosed(true)?: RoomShapes.closed.response(room)
         case .setClosed(false)?: RoomShapes.reopened.response(room)
@@ -133,10 +143,15 @@ extension ChatEdge {
         case .unsubscribe(let name):
             return HTTPRequest(
                 .delete, "rooms", key, "subscribers", name, query: ["username": user])
-        case .restrict(let name, let restriction):
+        case .restrict(let name, let restriction, let terms):
             return HTTPRequest(
                 restriction == nil ? .delete : .put, "rooms", key, "restrictions", name,
-                query: ["username": user, "restriction": restriction?.name])
+                query: [
+                    "username": user, "restriction": restriction?.name,
+                    "duration": terms.duration.map(secondsText),
+                ],
+                body: terms.reason.isEmpty
+                    ? [] : body(by: nil) { $0.add(RoomFields.reason, terms.reason) })
         case .update(let update):
             let body = body(by: user) {
                 $0.add(RoomFields.newDescription, update.description)
@@ -194,6 +209,9 @@ extension ChatEdge {
                     "prefix": prefix.unlessEmpty, "after": paging.after, "limit": "\(paging.limit)",
                     "listed": query.isListedOnly ? "true" : nil,
                 ])
+        case .badge(let prefix, _):
+            return HTTPRequest(
+                .get, "users", user ?? "", "badge", query: ["prefix": prefix.unlessEmpty])
         case .members(let paging): return names("members", paging)
         case .users(let paging): return names("users", paging)
         case .roster(.subscribers, let paging): return names("subscribers", paging)

@@ -229,6 +229,12 @@ public enum ChatEdge: ServiceEdge {
             query.isListedOnly = request[Fields.isListedOnly]
             return .room("", query: query)
         },
+        HTTPRoute(
+            "user.badge", .get, "/users/{user}/badge",
+            "Count a user's unread messages in all private and subscribed rooms",
+            query: [Fields.prefix] + Fields.reads,
+            responses: [.ok("the totals", RoomShapes.badge)], isShareable: true
+        ) { .room("", query: ChatQuery(.badge(prefix: $0[Fields.prefix]), by: $0.key)) },
     ]
 
     private static let notPublic = HTTPResponseSpec(
@@ -265,14 +271,20 @@ public enum ChatEdge: ServiceEdge {
         HTTPRoute(
             "room.restrict", .put, "/rooms/{room}/restrictions/{user}",
             "Mute or ban a user in a public room",
-            path: [Fields.room, Fields.newUser], query: [Fields.restriction, Fields.actingUser],
+            path: [Fields.room, Fields.newUser],
+            query: [Fields.restriction, Fields.duration, Fields.actingUser],
+            body: .optional([Fields.reason]),
             responses: [.ok("the user is restricted", RoomShapes.restricted), noRoom, notPublic],
             isShareable: true
         ) { request throws(HTTPProblem) in
-            try request.roomCommand(.restrict(request[Fields.newUser], request[Fields.restriction]))
+            let terms = RestrictionTerms(
+                duration: request[Fields.duration], reason: request[Fields.reason])
+            return try request.roomCommand(
+                .restrict(request[Fields.newUser], request[Fields.restriction], terms))
         },
         HTTPRoute(
-            "room.unrestrict", .delete, "/rooms/{room}/restrictions/{user}", "Lift a mute or a ban",
+            "room.unrestrict", .delete, "/rooms/{room}/restrictions/{user}",
+            "Lift all mutes and bans of a user",
             path: inRoom, query: [Fields.actingUser],
             responses: [.ok("it is lifted", RoomShapes.unrestricted), noRoom, notPublic],
             isShareable: true

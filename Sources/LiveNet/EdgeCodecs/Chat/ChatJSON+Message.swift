@@ -10,6 +10,7 @@ extension ChatJSON {
         into out: inout [UInt8]
     ) {
         let name = cause?.name ?? message.reportedError?.cause
+        let restriction = cause?.restriction
         let (limit, cause) = (cause?.limit, cause?.text)
         switch message {
         case .chat(let reply): encode(reply, in: cluster, cause, &out)
@@ -27,6 +28,9 @@ extension ChatJSON {
             out.text(#","no_room":"#, limit.isLackOfRoom)
         }
         if let name { out.text(#","cause":"#, name.rawValue) }
+        if let restriction {
+            RoomShapes.restrictionDetails.appendMembers(of: restriction, to: &out)
+        }
         out.append(literal: "}}")
     }
 

@@ -196,6 +196,9 @@ struct ReplyObject {
         summary.details?.role = role ?? .editor
         summary.details?.isSubscribed = flag("subscribed")
         summary.details?.restriction = restriction
+        summary.details?.restrictionDetails = try? RestrictionDetails(
+            at: time("restricted_at"), until: try? time("restricted_until"),
+            reason: text("restriction_reason"))
         summary.details?.unreadableCount = unreadableCount
         return summary
     }

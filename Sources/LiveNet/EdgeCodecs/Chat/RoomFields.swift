@@ -33,13 +33,17 @@ enum RoomFields {
         "description", descriptionType, default: "", "What the room is for.")
     static let newDescription = Field(
         "description", descriptionType.null(means: ""), "The new description. Null removes it.")
-    private static let descriptionType: FieldType<String> =
-        .string.bytes(0...TextRules.maximumDescription).map { text, raw throws(HTTPProblem) in
+    private static let descriptionType = text(maxBytes: TextRules.maximumDescription)
+
+    private static func text(maxBytes: Int) -> FieldType<String> {
+        .string.bytes(0...maxBytes).map { text, raw throws(HTTPProblem) in
             guard TextRules.isDescription(text) else {
                 throw raw.invalid("has a control character")
             }
             return text
         }
+    }
+
     /// An update must not seem to succeed in restricting or renaming a room.
     static let unchangeable: [AnyField] = [
         Field(
@@ -78,6 +82,13 @@ enum RoomFields {
     static let restriction = Field(
         required: "restriction", FieldType.choice(Restriction.allCases, name: \.name),
         "A muted user can only read. A banned user cannot use the room at all.")
+    static let duration = Field(
+        "duration", .seconds(RestrictionTerms.durations),
+        "Seconds until it ends by itself. It is then added to the user's restrictions, and the strictest applies. Without it, it replaces them."
+    )
+    static let reason = Field(
+        "reason", text(maxBytes: RestrictionTerms.maxReasonBytes), default: "",
+        "Why it is imposed. The user can see this.")
 
     // MARK: Messages
 
@@ -164,7 +175,7 @@ enum RoomFields {
     )
     static let prefix = Field(
         "prefix", .string.bytes(0...TextRules.maximumName), default: "",
-        "Lists only rooms whose names begin with this. It has no wildcards.")
+        "Includes only rooms whose names begin with this. It has no wildcards.")
     static let isListedOnly = Field(
         "listed", .boolean, default: false,
         "Lists only the private rooms that have the user on their list, and the user's subscriptions, as a live inbox does."

@@ -50,6 +50,7 @@ enum RoomShapes {
         }
         $0.flag("subscribed", "Present if the acting user is a subscriber.") { $0.isSubscribed }
         $0.optional("restriction", "Present if the acting user is restricted.") { $0.restriction }
+        $0.include(optional: restrictionDetails) { $0.restrictionDetails }
         $0.data { $0.data }
     }
     private static let inboxEntry = Shape<InboxEntry> {
@@ -118,18 +119,35 @@ enum RoomShapes {
 
     // MARK: Users
 
-    static let members = Shape<(room: UniqueID, names: [String], total: Int, next: String?)> {
+    private static let isRevoked: Schema =
+        "Present if the user's tokens from your token's issuer are all revoked."
+    private static let revokedNames: Schema =
+        "Those of them whose tokens from your token's issuer are all revoked, if any."
+
+    static let badge = Shape<(user: String, totals: InboxTotals)> {
+        $0.member("username", user) { $0.user }
+        $0.member("badge_count", "The sum of the rooms' `badge_count`.") { $0.totals.badgeCount }
+        $0.member("unread_count", "The sum of their `unread_count`.") { $0.totals.unreadCount }
+        $0.flag("revoked", isRevoked) { $0.totals.isRevoked }
+    }
+    static let members = Shape<
+        (room: UniqueID, names: [String], total: Int, next: String?, revoked: [String])
+    > {
         $0.room { $0.room }
         $0.member("members", "Their names.") { $0.names }
+        $0.optional("revoked", revokedNames) { $0.revoked.isEmpty ? nil : $0.revoked }
         $0.member("member_count", "Their number, on all pages.") { $0.total }
         $0.member("next", .next) { $0.next }
     }
-    static let users = Shape<(room: UniqueID, names: [String], roles: [UserRole], next: String?)> {
+    static let users = Shape<
+        (room: UniqueID, names: [String], roles: [UserRole], next: String?, revoked: [String])
+    > {
         $0.room { $0.room }
         $0.member("users", "Their names.") { $0.names }
         $0.optional("roles", "The role of each of them who is not an editor.") {
             RoleMap(zip($0.names, $0.roles).filter { $1 != .editor }.map(InitialRole.init))
         }
+        $0.optional("revoked", revokedNames) { $0.revoked.isEmpty ? nil : $0.revoked }
         $0.member("next", .next) { $0.next }
     }
     static let subscribers = Shape<(room: UniqueID, [RosterEntry], total: Int, next: String?)> {
@@ -145,7 +163,29 @@ enum RoomShapes {
     }
     private static let rosterEntry = Shape<RosterEntry>(named: "RoomUser") {
         $0.include(reader) { $0.position }
-        $0.optional("restriction", "Present if the user is restricted.") { $0.restriction }
+        $0.flag("revoked", isRevoked) { $0.isRevoked }
+        $0.when({ !$0.restrictions.isEmpty }) { $0.include(records) { $0.restrictions } }
+    }
+
+    // MARK: Restrictions
+
+    static let restrictionDetails = Shape<RestrictionDetails> {
+        $0.member("restricted_at", "When the mute or ban was imposed.") { $0.at }
+        $0.optional("restricted_until", "When it ends by itself.") { $0.until }
+        $0.optional("restriction_reason", "The moderator's reason.") { $0.reason.unlessEmpty }
+    }
+    private static let record = Shape<RestrictionRecord>(named: "Restriction") {
+        $0.member("restriction", "The user's restriction.") { $0.restriction }
+        $0.optional("restricted_by", "The moderator who imposed it.") { $0.imposedBy }
+        $0.include(optional: restrictionDetails) { $0.details }
+    }
+    private static let records = Shape<[RestrictionRecord]> {
+        $0.include(record) { $0[0] }
+        $0.when({ $0.count > 1 }) {
+            $0.custom("followed_by", record.schema("The mute that remains when this ban ends.")) {
+                record.append($0[1], to: &$1)
+            }
+        }
     }
 
     // MARK: Outcomes
@@ -160,9 +200,9 @@ enum RoomShapes {
     static let userRemoved = doneForUser("user removed")
     static let subscribed = doneForUser("user subscribed")
     static let unsubscribed = doneForUser("user unsubscribed")
-    static let restricted = Shape<(room: UniqueID, user: String, restriction: Restriction)> {
+    static let restricted = Shape<(room: UniqueID, user: String, records: [RestrictionRecord])> {
         $0.include(doneForUser("user restricted")) { ($0.room, $0.user) }
-        $0.member("restriction", "The restriction that you sent.") { $0.restriction }
+        $0.include(records) { $0.records }
     }
     static let unrestricted = doneForUser("restriction lifted")
 
@@ -223,8 +263,6 @@ extension UserRole: SchemaValue {
 extension Restriction: SchemaValue {
     public static var schema: Schema { .choice(allCases.map(\.name)) }
     public func appendJSON(to json: inout [UInt8]) { name.appendJSON(to: &json) }
-
-    var name: String { self == .muted ? "muted" : "banned" }
 }
 
 /// An object with the role of at least one user.

@@ -27,7 +27,7 @@ struct IssuerFile {
         guard case .object(let all) = try LenientJSON(text) else { return nil }
         // A JWK set that also has settings is rejected below, because they would be ignored.
         let hasKeys = all.contains { ["keys", "kty", "jwks_uri"].contains($0.key) }
-        let settings = Self.names + ["read_only", "no_send"]
+        let settings = Self.names + ["read_only", "no_send", "no_create"]
         let hasSettings = all.contains { FieldNames.spelling(of: $0.key, among: settings) != nil }
         if hasKeys, !hasSettings { return nil }
         let fields = try Self.fields(all, among: Self.names)
@@ -74,7 +74,8 @@ struct IssuerFile {
         guard case .object(let all) = json else {
             throw SettingError("expected {\"when\": {...}, \"write\": [...]}")
         }
-        let fields = try fields(all, among: ["when", "write", "read", "read_only", "no_send"])
+        let fields = try fields(
+            all, among: ["when", "write", "read", "read_only", "no_send", "no_create"])
         func scopes(_ name: String) throws(SettingError) -> [Scope] {
             if case .list(let list)? = fields[name], list.isEmpty { return [] }
             return try (strings(fields, name) ?? []).map { entry throws(SettingError) in
@@ -103,7 +104,7 @@ struct IssuerFile {
         }
         return .init(
             when: when, write: write, read: read, isReadOnly: isReadOnly,
-            forbidsSending: forbidsSending)
+            forbidsSending: forbidsSending, forbidsCreating: try flag("no_create"))
     }
 
     private static func conditions(

@@ -16,6 +16,7 @@ public struct Access: Equatable, Sendable {
         let read: [Scope]
         let isReadOnly: Bool
         let forbidsSending: Bool
+        let forbidsCreating: Bool
         let mayActForOthers: Bool
         let maxUploadSize: UInt64?
     }
@@ -38,6 +39,8 @@ public struct Access: Equatable, Sendable {
     public var isReadOnly: Bool { claims.value.isReadOnly }
     /// The claim `no_send`: the caller cannot send or edit messages.
     public var forbidsSending: Bool { claims.value.forbidsSending }
+    /// The claim `no_create`: the caller cannot create or delete rooms.
+    public var forbidsCreating: Bool { claims.value.forbidsCreating }
     /// It may write with `user` or `moderate`, as a backend does.
     public var mayActForOthers: Bool { claims.value.mayActForOthers }
     /// The length of the largest image that the caller may begin to upload.
@@ -58,7 +61,7 @@ public struct Access: Equatable, Sendable {
     public init(
         issuer: String, user: String? = nil, issued: WallTime? = nil, expires: WallTime,
         write: [Scope] = [], read: [Scope] = [], isReadOnly: Bool = false,
-        forbidsSending: Bool = false, maxUploadSize: UInt64? = nil
+        forbidsSending: Bool = false, forbidsCreating: Bool = false, maxUploadSize: UInt64? = nil
     ) {
         // A token may contain any number.
         let expires = min(max(expires, WallTime(milliseconds: 0)), Self.maxExpiry)
@@ -69,7 +72,7 @@ public struct Access: Equatable, Sendable {
                 caller: TextKey(caller), issuer: issuer, user: user, issued: issued,
                 expires: expires, write: isReadOnly ? [] : write,
                 read: isReadOnly ? read + write : read, isReadOnly: isReadOnly,
-                forbidsSending: forbidsSending,
+                forbidsSending: forbidsSending, forbidsCreating: forbidsCreating,
                 mayActForOthers: write.contains { kinds.contains($0.kind) },
                 maxUploadSize: maxUploadSize))
     }
@@ -105,6 +108,7 @@ public struct Access: Equatable, Sendable {
     package func includes(_ other: Access) -> Bool {
         isUser(other.user) && (other.isReadOnly || !isReadOnly)
             && (other.isReadOnly || other.forbidsSending || !forbidsSending)
+            && (other.isReadOnly || other.forbidsCreating || !forbidsCreating)
             && other.write.allSatisfy(write.contains)
             && other.read.allSatisfy { read.contains($0) || write.contains($0) }
     }
@@ -183,11 +187,13 @@ extension Scope: CustomStringConvertible {
 extension Access: Wire {
     private static let readOnlyMarker = "read-only"
     private static let noSendMarker = "no-send"
+    private static let noCreateMarker = "no-create"
     private static let uploadSizeMarker = "max-upload-size"
 
     /// Older recordings start with the issuer, which is never empty in them. So a leading empty
     /// string signals that `issued` follows. Without `issued`, a marker may take the issuer's place.
     public func write(to writer: inout ByteWriter) {
+        if forbidsCreating { writer.write(fields: "", WallTime?.none, Self.noCreateMarker) }
         if forbidsSending { writer.write(fields: "", WallTime?.none, Self.noSendMarker) }
         if let maxUploadSize {
             writer.write(fields: "", WallTime?.none, Self.uploadSizeMarker, maxUploadSize)
@@ -200,11 +206,15 @@ extension Access: Wire {
     public init(from reader: inout ByteReader) throws(DecodeError) {
         var (issued, isReadOnly, maxUploadSize) = (WallTime?.none, false, UInt64?.none)
         var forbidsSending = false
+        var forbidsCreating = false
         var issuer: String = try reader.read()
         while issuer.isEmpty {
             (issued, issuer) = (try reader.read(), try reader.read())
             guard issued == nil, !issuer.isEmpty else { break }
             switch issuer {
+            case Self.noCreateMarker
+            where !forbidsCreating && !forbidsSending && !isReadOnly && maxUploadSize == nil:
+                forbidsCreating = true
             case Self.noSendMarker where !forbidsSending && !isReadOnly && maxUploadSize == nil:
                 forbidsSending = true
             case Self.uploadSizeMarker where !isReadOnly && maxUploadSize == nil:
@@ -217,6 +227,7 @@ extension Access: Wire {
         self.init(
             issuer: issuer, user: try reader.read(), issued: issued, expires: try reader.read(),
             write: try reader.read(), read: try reader.read(), isReadOnly: isReadOnly,
-            forbidsSending: forbidsSending, maxUploadSize: maxUploadSize)
+            forbidsSending: forbidsSending, forbidsCreating: forbidsCreating,
+            maxUploadSize: maxUploadSize)
     }
 }

@@ -9,6 +9,8 @@ public struct FailureCause: Equatable, Sendable {
     public let text: String
     public let limit: Limit?
     public let name: RefusalCause?
+    /// For a muted or banned user.
+    package var restriction: RestrictionDetails?
 
     package init(_ text: String, name: RefusalCause? = nil) {
         (self.text, limit, self.name) = (text, nil, name)

@@ -28,7 +28,12 @@ extension ReplicatedState {
         var examined = 0
         let answer = services.chat.answer(query, of: key, examined: &examined) { admin(of: $0) }
         work += Work.operation + Work.examining(rooms: examined) + answer.itemWork
-        return answer
+        guard let issuer = query.issuer, case let revocations = revocations, revocations.count > 0
+        else { return answer }
+        return answer.marking(user: query.requester.user) {
+            work += Work.item
+            return revocations.isWhollyRevoked($0, of: issuer)
+        }
     }
 
     // MARK: - Rooms
@@ -96,5 +101,26 @@ extension ReplicatedState {
     /// The sequence number of a room's newest message; 0 before the first.
     public func lastSequence(in room: UniqueID) -> UInt64? {
         rooms.table.read(room) { $0.history.lastSequence }
+    }
+}
+
+extension RoomAnswer {
+    /// Marks the revoked users in a list, or the acting `user` of a badge.
+    fileprivate func marking(user: String?, where isRevoked: (String) -> Bool) -> RoomAnswer {
+        switch self {
+        case .names(let names, let total, let next, _):
+            return .names(names, total: total, next: next, revoked: names.filter(isRevoked))
+        case .roles(let names, let roles, let next, _):
+            return .roles(names, roles, next: next, revoked: names.filter(isRevoked))
+        case .roster(var entries, let total, let next):
+            for index in entries.indices {
+                entries[index].isRevoked = isRevoked(entries[index].position.user)
+            }
+            return .roster(entries, total: total, next: next)
+        case .badge(var totals):
+            totals.isRevoked = user.map(isRevoked) ?? false
+            return .badge(totals)
+        default: return self
+        }
     }
 }

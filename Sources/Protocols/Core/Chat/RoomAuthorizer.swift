@@ -142,7 +142,7 @@ package struct RoomAuthorizer {
         let user = query.requester.user
         switch query.subject {
         // The answer includes only the rooms that the caller may see.
-        case .rooms, .inbox: return decideWithoutRoom(as: user)
+        case .rooms, .inbox, .badge: return decideWithoutRoom(as: user)
         case .signal(let signal): return decide(signal, in: rooms)
         case .roster: return decide(.inspect, of: UniqueID(key), as: user, in: rooms)
         case .room, .history, .members, .users, .message, .changes:
@@ -189,8 +189,13 @@ package struct RoomAuthorizer {
             var visibility = visibility(as: user)
             visibility.isListedOnly = query.isListedOnly
             query.subject = .inbox(prefix: prefix, paging, visibility)
+        case .badge(let prefix, _):
+            var visibility = visibility(as: user)
+            visibility.isListedOnly = true
+            query.subject = .badge(prefix: prefix, visibility)
         case .room, .history, .members, .users, .signal, .message, .changes, .roster: break
         }
+        query.issuer = query.subject.namesUsers ? access?.issuer : nil
         query.requester = decide(query, for: key, in: rooms).requester
     }
 }

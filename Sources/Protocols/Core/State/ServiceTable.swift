@@ -206,6 +206,9 @@ public struct ServiceTable: Sendable {
 
     mutating func expire(_ entry: inout AppliedEntry) {
         for index in others.indices { metering(index, &entry) { $0.expire(&$1) } }
+        entry.reportsAllRoomChanges = followsRooms
+        meteringChat(&entry) { $0.expire(&$1) }
+        if !entry.roomChanges.isEmpty { reactToRoomChanges(&entry) }
     }
 
     mutating func endSession(

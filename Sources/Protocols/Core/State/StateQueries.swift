@@ -41,6 +41,7 @@ extension ReplicatedState {
 
     /// When the next session or service item expires. The leader then proposes `expireSessions`.
     public var nextExpiry: ClusterTime? {
-        earliest(sessions.nextExpiry(limits), services.nextExpiry)
+        earliest(
+            sessions.nextExpiry(limits), earliest(services.nextExpiry, services.chat.nextExpiry))
     }
 }

@@ -42,6 +42,7 @@ extension ChatStep {
         reply.room.details?.role = room.role(of: user)
         reply.room.details?.isSubscribed = room.isSubscribed(user)
         reply.room.details?.restriction = room.restriction(of: user)
+        reply.room.details?.restrictionDetails = room.records(of: user).first?.details
         return reply
     }
 

@@ -65,23 +65,28 @@ extension ChatStep {
             return failure(in: id, as: user, token, at: after).map { .failed($0) }
                 ?? id.flatMap { model.room($0, at: after) }.flatMap(expected)
         }
+        let isRevoked = { self.isRevoked($0, for: token) }
         switch query.subject {
         case .room: return read { .room(info($0, for: user ?? token?.user)) }
         case .history(let range):
             return read { room in page(range, of: room.creation.id).map { .history($0) } }
-        case .members(let paging): return read { Self.page(paging, of: $0.members) }
+        case .members(let paging): return read { Self.page(paging, of: $0.members, isRevoked) }
         case .users(let paging):
             return read { room in
-                let page = room.users.map { Self.page(paging, of: $0) } ?? .failed(.invalidState)
-                guard !room.roles.isEmpty, case .names(let names, _, let next) = page else {
+                let page =
+                    room.users.map { Self.page(paging, of: $0, isRevoked) }
+                    ?? .failed(.invalidState)
+                guard !room.roles.isEmpty, case .names(let names, _, let next, let revoked) = page
+                else {
                     return page
                 }
-                return .roles(names, names.map(room.role), next: next)
+                return .roles(names, names.map(room.role), next: next, revoked: revoked)
             }
         case .roster(let roster, let paging):
             return read { room in
                 let isAllowed = requester(user, token, in: room).role == .moderator
-                return isAllowed ? Self.page(paging, of: roster, in: room) : .failed(.unauthorized)
+                return isAllowed
+                    ? Self.page(paging, of: roster, in: room, isRevoked) : .failed(.unauthorized)
             }
         case .message(let sequence):
             return read { room in
@@ -93,6 +98,7 @@ extension ChatStep {
         case .inbox(let prefix, let paging, _):
             let all = inbox(prefix, of: user, token, isListedOnly: query.isListedOnly)
             return Self.page(paging, of: all, like: actual)
+        case .badge(let prefix, _): return .badge(totals(prefix, of: user, token))
         case .signal(let signal):
             guard case .room(let id) = signal.target else { return .done }
             let answers: [RoomAnswer] = [before, after].map { index in
@@ -116,6 +122,26 @@ extension ChatStep {
                 page.map { info($0, for: user ?? token?.user) },
                 next: page.count < rooms.count ? cursor : nil)
         }
+    }
+
+    /// True if the issuer of the caller's token can sign no valid token for this user.
+    private func isRevoked(_ user: String, for token: Access?) -> Bool {
+        let future = WallTime(milliseconds: .max)
+        guard let issuer = token?.issuer, !isOpen else { return false }
+        return node.pointee.state.isRevoked(
+            Access(issuer: issuer, user: user, issued: future, expires: future))
+    }
+
+    private func totals(_ prefix: String, of user: String?, _ token: Access?) -> InboxTotals {
+        var totals = InboxTotals()
+        for entry in inbox(prefix, of: user, token, isListedOnly: true) {
+            let details = entry.room.details
+            let unread = details.lastSequence - (details.readSequence ?? 0)
+            totals.unreadCount += unread
+            totals.badgeCount += unread - details.unreadableCount
+        }
+        totals.isRevoked = user.map { isRevoked($0, for: token) } ?? false
+        return totals
     }
 
     /// Stands for the cursor that an answer lacks. The model does not know the form of cursors.
@@ -194,7 +220,10 @@ extension ChatStep {
             creation: creation, memberCount: room.members.count, details: room.details(for: user))
     }
 
-    private static func page(_ paging: Paging, of roster: Roster, in room: RoomRecord.State)
+    private static func page(
+        _ paging: Paging, of roster: Roster, in room: RoomRecord.State,
+        _ isRevoked: (String) -> Bool
+    )
         -> RoomAnswer?
     {
         let all: [TextKey] =
@@ -203,17 +232,25 @@ extension ChatStep {
             case .restricted: room.restrictions.keys
             case .readers: room.readPositions.keys
             }
-        guard case .names(let names, _, let next) = page(paging, of: all) else { return nil }
+        guard case .names(let names, _, let next, _) = page(paging, of: all, isRevoked) else {
+            return nil
+        }
         let entries = names.map {
-            RosterEntry(position: room.position(of: $0), restriction: room.restriction(of: $0))
+            RosterEntry(
+                position: room.position(of: $0), restrictions: room.records(of: $0),
+                isRevoked: isRevoked($0))
         }
         return .roster(entries, total: all.count, next: next)
     }
 
-    private static func page(_ paging: Paging, of names: [TextKey]) -> RoomAnswer {
+    private static func page(_ paging: Paging, of names: [TextKey], _ isRevoked: (String) -> Bool)
+        -> RoomAnswer
+    {
         let rest = names.filter { name in paging.after.map { name > TextKey($0) } ?? true }
         let page = rest.prefix(paging.limit).map(\.text)
-        return .names(page, total: names.count, next: page.count < rest.count ? page.last : nil)
+        return .names(
+            page, total: names.count, next: page.count < rest.count ? page.last : nil,
+            revoked: page.filter(isRevoked))
     }
 }
 

@@ -3,7 +3,7 @@
 ///
 /// It knows only what clients observe. A restriction certainly applied to a request if it was
 /// confirmed before that request was first sent, and every request that could lift it had ended
-/// before the restriction was sent. It reports under the name of `ChatChecker`.
+/// before the restriction was sent, and its duration has not passed since then. It reports under the name of `ChatChecker`.
 struct RoleChecker: Sendable {
     /// A command that may change what a user, or without one everybody, may do in a room.
     private struct Change: Sendable {
@@ -14,6 +14,8 @@ struct RoleChecker: Sendable {
         /// Nil while it may still take effect.
         var confirmedAt: Int?
         var hasFailed = false
+        /// The earliest time at which it may end by itself.
+        var end = Instant.distantFuture
     }
 
     /// One command of a request in flight.
@@ -26,6 +28,7 @@ struct RoleChecker: Sendable {
 
     /// Counts the observations, which arrive in order of time.
     private var now = 0
+    private var time = Instant.zero
     /// By room.
     private var changes: [String: [Change]] = [:]
     /// When each message was first sent, by its name.
@@ -33,9 +36,11 @@ struct RoleChecker: Sendable {
     private var pending: [OperationID: (request: ServiceMessage, attempts: [Attempt])] = [:]
 
     /// Returns the number of comparisons.
-    mutating func observed(_ client: ClientID, _ observation: Observation) throws(Violation) -> Int
+    mutating func observed(_ client: ClientID, _ observation: Observation, at time: Instant)
+        throws(Violation) -> Int
     {
         now += 1
+        self.time = time
         switch observation {
         case .submitted(_, let name): if sentAt[name] == nil { sentAt[name] = now }
         case .received(let room, let message) where !changes.isEmpty && message.hasOriginalText:
@@ -63,9 +68,13 @@ struct RoleChecker: Sendable {
         // The role is forgotten.
         case .removeUser(let user)?:
             change = Change(user: TextKey(user), role: .editor, sentAt: now)
-        case .restrict(let user, let restriction)?:
+        case .restrict(let user, let restriction, let terms)?:
             let role: UserRole = restriction == nil ? .editor : .reader
             change = Change(user: TextKey(user), role: role, sentAt: now)
+            if let duration = terms.duration {
+                // Clocks run less than 5% fast.
+                change?.end = time + (duration - duration / 20)
+            }
         case .setClosed(let isClosed)?:
             change = Change(user: nil, role: isClosed ? .reader : .editor, sentAt: now)
         case .publish(let draft)?:
@@ -111,7 +120,10 @@ struct RoleChecker: Sendable {
         if let position = attempt.change {
             let now = now
             changes[room]?[position].confirmedAt = now
-            changes[room]?[position].hasFailed = answer != .done
+            switch answer {
+            case .done?, .restricted?: break
+            default: changes[room]?[position].hasFailed = true
+            }
         }
         guard let command = attempt.message.roomCommand, let user = command.requester.user else {
             return 0
@@ -150,7 +162,7 @@ struct RoleChecker: Sendable {
         for subject in [nil, TextKey(user)] {
             let relevant = all.filter { $0.user == subject && !$0.hasFailed }
             let restriction = relevant.filter {
-                !allowed.contains($0.role) && $0.confirmedAt ?? .max < start
+                !allowed.contains($0.role) && $0.confirmedAt ?? .max < start && time < $0.end
             }.max { $0.sentAt < $1.sentAt }
             guard let restriction else { continue }
             try ChatChecker.require(

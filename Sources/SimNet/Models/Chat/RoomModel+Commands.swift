@@ -1,5 +1,5 @@
 // The commands that need no membership, as in docs/building/Chat.md: publications, edits, deletions, read
-// positions, the lists of private rooms, and the subscriptions and restrictions of public ones.
+// positions, the lists of private rooms, and the subscriptions of public ones.
 extension RoomModel {
     /// `key` is the room's ID, or the name of a new room.
     mutating func execute(
@@ -64,9 +64,9 @@ extension RoomModel {
             try subscribe(name, to: publicRoom(isAllowed: command.requester.mayAct(for: name)))
         case .unsubscribe(let name):
             try forget(name, in: publicRoom(isAllowed: command.requester.mayAct(for: name)))
-        case .restrict(let name, let restriction):
+        case .restrict(let name, let restriction, let terms):
             let number = try publicRoom(isAllowed: command.requester.role == .moderator)
-            restrict(name, to: restriction, in: number, origin.at)
+            return restrict(name, to: restriction, terms, in: number, by: initiator, origin.at)
         case .setClosed(let isClosed):
             try update(room(), as: isClosed ? .roomClosed : .roomReopened, command, initiator) {
                 $0.isClosed = isClosed
@@ -244,19 +244,7 @@ extension RoomModel {
         _ = try markRead(self[number].history.last, in: number, by: name)
     }
 
-    private mutating func restrict(
-        _ name: String, to restriction: Restriction?, in number: Int, _ at: WallTime
-    ) {
-        guard restriction != self[number].restriction(of: name) else { return }
-        self[number].restrictions[TextKey(name)] = restriction
-        notify(number, .restrictionChanged(room: records[number].id, user: name, restriction))
-        guard restriction == .banned else { return }
-        forget(name, in: number)
-        announceBan(of: name, in: number, at)
-        expel(name, from: number, at)
-    }
-
-    private mutating func forget(_ name: String, in number: Int) {
+    mutating func forget(_ name: String, in number: Int) {
         let user = TextKey(name)
         self[number].users?.removeAll { $0 == user }
         self[number].subscribers.removeAll { $0 == user }

@@ -56,6 +56,9 @@ extension RoomModel {
             ?? Self.differs("the host", room.host, model.host)
             ?? Self.differs("the deletion", room.deletion?.transaction, model.deletion?.transaction)
             ?? Self.differs("the users", room.users?.map(\.key), model.users)
+            ?? Self.differs(
+                "the restrictions", room.restrictions.map(\.value),
+                model.restrictions.keys.compactMap { model.restriction(of: $0.text) })
             ?? Self.differs("the readers", room.readPositions.map(\.key), model.readPositions.keys)
             ?? Self.differs(
                 "the read positions", room.readPositions.map(\.value), model.readPositions.values)

@@ -37,7 +37,8 @@ struct RoomRecord: Sendable {
         var roles = SortedMap<TextKey, UserRole>()
         /// Those of a public room, ascending.
         var subscribers: [TextKey] = []
-        var restrictions = SortedMap<TextKey, Restriction>()
+        /// All that were imposed, and have been neither replaced nor lifted, oldest first.
+        var restrictions = SortedMap<TextKey, [RestrictionRecord]>()
         var isClosed = false
         var readPositions = SortedMap<TextKey, UInt64>()
         /// The number of edits and deletions.
@@ -57,8 +58,17 @@ struct RoomRecord: Sendable {
             user.map { subscribers.contains(TextKey($0)) } ?? false
         }
 
-        func restriction(of user: String?) -> Restriction? {
-            user.flatMap { restrictions[TextKey($0)] }
+        func restriction(of user: String?) -> Restriction? { records(of: user).first?.restriction }
+
+        /// What applies to the user now and later: at any time, the strictest that has not ended.
+        func records(of user: String?) -> [RestrictionRecord] {
+            guard let user, var rest = restrictions[TextKey(user)] else { return [] }
+            var shown: [RestrictionRecord] = []
+            while let strictest = rest.max(by: { $0.rank < $1.rank }) {
+                shown.append(strictest)
+                rest.removeAll { $0.rank.end <= strictest.rank.end }
+            }
+            return shown
         }
 
         func bans(_ user: String?) -> Bool { restriction(of: user) == .banned }
@@ -107,6 +117,7 @@ struct RoomRecord: Sendable {
             (details.isSubscribed, details.restriction) = (
                 isSubscribed(user), restriction(of: user)
             )
+            details.restrictionDetails = records(of: user).first?.details
             details.unreadableCount = user.map { position(of: $0).unreadableCount } ?? 0
             return details
         }
@@ -175,6 +186,10 @@ struct RoomRecord: Sendable {
         let later = states[states.partitionPoint { $0.index > entries.lowerBound }...]
         return [entries.lowerBound] + later.prefix { $0.index <= entries.upperBound }.map(\.index)
     }
+}
+
+extension RestrictionRecord {
+    var rank: (strictness: UInt8, end: Int64) { (restriction.rawValue, end?.nanoseconds ?? .max) }
 }
 
 extension Array {

@@ -181,6 +181,12 @@ extension QueueStep {
             $0.field("room_name", room == nil ? nil : event.roomName)
             $0.field("username", gap == nil && event.upload == nil ? event.user : nil)
             if gap == nil, let initiator = event.changedBy { $0.field("changed_by", initiator) }
+            if gap == nil, let restriction = event.restriction {
+                $0.field("restriction", restriction.name)
+                $0.field("at", restriction.at)
+                $0.field("until", restriction.until)
+                $0.field("reason", restriction.reason.isEmpty ? nil : restriction.reason)
+            }
             if gap == nil, let upload = event.upload {
                 $0.field("image_id", upload.id)
                 $0.field("length", upload.length)

@@ -403,7 +403,8 @@ struct ServiceModel: Sendable {
         let expiries = [
             locks.nextExpiry, queues.nextExpiry, values, keyedBatches.map(\.value.expiresAt).min(),
         ]
-        return earliest(expiries.compactMap { $0 }.min(), images.nextExpiry)
+        return (expiries + [images.nextExpiry, rooms.restrictionEnds.first?.time])
+            .compactMap { $0 }.min()
     }
 
     mutating func expire() {
@@ -416,6 +417,8 @@ struct ServiceModel: Sendable {
         for key in due(keyedBatches.map { ($0.value.expiresAt, $0.key) }) {
             keyedBatches[key] = nil
         }
+        rooms.expireRestrictions()
+        runSources()
     }
 
     /// How many leases, waits, delays, values and keys have expired, but are not removed yet.
@@ -423,6 +426,7 @@ struct ServiceModel: Sendable {
         guard let next = nextExpiry, next <= entry.stamp else { return 0 }
         var times: [ClusterTime?] = images.expiries.map(\.0) + cache.values.map(\.end)
         times += keyedBatches.values.map(\.expiresAt)
+        times += rooms.restrictionEnds.map(\.time)
         for lock in locks.locks.values { times += (lock.holders + lock.waiters).map(\.expiresAt) }
         for queue in queues.queues.values {
             times += queue.jobs.map(\.view.dueAt)

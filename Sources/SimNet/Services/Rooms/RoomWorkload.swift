@@ -62,7 +62,8 @@ struct RoomWorkload: ServiceWorkload {
         let shared = rooms.filter { !$0.details.isPrivate }.prefix(2)
         if !shared.isEmpty, prng.chance(1, in: 5) {
             let room = prng.pick(Array(shared) + own.filter { !$0.details.isPrivate })
-            return moderation(in: room, &prng)
+            guard trial.isEmpty, prng.chance(1, in: 3) else { return moderation(in: room, &prng) }
+            return overlappingRestrictions(in: room, &prng)
         }
         let room = prng.chance(1, in: 2) ? prng.pick(own) : prng.pick(rooms)
         switch prng.below(40) {
@@ -117,6 +118,35 @@ struct RoomWorkload: ServiceWorkload {
         return ServiceMessage(Batch([start, post(".b")]))
     }
 
+    /// Restricts a user twice, who then keeps trying to post while one restriction ends.
+    private mutating func overlappingRestrictions(in room: RoomInfo, _ prng: inout Prng)
+        -> ServiceMessage
+    {
+        let (key, user) = (room.creation.id.description, "\(tag) troll")
+        let orders = (0..<2).map { _ in
+            let action = RoomCommand.Action.restrict(
+                user, prng.pick(Restriction.allCases), drawTerms(&prng))
+            return ServiceMessage.room(key, RoomCommand(action, by: nil))
+        }
+        let posts = (0..<3).map { number in
+            let action = RoomCommand.Action.publish(
+                content: "\(name).t\(number)", data: nil, clientMessageID: nil)
+            return ServiceMessage.room(key, RoomCommand(action, by: user))
+        }
+        let list = ChatQuery(.roster(.restricted, Paging()), by: nil)
+        trial = [orders[1], .room(key, query: list)] + posts
+        if prng.chance(2, in: 3) {
+            trial.append(.room(key, RoomCommand(.restrict(user, nil), by: nil)))
+        }
+        return orders[0]
+    }
+
+    private func drawTerms(_ prng: inout Prng) -> RestrictionTerms {
+        let duration = options.randomDuration(prng.pick([1..<300, 300..<5_000]), &prng)
+        return RestrictionTerms(
+            duration: prng.chance(2, in: 3) ? duration : nil, reason: prng.pick(["", "spam", name]))
+    }
+
     /// Changes a subscription or a restriction. Most chat clients insist on their messages, so in
     /// their rooms it restricts only a follower, and a name that erratic clients of all clusters use.
     private func moderation(in room: RoomInfo, _ prng: inout Prng) -> ServiceMessage {
@@ -124,7 +154,9 @@ struct RoomWorkload: ServiceWorkload {
         let target = prng.pick([follower, room.creation.creator == tag ? user : follower, "twin"])
         let actions: [RoomCommand.Action] = [
             .subscribe(follower), .subscribe(user), .subscribe(user), .unsubscribe(user),
-            .restrict(target, .muted), .restrict(target, .banned), .restrict(target, .banned),
+            .restrict(target, .muted), .restrict(target, .banned),
+            .restrict(target, .muted, drawTerms(&prng)),
+            .restrict(target, .banned, drawTerms(&prng)),
             .restrict(target, nil), .restrict(target, nil),
         ]
         let command = RoomCommand(prng.pick(actions), by: prng.chance(1, in: 5) ? user : nil)
@@ -253,6 +285,9 @@ struct RoomWorkload: ServiceWorkload {
         case 9:
             let revision = prng.below(room.details.revision + 2).inCurrentEpoch
             subject = .changes(after: revision, limit: prng.pick([1, 2, 50]))
+        case 10 where prng.chance(1, in: 2):
+            let badge = ChatQuery.Subject.badge(prefix: prng.pick(["", "", tag, "r"]))
+            return .room("", query: ChatQuery(badge, by: user ?? tag))
         case 10..<13:
             let page = Paging(after: prng.pick([nil, inboxCursor]), limit: prng.pick([1, 2, 50]))
             let inbox = ChatQuery.Subject.inbox(prefix: prng.pick(["", "", tag, "r"]), page)

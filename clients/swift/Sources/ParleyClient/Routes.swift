@@ -332,6 +332,10 @@ struct Route: Sendable {
             method: "GET", path: "/users/{user}/inbox",
             query: ["prefix", "listed", "after", "limit", "consistency"],
             headers: [], takesKey: false, isShareable: false),
+        "user.badge": Route(
+            method: "GET", path: "/users/{user}/badge",
+            query: ["prefix"],
+            headers: [], takesKey: false, isShareable: true),
         "room.subscribe": Route(
             method: "PUT", path: "/rooms/{room}/subscribers/{user}",
             query: ["username"],
@@ -346,7 +350,7 @@ struct Route: Sendable {
             headers: [], takesKey: false, isShareable: false),
         "room.restrict": Route(
             method: "PUT", path: "/rooms/{room}/restrictions/{user}",
-            query: ["restriction", "username"],
+            query: ["restriction", "duration", "username"],
             headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "room.unrestrict": Route(
             method: "DELETE", path: "/rooms/{room}/restrictions/{user}",

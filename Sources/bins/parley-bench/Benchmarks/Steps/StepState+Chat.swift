@@ -122,6 +122,9 @@ extension StepState {
             .ask("subscribe") { command(room, .subscribe("u\($0 * 997)x")) },
             .ask("unsubscribe") { command(room, .unsubscribe("u\($0 * 19)")) },
             .ask("ban") { command(room, .restrict("u\($0)", .banned)) },
+            .ask("mute for a while") {
+                command(room, .restrict("u\($0)", .muted, RestrictionTerms(duration: .seconds(1))))
+            },
             .ask("publish") { _ in publish(room) },
             .ask("list") { _ in query(room, .roster(.subscribers, Paging())) },
             .ask("delete the room", frees: true) { _ in command(room, .deleteRoom) },
@@ -154,6 +157,9 @@ extension StepState {
                 var inbox = ChatQuery(.inbox(prefix: "", Paging()), by: "ann")
                 inbox.isListedOnly = true
                 $0.ask(.room("", query: inbox), from: narrow)
+            },
+            StepRow(name: "badge") {
+                $0.ask(.room("", query: ChatQuery(.badge(prefix: ""), by: "ann")), from: narrow)
             },
             .chat("list for a cluster", .call(.hostedRooms, CallContext())),
             .disconnect, .sessionEnd, .sessionLoss,
