@@ -6,6 +6,8 @@ final class ClientConnection: BaseConnection, StreamHandler {
     /// Pending effects, in FIFO order.
     private var outbox = Outbox<ConversationEffect>()
     private var isPerforming = false
+    /// See `ConversationEffect.awaitAnswers`.
+    private var awaitsAnswers = false
     /// The time at which the connection is scheduled in the loop's timers.
     private var timer: Instant?
     /// A valid token has arrived over the WebSocket.
@@ -137,7 +139,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
     override func handle(answer: ServerMessage, _ info: AnswerInfo) {
         endSlice()
         // The node keeps answering until it learns that the client has disconnected.
-        guard isConnected, !stream.isClosed else { return }
+        guard isConnected || awaitsAnswers, !stream.isClosed else { return }
         guard !conversation.status.isOpen else { return send(answer, cause: info.causes[0]) }
         guard !isBackingUp else { return fetchBackup(for: answer) }
         self.answerInfo = info
@@ -266,6 +268,9 @@ final class ClientConnection: BaseConnection, StreamHandler {
             }
         case .backlog(let bytes): server.send(.backlog(id, bytes: bytes))
         case .disconnected: disconnected()
+        case .awaitAnswers:
+            awaitsAnswers = true
+            afterEarlierAnswers { [self] in step(.edge(.endOfStream)) }
         case .abort: stream.close()
         }
     }

@@ -89,6 +89,7 @@ public struct Conversation: Equatable, Sendable {
         swap(&self.out, &out)
         defer { swap(&self.out, &out) }
         switch event {
+        case .edge(.endOfStream) where needsClient && isConnected: withdraw()
         case .edge(.endOfStream) where needsClient: stepEdge(.reset, codec)
         // An answer must not stay in memory for a client that does not read it.
         case .edge(.tick) where readingDeadline.map { $0 <= now } ?? false: abort()
@@ -118,11 +119,17 @@ public struct Conversation: Equatable, Sendable {
 
     /// End of stream may mean that the client has gone, or only that it has finished sending. If
     /// its request waits or is granted something, assume that it has gone, so that others can have
-    /// the resource.
+    /// the resource. The node cannot revoke what it has answered before it learns of this, so such an
+    /// answer is still sent.
     private var needsClient: Bool {
         guard case .service(let request) = pendingAction, let nodeRequest = request.nodeRequest
         else { return false }
         return nodeRequest.maxWait > .zero || nodeRequest.grantsResource
+    }
+
+    private mutating func withdraw() {
+        disconnect()
+        out.emit(.awaitAnswers)
     }
 
     /// An incomplete message is longer than any that a client without a token needs to send.
@@ -384,6 +391,8 @@ public struct Conversation: Equatable, Sendable {
         case .answered, .serviceFailed, .failed, .sessionOpened, .chat: break
         }
         guard let pendingAction = pendingAction.take() else { return }
+        // See `needsClient`.
+        defer { if !isConnected { response?.closes = true } }
         switch (pendingAction, answer) {
         case (.service(let request), .serviceFailed(_, _, .forbidden)):
             refuse(.forbidden(request.message), codec)

@@ -44,6 +44,8 @@ public enum ConversationEffect: Equatable, Sendable {
     case backlog(Int)
     /// Tell the node that the client has disconnected.
     case disconnected
+    /// Deliver the answers that the node has sent until now, and then `endOfStream` again.
+    case awaitAnswers
     /// Close the connection immediately, discarding unsent data.
     case abort
 }

@@ -227,8 +227,19 @@ struct ConversationTests {
                 == [written(200, "page", closes: true), .disconnected, .edge(.disconnect)])
         driver = Driver()
         _ = driver.receiveRequest("POST /lock")
-        #expect(driver.step(.edge(.endOfStream)) == [.disconnected, .edge(.disconnect)])
+        #expect(driver.step(.edge(.endOfStream)) == [.disconnected, .awaitAnswers])
+        #expect(driver.step(.edge(.endOfStream)) == [.edge(.disconnect)])
         #expect(driver.step(answer(lock)) == [])
+    }
+
+    @Test("a half-closed client gets a grant that the node can no longer revoke")
+    func grantCrossesEndOfStream() {
+        var driver = Driver()
+        _ = driver.receiveRequest("POST /lock")
+        _ = driver.step(.edge(.endOfStream))
+        #expect(
+            driver.step(answer(lock)) == [written(200, "job", closes: true), .edge(.disconnect)])
+        #expect(driver.step(.edge(.endOfStream)) == [])
     }
 
     @Test("a response waits until the client has read earlier ones, up to a timeout")

@@ -257,8 +257,7 @@ struct ConversationFuzzer {
         /// The edge words this problem itself. The scripted codec gives all others no body.
         var isProblem: Bool { status == 412 }
         if prng.oneIn(4) {
-            // A client that may have gone must not be granted anything.
-            guard !needsClient else { return try step(.edge(.endOfStream), disconnection()) }
+            guard !needsClient else { return try withdraw(query) }
             try step(.edge(.endOfStream), [])
             closes = true
         }
@@ -280,6 +279,16 @@ struct ConversationFuzzer {
         // A request gets one response, however often the node answers.
         reply = .answer(.answered(answer))
         try step(reply, [])
+    }
+
+    /// A client that may have gone is granted nothing more, but gets an answer that is on its way.
+    private mutating func withdraw(_ query: ServiceMessage) throws(Violation) {
+        isConnected = false
+        try step(.edge(.endOfStream), [.conversation(.disconnected), .conversation(.awaitAnswers)])
+        guard prng.oneIn(2) else { return try step(.edge(.endOfStream), disconnection()) }
+        var response = Response(status: 200, body: [97])
+        response.closes = true
+        try step(.answer(.answered(query.answered(LockAnswer.free.encoded()))), then: response)
     }
 
     /// A request that the node resolves locally, such as the one for a backup.

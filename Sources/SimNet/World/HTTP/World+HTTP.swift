@@ -194,6 +194,10 @@ extension World {
         case .verify:
             stepHTTP(connection, host, .verified(!clientLinks[client].prng.chance(1, in: 4)))
         case .disconnected: post(.toNode(.disconnected(connection)), host)
+        case .awaitAnswers:
+            push(
+                .clientGone, after: .microseconds(50), host: host, other: client,
+                epoch: connection.generation)
         case .edge(.write(let bytes)): sendHTTP(bytes, connection, host)
         case .edge(.disconnect), .edge(.endOutput), .abort:
             guard clientLinks[client].epoch == connection.generation else { return }
