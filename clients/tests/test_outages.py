@@ -167,7 +167,7 @@ def test_python_refunds_a_job_that_is_lost_on_the_way_to_its_thread(
     runs, stop = list[tuple[bool, int]](), threading.Event()
     monkeypatch.setattr(Delivery, "start_time_limit", lose_once)
     with Parley(cluster.nodes) as parley:
-        parley.send(name, {})
+        parley.send(name, {}, time_limit=600)
         parley.work(name, handle, stop=stop)
     assert runs == [(False, 1)]
 

@@ -1,6 +1,7 @@
 """Concurrent calls of the Python library share requests, and keep their own guarantees."""
 
 import asyncio
+import json
 import threading
 from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -315,6 +316,13 @@ async def work(parley: AsyncParley, queue: str, count: int, **options: Any) -> l
     return sorted(seen)
 
 
+def receipts(operation: Request) -> list[str]:
+    """Those that it acknowledges."""
+    if operation.path.endswith("/ack"):
+        return [json.loads(operation.body)["receipt"]]
+    return list(json.loads(operation.body)["receipts"]) if operation.path.endswith("/acks") else []
+
+
 @pytest.fixture
 def without_ticks(monkeypatch: pytest.MonkeyPatch) -> None:
     """On a busy machine, a tick could split the jobs that end in one iteration of the loop."""
@@ -331,16 +339,17 @@ def test_a_worker_acknowledges_in_the_request_that_fills_its_free_handlers(
     held = requested = 0
     for request in gateway.requests:
         *others, last = request.operations
-        assert all(each.path.endswith("/ack") for each in others)
-        held -= len(others) + last.path.endswith("/ack")
+        assert len(others) <= 1 and all(map(receipts, others))
+        held -= sum(len(receipts(each)) for each in request.operations)
         # Beyond the last job, a receive may bring fewer than it asks for.
         if last.path.endswith("/receive") and requested < 40:
             count = int(last.query.get("max", 1))
             held, requested = held + count, requested + count
             assert held <= 8 and not (others and "wait" in last.query)
     stats = cluster.call("GET", f"/queue/{name}/stats")
-    assert (stats["depth"], stats["in_flight"], len(gateway.seen("/ack"))) == (0, 0, 40)
-    assert len(gateway.requests) < 20
+    acknowledged = [receipt for each in gateway.operations for receipt in receipts(each)]
+    assert (stats["depth"], stats["in_flight"], len(acknowledged)) == (0, 0, 40)
+    assert len(gateway.requests) < 20 and len(gateway.seen("/acks")) >= 4
 
 
 def test_a_blocked_loop_keeps_its_jobs_and_acknowledges_the_finished_ones(

@@ -2,7 +2,7 @@
 
 import pytest
 
-from parley._responses import InvalidResponse, Response, parse_response
+from parley._responses import InvalidResponse, Response, parse_response, parse_whole
 
 OK = b"HTTP/1.1 200 OK\r\n"
 CHUNKED = OK + b"Transfer-Encoding: Chunked\r\n\r\n"
@@ -74,3 +74,21 @@ def test_a_malformed_response_is_refused(data: bytes) -> None:
 def test_a_truncated_response_is_not_accepted(data: bytes) -> None:
     with pytest.raises(EOFError):
         parse(data, 1)
+
+
+@pytest.mark.parametrize(
+    ("data", "is_whole"),
+    [
+        (OK + b"Content-Length: 2\r\n\r\nhi", True),
+        (OK + b"Content-Length: 2\r\nConnection: close\r\n\r\nhi", True),
+        (OK + b"Content-Length: 3\r\n\r\nhi", False),
+        (OK + b"Content-Length: 1\r\n\r\nhi", False),
+        (OK + b"Content-Length: 2\r\n", False),
+        (OK + b"Content-Length: 2\n\nhi\r\n\r\nhi", False),
+        (OK + b"Content-Length: 2\n\r\nhi\r\n\r\nhi", False),
+        (OK + b"Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", False),
+        (b"HTTP/1.1 100 Continue\r\nContent-Length: 0\r\n\r\n", False),
+    ],
+)
+def test_only_exactly_one_response_is_parsed_in_one_step(data: bytes, is_whole: bool) -> None:
+    assert parse_whole(data) == (parse(data, 1) if is_whole else None)

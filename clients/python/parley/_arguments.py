@@ -4,7 +4,7 @@ import functools
 import inspect
 import json
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from datetime import timedelta
 from typing import Any, TypeVar
 
@@ -15,7 +15,7 @@ Duration = float | timedelta
 JSONDefault = Callable[[Any], object]
 T = TypeVar("T")
 BYTES = (bytes, bytearray, memoryview)
-_CONTAINERS = (dict, list, tuple)
+_SCALARS = {str, int, float, bool, type(None)}
 
 
 def seconds(duration: T | timedelta) -> T | float:
@@ -55,21 +55,23 @@ def json_body(body: object, default: JSONDefault | None) -> object:
 
 def _check_keys(value: object) -> None:
     """`json` converts the key 1 to "1", even if the dict has both."""
-    if not isinstance(value, _CONTAINERS):
-        return
-    pending: list[Any] = [value]
+    # The list grows during the loop.
+    items: list[Any] = [value]
     seen = set()
-    while pending:
-        children = item = pending.pop()
+    for item in items:
         if isinstance(item, dict):
-            children = item.values()
+            children: Iterable[object] = item.values()
             for key in item:
                 if type(key) is not str:
                     _check_key(key, item)
+        elif isinstance(item, list | tuple):
+            children = item
+        else:
+            continue
         for child in children:
-            if isinstance(child, _CONTAINERS) and id(child) not in seen:
+            if type(child) not in _SCALARS and id(child) not in seen:
                 seen.add(id(child))
-                pending.append(child)
+                items.append(child)
 
 
 def _check_key(key: object, owner: dict[Any, Any]) -> None:

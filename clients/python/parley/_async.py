@@ -11,7 +11,7 @@ from typing import Any, Self, TypeVar, cast
 from . import _calls, _chat_calls, _downloads, _images, _jobs, _queues, _rooms, _values
 from ._arguments import Duration, JSONDefault, seconds
 from ._async_chat import AsyncChat, AsyncRoom
-from ._async_handlers import HandlerLoop
+from ._async_handlers import AsyncWorker, HandlerLoop
 from ._client import (
     BaseClient,
     BaseJob,
@@ -26,7 +26,6 @@ from ._deliveries import Delivery
 from ._downloads import FileInfo
 from ._errors import ParleyError
 from ._guard import LeaseGuard
-from ._handoff import bridge_to
 from ._images import File, ImageInfo
 from ._jobs import JobInfo, JobState
 from ._locks import Hold
@@ -276,7 +275,10 @@ class AsyncParley(BaseClient):
                 cluster.start(hold.abandon)
             raise
         try:
-            with LeaseGuard(hold.lease) as guard:
+            task = asyncio.current_task()
+            assert task
+            with LeaseGuard(hold.lease, task, task.cancelling()) as guard:
+                hold.lease.check()
                 yield AsyncLock(hold, guard)
         except BaseException:
             with contextlib.suppress(ParleyError):
@@ -418,16 +420,11 @@ class AsyncParley(BaseClient):
         if isinstance(stop, threading.Event):
             raise TypeError("stop must be an asyncio.Event. A threading.Event blocks the loop.")
         cluster = self._cluster
-        worker = Worker(
-            cluster, queue, concurrency, lease, grace, hang_timeout, bridge_to(cluster.loop).calls
-        )
+        worker = AsyncWorker(cluster, queue, concurrency, lease, grace, hang_timeout)
         if stop and stop.is_set():
             return
 
-        def handle(delivery: Delivery, guard: LeaseGuard) -> object:
-            return handler(AsyncJob(delivery, self._core, guard))
-
-        loops = [HandlerLoop(self._core, worker, handle) for _ in range(concurrency)]
+        loops = [HandlerLoop(self._core, worker, AsyncJob, handler) for _ in range(concurrency)]
         tasks = [each.task for each in loops]
         if stop:
             tasks.append(asyncio.create_task(_stop_on(stop, worker)))

@@ -2,18 +2,86 @@
 
 import asyncio
 import inspect
-from collections.abc import Callable
+import itertools
+from collections.abc import Callable, Iterable
+from types import CoroutineType
+from typing import Generic, TypeVar
 
-from ._arguments import check_has_run, warn_once
+from ._arguments import Duration, check_has_run, warn_once
 from ._client import Core
+from ._cluster import Cluster
 from ._deliveries import Delivery
 from ._guard import LeaseGuard
+from ._handoff import bridge_to
 from ._headroom import current_job
 from ._outcomes import error_fields
 from ._workers import Finished, Worker
 
+T = TypeVar("T")
 
-class HandlerLoop:
+
+class AsyncWorker(Worker):
+    """Jobs travel between the two loops as lists, and so cost one hand-over per exchange."""
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        queue: str,
+        concurrency: int,
+        lease: Duration,
+        grace: Duration,
+        hang_timeout: Duration | None,
+    ) -> None:
+        super().__init__(cluster, queue, concurrency, lease, grace, hang_timeout)
+        self._bridge = bridge_to(cluster.loop)
+        #: Used on the caller's loop only.
+        self._waiting: list[asyncio.Future[Delivery | None]] = []
+        #: The caller's loop appends, and the background loop removes.
+        self._finished: list[Finished | None] = []
+        self._is_collection_due = False
+
+    # Called on the caller's loop
+
+    def next_job(self, finished: Finished | None) -> asyncio.Future[Delivery | None]:
+        """None when the worker stops."""
+        self._waiting.append(future := self._bridge.loop.create_future())
+        self._finished.append(finished)
+        if not self._is_collection_due:
+            self._is_collection_due = True
+            self._bridge.calls.post(self._collect)
+        return future
+
+    def _wake(self, deliveries: Iterable[Delivery | None]) -> None:
+        count = 0
+        for future, delivery in zip(self._waiting, deliveries, strict=False):
+            count += 1
+            try:
+                future.set_result(delivery)
+            except asyncio.InvalidStateError:
+                # Its task was canceled, which stops the worker.
+                continue
+        del self._waiting[:count]
+
+    # Called on the background loop
+
+    def _collect(self) -> None:
+        self._is_collection_due = False
+        if handlers := self._finished.copy():
+            del self._finished[: len(handlers)]
+            try:
+                self._on_free(handlers)
+            except Exception as error:
+                self.crash(error)
+            self._dispatch()
+
+    def _start(self, deliveries: list[Delivery]) -> None:
+        self._bridge.results.post(self._wake, deliveries)
+
+    def _dismiss(self) -> None:
+        self._bridge.results.post(self._wake, itertools.repeat(None))
+
+
+class HandlerLoop(Generic[T]):
     """Handles one job at a time.
 
     A handler can leave its task marked as canceled, as a failing `TaskGroup` does before Python
@@ -22,10 +90,15 @@ class HandlerLoop:
     """
 
     def __init__(
-        self, core: Core, worker: Worker, handler: Callable[[Delivery, LeaseGuard], object]
+        self,
+        core: Core,
+        worker: AsyncWorker,
+        job_type: Callable[[Delivery, Core, LeaseGuard], T],
+        handler: Callable[[T], object],
     ) -> None:
         self._core = core
         self._worker = worker
+        self._job_type = job_type
         self._handler = handler
         self._finished: Finished | None = None
         #: A handler has asked to end the program. `work` raises this once the job has failed.
@@ -53,23 +126,23 @@ class HandlerLoop:
 
     async def _take_jobs(self) -> None:
         """Returns when the worker stops, or with `_finished` if a new task has to continue."""
-        cluster, task = self._core.cluster, asyncio.current_task()
+        task = asyncio.current_task()
         assert task
-        with cluster.unless_closed():
-            while not task.cancelling() and not self.task.cancelling():
-                finished, self._finished = self._finished, None
-                if not (delivery := await cluster.ask_async(self._worker.take, finished)):
-                    return
-                self._finished = await self._handle(delivery, task)
+        while not task.cancelling():
+            finished, self._finished = self._finished, None
+            if not (delivery := await self._worker.next_job(finished)):
+                return
+            self._finished = await self._handle(delivery, task)
 
     async def _handle(self, delivery: Delivery, task: asyncio.Task[object]) -> Finished:
-        if delivery.lease.lost.is_set():
-            return Finished.unstarted(delivery)
+        # It stays set until the next job, because the task runs nothing else.
         current_job.set(delivery)
         try:
             with LeaseGuard(delivery.lease, task) as guard:
-                result = self._handler(delivery, guard)
-                if inspect.isawaitable(result):
+                if delivery.lease.lost.is_set():
+                    return Finished.unstarted(delivery)
+                result = self._handler(self._job_type(delivery, self._core, guard))
+                if type(result) is CoroutineType or inspect.isawaitable(result):
                     result = await result
                 else:
                     check_has_run(result, "handler")
@@ -78,8 +151,8 @@ class HandlerLoop:
                         f"The handler of {delivery.queue!r} is not async, so it blocks the event"
                         " loop. Use `async def`, or Parley.work, which runs handlers in threads."
                     )
-            outcome = {} if delivery.is_committed else self._core.result(result)
-            return Finished(delivery, None, outcome)
+            has_result = result is not None and not delivery.is_committed
+            return Finished(delivery, None, self._core.result(result) if has_result else {})
         except BaseException as error:
             if isinstance(error, SystemExit | KeyboardInterrupt):
                 self.exit = error
@@ -87,5 +160,3 @@ class HandlerLoop:
             is_lost = isinstance(error, asyncio.CancelledError) and delivery.lease.lost
             cause = delivery.lease.error() if is_lost else error
             return Finished(delivery, cause, error_fields(cause))
-        finally:
-            current_job.set(None)

@@ -8,14 +8,15 @@ from typing import Any, Protocol, TypeVar
 from ._errors import AttemptError, ParleyError
 from ._headroom import NoRoom
 from ._http import Node
-from ._requests import JSON, PROBLEM, Answer, Request, encode
+from ._json import encode
+from ._requests import JSON, PROBLEM, Answer, Request
 from ._retries import attempt_seconds, last_moment, probe_interval, raise_if_retryable
 from ._transport import Outcome, Transport
 
 MAX_OPERATIONS = 256
 MAX_BATCH_OPERATIONS = 64
 #: Half of what a node accepts, which leaves room for the JSON around the operations.
-_MAX_BYTES = 512 << 10
+MAX_BYTES = 512 << 10
 #: How long a node that lacks the route gets only single requests. It may be updated meanwhile.
 _UNSUPPORTED_SECONDS = 60
 
@@ -30,15 +31,13 @@ T = TypeVar("T", bound=_HasRequest)
 
 def take_bulk(waiting: deque[T], limit: int = MAX_OPERATIONS) -> list[T]:
     """Removes as many items from the front as fit into one bulk, and at least one."""
-    taken: list[T] = []
-    size = 0
-    while waiting and len(taken) < limit:
-        request = waiting[0].request
-        size += len(request.body) + len(request.path)
-        if taken and size > _MAX_BYTES:
+    size = count = 0
+    for item in waiting:
+        size += len(item.request.body) + len(item.request.path)
+        if count == limit or (count and size > MAX_BYTES):
             break
-        taken.append(waiting.popleft())
-    return taken
+        count += 1
+    return [waiting.popleft() for _ in range(count)]
 
 
 class _Bulk(Request):

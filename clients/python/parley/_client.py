@@ -167,10 +167,10 @@ class BaseJob:
         self.deliveries: int = delivery.count
         #: The maximum number of deliveries. None with older nodes.
         self.attempts: int | None = delivery.attempts
-        self.group: str | None = delivery.group
-        self.key: str | None = delivery.key
+        self.group: str | None = delivery.fields["group"]
+        self.key: str | None = delivery.fields["key"]
         #: The ID of the schedule that sent the job, and the time for which it did.
-        self.schedule: str | None = delivery.schedule
+        self.schedule: str | None = delivery.fields["schedule"]
         self.scheduled_at: datetime | None = delivery.scheduled_at
         #: Set when the job is canceled or past its time limit, or another worker may have it.
         self.lost: threading.Event = delivery.lease.lost

@@ -86,7 +86,8 @@ class Cluster(Transport):
 
     def _is_lone(self, request: Request) -> bool:
         """True if the client is in working order, and no other call could share the request."""
-        if self._lane(request).is_busy and self._may_share(request):
+        lane = self._changes if request.is_mutation else self._reads
+        if lane.is_busy and self._may_share(request):
             return False
         is_ready = self.has_answered and not self.is_closed and self.has_free_permit
         return is_ready and self._busy_until < time.monotonic()
@@ -189,9 +190,6 @@ class Cluster(Transport):
         self._submit(reply, request, retry)
         return future
 
-    def _lane(self, request: Request) -> Lane:
-        return self._changes if request.is_mutation else self._reads
-
     def _may_share(self, request: Request) -> bool:
         return request.is_shareable and not request.waits_until and self.accepts_bulks
 
@@ -201,7 +199,7 @@ class Cluster(Transport):
         if self.is_closed:
             reply.fail(closed_error())
         elif self._may_share(request):
-            self._lane(request).add(self, call)
+            (self._changes if request.is_mutation else self._reads).add(self, call)
         else:
             continue_alone(self, call, None)
 

@@ -5,14 +5,15 @@ request, and leave the response to the background loop. Only one thread uses it 
 """
 
 import asyncio
-import select
 import socket
 import ssl
 import time
 from collections.abc import Callable, Generator
+from selectors import EVENT_READ, EVENT_WRITE
 from typing import Self
 
-from ._responses import InvalidResponse, Response, parse_response
+from ._loop import background_selector, new_poller
+from ._responses import InvalidResponse, Response, parse_response, parse_whole
 
 #: Below the size for which malloc maps new pages.
 _READ_BYTES = 96 << 10
@@ -56,10 +57,13 @@ class _TLS:
 
 
 class Connection:
-    _parser: Generator[None, None, Response]
-
     def __init__(self, opened: socket.socket) -> None:
         self._socket = opened
+        self._selector = background_selector()
+        self._poller = new_poller(opened)
+        self._is_head = False
+        #: For a response that takes several reads.
+        self._parser: Generator[None, None, Response] | None = None
         #: When the node will have refilled this connection's rate limit.
         self.refilled_at = 0.0
         #: False once it is unfit for another request.
@@ -76,7 +80,7 @@ class Connection:
             if tls:
                 self._tls = _TLS(tls, host)
                 self._shake_hands()
-                await self._repeat(self._shake_hands)
+                await self._repeat(self._shake_hands, asyncio.get_running_loop().create_future())
             elif not self.is_silent():
                 raise InvalidResponse("the connection closed before the request")
         except BaseException:
@@ -94,21 +98,20 @@ class Connection:
     def is_silent(self) -> bool:
         """False if the server has closed the idle connection, or has sent something unasked."""
         try:
-            return self._read() is None
+            return bool(self._poller and not self._poller.poll(0)) or self._read() is None
         except OSError as error:
             _raise_if_foreign(error)
             return False
 
     def send(self, message: bytes, is_head: bool) -> None:
         """Starts a request. What the socket does not accept now is written during the wait."""
-        self._parser = parse_response(self._received, is_head)
-        next(self._parser)
+        self._is_head, self._parser = is_head, None
         self._write(self._tls.encrypt(message) if self._tls else message)
 
     def wait_until(self, deadline: float) -> bool:
         """Blocks the thread. True if the response has arrived; otherwise `wait` must follow."""
-        poller = select.poll()
-        poller.register(self._socket, select.POLLIN)
+        poller = self._poller
+        assert poller
         while not self._unsent and (seconds := deadline - time.monotonic()) > 0:
             if poller.poll(seconds * 1000) and self._advance():
                 break
@@ -117,11 +120,13 @@ class Connection:
             for _ in range(_MAX_LATE_READS):
                 if not poller.poll(0) or self._advance():
                     break
-        return isinstance(self._outcome, Response)
+        return type(self._outcome) is Response
 
-    async def wait(self) -> None:
+    async def wait(self, done: asyncio.Future[None]) -> bool:
+        """True if the request has its outcome. Completing `done` ends the wait before that."""
         if not self._outcome:
-            await self._repeat(self._advance)
+            await self._repeat(self._advance, done)
+        return self._outcome is not None
 
     def take_response(self) -> Response:
         """Call it after the wait. Raises `OSError` if the connection has failed."""
@@ -134,33 +139,31 @@ class Connection:
             self.is_reusable = False
         return outcome
 
-    async def _repeat(self, step: Callable[[], bool]) -> None:
+    async def _repeat(self, step: Callable[[], bool], done: asyncio.Future[None]) -> None:
         """Calls `step` whenever there is input, until it returns True. Writes in the meantime."""
-        loop, descriptor = asyncio.get_running_loop(), self._socket.fileno()
-        done: asyncio.Future[None] = loop.create_future()
+        selector, descriptor = self._selector, self._socket.fileno()
+        events = EVENT_READ | EVENT_WRITE if self._unsent else EVENT_READ
 
-        def on_writable() -> None:
-            self._write(b"")
-            if not self._unsent:
-                loop.remove_writer(descriptor)
-
-        def on_readable() -> None:
+        def on_ready(ready: int) -> None:
+            nonlocal events
+            if done.done():
+                return
             try:
-                if not done.done() and step():
+                if ready & EVENT_WRITE:
+                    self._write(b"")
+                if ready & EVENT_READ and step():
                     done.set_result(None)
+                elif bool(self._unsent) != bool(events & EVENT_WRITE):
+                    events ^= EVENT_WRITE
+                    selector.change(descriptor, events)
             except Exception as error:
                 done.set_exception(error)
-            if self._unsent:
-                loop.add_writer(descriptor, on_writable)
 
-        loop.add_reader(descriptor, on_readable)
+        selector.watch(descriptor, events, on_ready)
         try:
-            if self._unsent:
-                loop.add_writer(descriptor, on_writable)
             await done
         finally:
-            loop.remove_writer(descriptor)
-            loop.remove_reader(descriptor)
+            selector.unregister(descriptor)
 
     def _shake_hands(self) -> bool:
         assert self._tls
@@ -178,11 +181,16 @@ class Connection:
                 return False
             is_open = bool(data)
             if self._tls:
-                is_open &= self._tls.decrypt(data, self._received)
+                is_open &= self._tls.decrypt(data, plain := bytearray())
                 self._write(self._tls.outgoing.read())
-            else:
-                self._received += data
+                data = bytes(plain)
             self.is_reusable &= is_open
+            if not self._parser:
+                if not self._is_head and (response := parse_whole(data)):
+                    self._outcome = response
+                    return True
+                self._parser = parse_response(self._received, self._is_head)
+            self._received += data
             next(self._parser)
             if not is_open:
                 self._parser.throw(EOFError())
@@ -204,7 +212,7 @@ class Connection:
 
     def _write(self, data: bytes) -> None:
         if data:
-            self._unsent = bytes(self._unsent) + data
+            self._unsent = bytes(self._unsent) + data if self._unsent else data
         if not (unsent := self._unsent):
             return
         try:

@@ -13,9 +13,14 @@ from ._headroom import JobContext, current_job
 from ._jobs import parse_time
 from ._leases import Lease
 from ._outcomes import DROPPED_RESULT
-from ._requests import Answer, Operation, Request, ack_request, build_request, operation
+from ._requests import Answer, Operation, Request, build_request, operation
 from ._retries import RetryState
 from ._transport import Outcome
+
+#: The fields that a node leaves out unless the job has them.
+_OPTIONAL: dict[str, Any] = dict.fromkeys(
+    ["attempts", "group", "key", "schedule", "scheduled_at", "backoff", "time_limit"]
+) | {"ack_token": "", "provisional": False}
 
 
 class Delivery(JobContext):
@@ -24,28 +29,32 @@ class Delivery(JobContext):
     `outcome` has the further fields of an ack or a nack. Older nodes ignore them.
     """
 
+    is_started = is_committed = is_reported_as_hung = False
+    #: It waits for the renewal that begins its lease.
+    is_confirming = False
+    #: The request that ends this delivery has been created.
+    is_settling = False
+    #: When its handler should have ended: at the time limit, or when the lease was lost.
+    overdue_at = math.inf
+
     def __init__(self, cluster: Cluster, queue: str, taken: dict[str, Any], lease: float) -> None:
+        #: As the node has sent it, with None for the fields that the job lacks.
+        self.fields = fields = _OPTIONAL | taken
         self.cluster = cluster
         self.queue = queue
-        self.id: str = taken["id"]
-        self.data: dict[str, Any] = taken["message"]
-        self.count: int = taken["deliveries"]
-        self.attempts: int | None = taken.get("attempts")
-        self.group: str | None = taken.get("group")
-        self.key: str | None = taken.get("key")
-        self.schedule: str | None = taken.get("schedule")
-        self.scheduled_at = parse_time(taken.get("scheduled_at"))
+        self.id: str = fields["id"]
+        self.data: dict[str, Any] = fields["message"]
+        self.count: int = fields["deliveries"]
+        self.attempts: int | None = fields["attempts"]
+        self.scheduled_at = fields["scheduled_at"] and parse_time(fields["scheduled_at"])
         self.subject = f"job {self.id} of the queue {queue!r}"
-        self.is_committed = False
-        #: The request that ends this delivery has been created.
-        self.is_settling = False
-        self.receipt = {"receipt": taken["receipt"]}
-        self.ack_token = taken.get("ack_token", "")
-        self._renewal_body = renewal_body = self.receipt.copy()
-        number = str(taken["receipt"]).rpartition("-")[2]
-        #: Greater than that of every earlier delivery; 0 if the receipt does not show it.
-        self.number = int(number) if number.isdecimal() else 0
-        self._has_backoff = taken.get("backoff") is not None
+        self.receipt = {"receipt": fields["receipt"]}
+        self.ack_token = fields["ack_token"]
+        #: The cluster takes the job back, unless a renewal confirms that it has arrived.
+        self.is_provisional: bool = fields["provisional"]
+        #: In seconds. After a wait for room, it is what was left then.
+        self.time_limit: float | None = fields["time_limit"]
+        self._renewal_body = renewal_body = {**self.receipt}
 
         # Not a method: the lease would then form a cycle with this object.
         def extension(body: object = renewal_body) -> Request:
@@ -53,20 +62,18 @@ class Delivery(JobContext):
 
         self._extension = extension
         self.lease = Lease(cluster, self.subject, extension, lease)
-        #: The cluster takes the job back, unless a renewal confirms that it has arrived.
-        self.is_provisional = bool(taken.get("provisional"))
-        self.is_confirming = False
-        self.is_started = False
-        #: When its handler should have ended: at the time limit, or when the lease was lost.
-        self.overdue_at = math.inf
-        self.is_reported_as_hung = False
-        self._time_limit: float | None = taken.get("time_limit")
+
+    @property
+    def number(self) -> int:
+        """Greater than that of every earlier delivery; 0 if the receipt does not show it."""
+        number = str(self.receipt["receipt"]).rpartition("-")[2]
+        return int(number) if number.isdecimal() else 0
 
     def start_time_limit(self) -> None:
-        if self._time_limit:
+        if self.time_limit:
             if not self.lease.is_ended:
-                self.lease.limit(self._time_limit)
-            self.overdue_at = min(self.overdue_at, time.monotonic() + self._time_limit)
+                self.lease.limit(self.time_limit)
+            self.overdue_at = min(self.overdue_at, time.monotonic() + self.time_limit)
 
     def check_wait(self, refusal: ParleyError) -> None:
         if self.lease.lost and not self.is_committed:
@@ -74,9 +81,9 @@ class Delivery(JobContext):
         super().check_wait(refusal)
 
     def _pause_time_limit(self) -> None:
-        if not self._time_limit:
+        if not self.time_limit:
             return
-        self._time_limit, self.overdue_at = self.overdue_at - time.monotonic(), math.inf
+        self.time_limit, self.overdue_at = self.overdue_at - time.monotonic(), math.inf
         self.lease.remove_limit()
         # From now on, only this worker knows how much of the time limit is left.
         self._renewal_body["blocked"] = True
@@ -128,7 +135,7 @@ class Delivery(JobContext):
 
     def failure(self, outcome: Mapping[str, object]) -> "Settlement":
         # An explicit delay would override the job's own backoff.
-        delay = None if self._has_backoff else min(60, 2 ** (self.count - 1))
+        delay = None if self.fields["backoff"] is not None else min(60, 2 ** (self.count - 1))
         return Settlement(self, "queue.nack", outcome, delay)
 
     def refund(self, delay: float = 0) -> "Settlement":
@@ -136,8 +143,30 @@ class Delivery(JobContext):
         return Settlement(self, "queue.nack", {}, delay=delay, refund=True)
 
 
+def decode_deliveries(cluster: Cluster, queue: str, answer: Answer, lease: float) -> list[Delivery]:
+    """A job that is left out is redelivered later, and eventually becomes a dead letter."""
+    deliveries: list[Delivery] = []
+    jobs: list[dict[str, Any]] = []
+    try:
+        jobs = answer.json().get("messages") or [answer.json()]
+    except ParleyError as error:
+        log.error("A job of the queue %r cannot be decoded: %r", queue, error)
+    for job in jobs:
+        try:
+            deliveries.append(Delivery(cluster, queue, job, lease))
+        except (KeyError, TypeError, ValueError) as error:
+            log.error("A job of the queue %r cannot be decoded: %r", queue, error)
+    return deliveries
+
+
 class Settlement:
     """An ack or a nack."""
+
+    #: While this returns true, the request is retried even beyond the client's timeout.
+    retries_while: Callable[[], bool] | None = None
+    #: The bytes that it adds to a bulk, apart from a few for the receipt and the path.
+    size = 0
+    _request: Request | None = None
 
     def __init__(
         self,
@@ -149,29 +178,37 @@ class Settlement:
     ) -> None:
         delivery.is_settling = delivery.lease.is_ending = True
         self.delivery = delivery
-        #: While this returns true, the request is retried even beyond the client's timeout.
-        self.retries_while: Callable[[], bool] | None = None
-        if operation_id == "queue.ack" and not outcome:
-            self.request = ack_request(delivery.queue, delivery.receipt["receipt"])
-        else:
-            body, queue = {**delivery.receipt, **outcome}, delivery.queue
-            self.request = build_request(operation_id, queue, body, delay=delay, refund=refund)
-        self.request.job = delivery if "result" in outcome else None
+        #: It is an ack with nothing but the receipt, so it can be part of a list of receipts.
+        self.is_listable = operation_id == "queue.ack" and not outcome
         self._operation_id = operation_id
+        self._outcome = outcome
         self._delay = delay
-        self._is_plain = not refund and not outcome
-        self._plain_fields = DROPPED_RESULT if "result" in outcome else {}
+        self._refund = refund
+        if not self.is_listable:
+            self.size = len(self.request.body)
+
+    @property
+    def request(self) -> Request:
+        """The request that settles this job alone. Most jobs never need it."""
+        if not self._request:
+            delivery, outcome = self.delivery, self._outcome
+            body = {**delivery.receipt, **outcome}
+            self._request = build_request(
+                self._operation_id, delivery.queue, body, delay=self._delay, refund=self._refund
+            )
+            self._request.job = delivery if "result" in outcome else None
+        return self._request
 
     async def complete(self, first_attempt: Outcome = None) -> None:
         """Ends the lease, whatever happens. A failure is logged."""
         delivery, operation_id = self.delivery, self._operation_id
         cluster, subject = delivery.cluster, delivery.subject
-        has_result = bool(self.request.job)
+        has_result = "result" in self._outcome
         try:
             answer, retry = await self._send(first_attempt)
             # Older nodes do not support `refund`, and a result may be nested too deeply.
-            if not self._is_plain and answer.is_error(400, 413):
-                body = {**delivery.receipt, **self._plain_fields}
+            if (self._refund or self._outcome) and answer.is_error(400, 413):
+                body = {**delivery.receipt, **(DROPPED_RESULT if has_result else {})}
                 plain = build_request(operation_id, delivery.queue, body, delay=self._delay)
                 answer = await cluster.send(plain, retry)
             if not answer.is_error(409):

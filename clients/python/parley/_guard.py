@@ -11,30 +11,25 @@ from ._leases import Lease
 class LeaseGuard:
     """Works like `asyncio.timeout`: the cancellation becomes `LeaseLost` when the block exits."""
 
-    def __init__(self, lease: Lease, task: asyncio.Task[object] | None = None) -> None:
-        task = task or asyncio.current_task()
-        assert task
+    def __init__(self, lease: Lease, task: asyncio.Task[object], earlier_cancels: int = 0) -> None:
         self._task = task
         self._lease = lease
-        self._earlier_cancels = task.cancelling()
-        self._is_active = True
+        self._earlier_cancels = earlier_cancels
         self._is_shielded = False
         self._has_cancelled = False
 
     def __enter__(self) -> Self:
+        """The block must begin by checking that the lease is not lost already."""
         self._lease.on_lost = self._check_soon
-        if self._lease.lost.is_set():
-            raise self._lease.error()
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        self.disarm()
+        self._lease.on_lost = None
         is_only_ours = self._has_cancelled and self._task.uncancel() <= self._earlier_cancels
         if is_only_ours and kind is asyncio.CancelledError:
             raise self._lease.error() from None
 
     def disarm(self) -> None:
-        self._is_active = False
         self._lease.on_lost = None
 
     @contextlib.contextmanager
@@ -56,7 +51,7 @@ class LeaseGuard:
             self._task.get_loop().call_soon_threadsafe(self._check)
 
     def _check(self) -> None:
-        is_due = self._is_active and not self._is_shielded and not self._has_cancelled
+        is_due = self._lease.on_lost and not self._is_shielded and not self._has_cancelled
         if is_due and self._lease.lost:
             self._has_cancelled = True
             self._task.cancel()

@@ -5,10 +5,9 @@ Waking another thread costs more than the rest of a call, so what gathers shares
 
 import asyncio
 import concurrent.futures
-import contextlib
 import contextvars
+import operator
 import threading
-from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
@@ -29,7 +28,7 @@ class Mailbox:
     ) -> None:
         self._target = target
         self._source = source
-        self._items: deque[tuple[Callable[..., object], tuple[object, ...]]] = deque()
+        self._items: list[tuple[Callable[..., object], tuple[object, ...]]] = []
         # A wakeup is pending while these are equal. A flag would have to be set before the wakeup,
         # and a KeyboardInterrupt between the two would block the mailbox forever.
         self._drains = 0
@@ -49,19 +48,24 @@ class Mailbox:
     def drain(self) -> None:
         """Runs what has been posted. Called on the target loop."""
         self._drains += 1
-        items = self._items
+        # Other threads may append meanwhile.
+        count = len(self._items)
+        items = iter(self._items[:count])
         try:
-            for _ in range(len(items)):
-                function, arguments = items.popleft()
+            del self._items[:count]
+            for function, arguments in items:
                 function(*arguments)
         except BaseException:
+            self._items[:0] = items
             self._wake()
             raise
 
     def _wake(self) -> None:
-        # The caller's loop may be closed by now.
-        with contextlib.suppress(RuntimeError):
+        try:
             self._target.call_soon_threadsafe(self.drain, context=self._context)
+        except RuntimeError:
+            # The caller's loop is closed.
+            return
 
 
 @dataclass(slots=True)
@@ -93,31 +97,26 @@ class Reply:
     `mailbox` leads to the future's event loop, if that is another one.
     """
 
-    __slots__ = ("_mailbox", "future", "on_cancel")
+    __slots__ = ("_pass", "future", "on_cancel")
 
     def __init__(self, future: AnyFuture, mailbox: Mailbox | None = None) -> None:
         self.future = future
         #: Stops the work if the caller stops waiting.
         self.on_cancel: Callable[[], object] | None = None
-        self._mailbox = mailbox
+        self._pass: Callable[..., object] = mailbox.post if mailbox else operator.call
 
     def succeed(self, value: object) -> None:
-        self._complete(self.future.set_result, value)
+        self.on_cancel = None
+        self._pass(_set_unless_canceled, self.future.set_result, value)
 
     def fail(self, error: BaseException) -> None:
-        self._complete(self.future.set_exception, error)
+        self.on_cancel = None
+        self._pass(_set_unless_canceled, self.future.set_exception, error)
 
     def cancel(self) -> None:
         on_cancel, self.on_cancel = self.on_cancel, None
         if on_cancel:
             on_cancel()
-
-    def _complete(self, setter: Callable[[Any], None], value: object) -> None:
-        self.on_cancel = None
-        if self._mailbox:
-            self._mailbox.post(_set_unless_canceled, setter, value)
-        else:
-            _set_unless_canceled(setter, value)
 
 
 def _set_unless_canceled(setter: Callable[[Any], None], value: object) -> None:

@@ -1,6 +1,7 @@
 """HTTP/1.1 to one node, over keep-alive connections."""
 
 import asyncio
+import functools
 import math
 import os
 import socket
@@ -117,11 +118,11 @@ class Exchange:
         """Blocks the thread. After None, either `wait` or `abandon` must follow."""
         return self._finish() if self._connection.wait_until(deadline) else None
 
-    async def wait(self) -> Answer:
+    async def wait(self, done: asyncio.Future[None]) -> Answer | None:
+        """None if `done` is completed first. Then another wait or `abandon` must follow."""
         if self._answer:
             return self._answer
-        await self._connection.wait()
-        return self._finish()
+        return self._finish() if await self._connection.wait(done) else None
 
     def abandon(self) -> None:
         if not self._answer:
@@ -130,10 +131,11 @@ class Exchange:
     def _finish(self) -> Answer:
         node = self.node
         status, headers, body, _ = self._connection.take_response()
-        media_type = headers.get("content-type", "").partition(";")[0].strip().lower()
+        media_type = _media_type(headers.get("content-type", ""))
         answer = self._answer = Answer(node.name, status, headers, media_type, body, self.sent_at)
         node.idle.put(node, self._connection)
         if answer.is_from_node(self.request):
+            answer.is_genuine = True
             node.last_response_at = time.monotonic()
         return answer
 
@@ -152,7 +154,7 @@ class Node:
         self.last_response_at = 0.0
         #: The /health request in flight, shared by all waiting requests.
         self.probe: asyncio.Task[bool] | None = None
-        self.refuses_bulks_until = 0.0
+        self.refuses_bulks_until = self.refuses_receipt_lists_until = 0.0
         self._connect_seconds = _MIN_CONNECT_SECONDS
         self.idle = idle
         self.name = str(address)
@@ -174,12 +176,14 @@ class Node:
     async def exchange(
         self, request: Request, token: str, limit: asyncio.Timeout, begun: Exchange | None = None
     ) -> Answer:
-        """Sends one request, bounded by `limit`. Cancelling closes the connection."""
+        """Sends one request, bounded by `limit`. Cancelling abandons it."""
         try:
             async with limit:
                 begun = begun or self.begin(request, token)
                 begun = begun or Exchange(self, await self._connect(), request, token)
-                return await begun.wait()
+                answer = await begun.wait(asyncio.get_running_loop().create_future())
+                assert answer
+                return answer
         except BaseException as error:
             if begun:
                 begun.abandon()
@@ -227,6 +231,11 @@ class Node:
         for name, value in request.headers.items():
             head += f"{name}: {value}\r\n"
         return f"{head}\r\n".encode() + body
+
+
+@functools.lru_cache(maxsize=16)
+def _media_type(content_type: str) -> str:
+    return content_type.partition(";")[0].strip().lower()
 
 
 def _is_connected(opened: socket.socket) -> bool:

@@ -4,7 +4,7 @@ import asyncio
 import math
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from ._calls import batch
@@ -21,11 +21,11 @@ class Lost(threading.Event):
     It checks the clock itself: after a process pause, the caller may run before any timer fires.
     """
 
-    def __init__(self) -> None:
-        # The base class is not initialized: its condition is costly, and few handlers ever wait.
-        self.at = math.inf
-        self._is_set = False
-        self._waiters: list[threading.Event] = []
+    at: float = math.inf
+    _is_set = False
+    _waiters: Sequence[threading.Event] = ()
+    # The base class is not initialized: its condition is costly, and few handlers ever wait.
+    __init__ = object.__init__
 
     def __repr__(self) -> str:
         return f"<Lost: {'set' if self else 'unset'}>"
@@ -39,7 +39,7 @@ class Lost(threading.Event):
 
     def set(self) -> None:
         self._is_set = True
-        for waiter in self._waiters.copy():
+        for waiter in list(self._waiters):
             waiter.set()
 
     def clear(self) -> None:
@@ -47,17 +47,23 @@ class Lost(threading.Event):
 
     def wait(self, timeout: float | None = None) -> bool:
         if (hub := gevent_hub()) is None:
-            self._waiters.append(waiter := threading.Event())
+            waiters = vars(self).setdefault("_waiters", [])
+            waiters.append(waiter := threading.Event())
             try:
                 return self.is_set() or waiter.wait(timeout)
             finally:
-                self._waiters.remove(waiter)
+                waiters.remove(waiter)
         # gevent's events cannot wait for a native thread when no other greenlet is active.
         end = time.monotonic() + (math.inf if timeout is None else timeout)
         while not self.is_set() and (remaining := end - time.monotonic()) > 0:
             with hub.loop.timer(min(0.05, remaining)) as timer:
                 hub.wait(timer)
         return self.is_set()
+
+
+def is_recent(sent_at: float, seconds: float) -> bool:
+    """After a long wait, the time of the request says little about when its lease began."""
+    return time.monotonic() - sent_at <= seconds / 3
 
 
 class Lease:
@@ -70,7 +76,7 @@ class Lease:
         self, cluster: Cluster, subject: str, renewal: Callable[[], Request], seconds: float
     ) -> None:
         self.cluster = cluster
-        self.lost = Lost()
+        self.lost: Lost = Lost()
         #: Called on the background loop when the lease is lost.
         self.on_lost: Callable[[], object] | None = None
         #: The holder has ended it, so it can no longer be lost.
@@ -95,20 +101,14 @@ class Lease:
         """Starts renewing. Returns False if the lease has already expired."""
         if self.is_ended:
             return False
-        if not self.begin(sent_at):
+        if is_recent(sent_at, self._seconds):
+            self.lost.at = sent_at + self._seconds
+        else:
             answer = await self._renew(min(self._seconds, self.cluster.timeout))
             if not answer or answer.status != 200 or self.is_ended:
                 return False
             self.lost.at = answer.sent_at + self._seconds
         self.keep_renewing()
-        return True
-
-    def begin(self, sent_at: float) -> bool:
-        """Starts counting, without renewing yet. Returns False if it needs `start` instead."""
-        # After a long wait, the send time says little about when the lease began.
-        if time.monotonic() - sent_at > self._seconds / 3:
-            return False
-        self.lost.at = sent_at + self._seconds
         return True
 
     def keep_renewing(self) -> None:
@@ -131,13 +131,17 @@ class Lease:
         if self.is_ended:
             raise LeaseLost(f"The lease of {self._subject} has already been released.")
 
-    def end(self) -> None:
-        if not self.lost.is_set():
+    def end(self, now: float | None = None) -> None:
+        """Pass `now` to end many leases with one look at the clock."""
+        if (now or time.monotonic()) < self.lost.at:
             self.lost.at = math.inf
+        else:
+            self.lost.set()
         self.is_ended = True
         if self._renewal_task:
             self._renewal_task.cancel()
-        self.remove_limit()
+        if self._time_limit:
+            self._time_limit.cancel()
 
     def lose(self, cause: str = "") -> None:
         if not self.is_ended:

@@ -5,6 +5,7 @@ Leases are renewed here, so they survive while the caller's thread or event loop
 
 import asyncio
 import contextlib
+import contextvars
 import functools
 import os
 import select
@@ -29,7 +30,7 @@ else:
     _BaseSelector = getattr(selectors, "PollSelector", selectors.SelectSelector)
 
 
-class _Selector(_BaseSelector):
+class Selector(_BaseSelector):
     def __init__(self) -> None:
         super().__init__()
         if hasattr(select, "poll"):
@@ -44,6 +45,51 @@ class _Selector(_BaseSelector):
             self.files[key.fd] = os.fstat(key.fd)
         return key
 
+    def watch(self, descriptor: int, events: int, on_ready: Callable[[int], None]) -> None:
+        """Like the loop's `add_reader`, at a fraction of its cost. `unregister` ends it.
+
+        The socket must be from `new_socket`. `on_ready` gets the events, and must not raise.
+        """
+        super().register(descriptor, events, on_ready)
+
+    def change(self, descriptor: int, events: int) -> None:
+        self.watch(descriptor, events, self.unregister(descriptor).data)
+
+    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        for_loop = []
+        for key, events in super().select(timeout):
+            if callable(key.data):
+                key.data(events)
+            else:
+                for_loop.append((key, events))
+        return for_loop
+
+
+class Tick:
+    """One timer that ends any number of short waits."""
+
+    SECONDS = 0.05
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        #: A wait that ends earlier removes its future.
+        self.futures: set[asyncio.Future[None]] = set()
+        self._loop = loop
+        self._is_due = False
+
+    def future(self) -> asyncio.Future[None]:
+        """It is completed within `SECONDS`."""
+        self.futures.add(future := self._loop.create_future())
+        if not self._is_due:
+            self._is_due = True
+            self._loop.call_later(self.SECONDS, self._complete, context=contextvars.Context())
+        return future
+
+    def _complete(self) -> None:
+        self._is_due = False
+        for future in self.futures:
+            if not future.done():
+                future.set_result(None)
+
 
 class _DaemonThreads(ThreadPoolExecutor):
     """One daemon thread per call, so that a hung name lookup cannot delay the program's exit.
@@ -57,7 +103,7 @@ class _DaemonThreads(ThreadPoolExecutor):
 
 class _Background:
     def __init__(self) -> None:
-        self.selector = _Selector()
+        self.selector = Selector()
         self.loop = asyncio.SelectorEventLoop(self.selector)
         self.loop.set_default_executor(_DaemonThreads())
         #: Those of HTTP connections, which the selector watches only during a request.
@@ -116,8 +162,25 @@ def _warn_of_unsafe_fork() -> None:
 def new_socket(family: int) -> socket.socket:
     """A TCP socket that a forked child closes. Called on the background loop."""
     new: socket.socket = unpatched("socket", "socket")(family)
-    _running[os.getpid()].sockets.add(new)
+    background = _running[os.getpid()]
+    background.sockets.add(new)
+    with contextlib.suppress(OSError):
+        background.selector.files[new.fileno()] = os.fstat(new.fileno())
     return new
+
+
+def new_poller(opened: socket.socket) -> "select.poll | None":
+    """With which any one thread can wait for input. Windows has none."""
+    if not hasattr(select, "poll"):
+        return None
+    poller: select.poll = unpatched("select", "poll")()
+    poller.register(opened, select.POLLIN)
+    return poller
+
+
+def background_selector() -> Selector:
+    """Called on the background loop."""
+    return _running[os.getpid()].selector
 
 
 def _disown_inherited() -> None:

@@ -7,7 +7,7 @@ from typing import Any, Literal
 from ._errors import ParleyError
 from ._images import ImageInfo
 from ._jobs import parse_time, record
-from ._requests import encode
+from ._json import encode
 
 Role = Literal["reader", "poster", "editor"]
 Restriction = Literal["muted", "banned"]

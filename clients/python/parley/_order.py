@@ -7,12 +7,23 @@ the requests or their responses can overtake each other.
 import heapq
 import itertools
 import time
-from collections.abc import Iterator
+from typing import NamedTuple
 
 from ._deliveries import Delivery
 
 #: A receive that takes longer may have been lost, and no longer holds anything back.
 _SLOW_SECONDS = 1.0
+
+
+class _Arrival(NamedTuple):
+    """The jobs of one receive. The cluster has delivered them in one step, so none is between."""
+
+    #: That of its first delivery.
+    number: int
+    tiebreaker: int
+    #: It waits for the receives that were sent by this time.
+    sent_by: float
+    deliveries: list[Delivery]
 
 
 class StartOrder:
@@ -27,8 +38,7 @@ class StartOrder:
         self._is_serial = is_serial
         #: When each receive in flight was sent. A long poll is left out, because it runs alone.
         self.receives: list[float] = []
-        #: The number of the delivery, a tiebreaker, and the `sent_by` of the receives to wait for.
-        self._heap: list[tuple[int, int, float, Delivery]] = []
+        self._heap: list[_Arrival] = []
         self._arrivals = itertools.count()
         self._last_number = 0
 
@@ -37,21 +47,27 @@ class StartOrder:
         oldest = time.monotonic() - _SLOW_SECONDS
         return any(oldest < sent_at <= sent_by for sent_at in self.receives)
 
-    def add(self, delivery: Delivery, sent_at: float) -> None:
+    def add(self, deliveries: list[Delivery], sent_at: float) -> None:
         sent_by = time.monotonic() if self._is_serial else sent_at
-        entry = (delivery.number, next(self._arrivals), sent_by, delivery)
-        heapq.heappush(self._heap, entry)
+        arrival = _Arrival(deliveries[0].number, next(self._arrivals), sent_by, deliveries.copy())
+        heapq.heappush(self._heap, arrival)
 
-    def take_due(self) -> Iterator[Delivery]:
+    def take_due(self) -> list[Delivery]:
         """Removes the jobs that no other one can precede any more."""
+        due: list[Delivery] = []
         while self._heap:
-            number, _, sent_by, delivery = self._heap[0]
-            has_gap = number != self._last_number + 1
-            if delivery.is_confirming or (has_gap and self.awaits_receive(sent_by)):
-                return
-            self._last_number = number
-            yield heapq.heappop(self._heap)[-1]
+            _, _, sent_by, waiting = self._heap[0]
+            has_gap = bool(self.receives) and waiting[0].number != self._last_number + 1
+            if waiting[0].is_confirming or (has_gap and self.awaits_receive(sent_by)):
+                break
+            count = next((n for n, each in enumerate(waiting) if each.is_confirming), len(waiting))
+            due += waiting[:count]
+            del waiting[:count]
+            self._last_number = due[-1].number
+            if not waiting:
+                heapq.heappop(self._heap)
+        return due
 
-    def take_all(self) -> Iterator[Delivery]:
-        while self._heap:
-            yield heapq.heappop(self._heap)[-1]
+    def take_all(self) -> list[Delivery]:
+        arrivals, self._heap = sorted(self._heap), []
+        return [delivery for arrival in arrivals for delivery in arrival.deliveries]

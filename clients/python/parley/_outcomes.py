@@ -12,7 +12,7 @@ from typing import Any
 
 from ._arguments import JSONDefault, json_value, warn_once
 from ._errors import PermanentError, Postpone
-from ._requests import encode
+from ._json import encode
 
 _MAX_RESULT_BYTES = 64 << 10
 #: Far more than a node accepts, and far less than what overflows the stack in a later encoding.

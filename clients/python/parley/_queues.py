@@ -39,9 +39,9 @@ def is_given(key: object) -> bool:
 def send_request(
     queue: str, data: object, dedup: str | None, options: Mapping[str, Parameter]
 ) -> Request:
-    if is_given(dedup):
+    if dedup is not None and is_given(dedup):
         return request_from("queue.send", queue, data, {**options, "dedup": dedup})
-    request = request_from("queue.send", queue, data, {**options})
+    request = request_from("queue.send", queue, data, options)
     # A node checks `dedup` before `key`, so a retry cannot replace a job that was sent later.
     request.query["dedup"] = new_key()
     request.has_own_dedup = "key" not in request.query

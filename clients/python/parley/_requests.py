@@ -4,16 +4,16 @@ import functools
 import json
 import re
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from decimal import Decimal
 from typing import Any
 from urllib.parse import quote
 
 from ._arguments import BYTES, JSONDefault, json_body, seconds
 from ._errors import BY_STATUS, ParleyError
 from ._headroom import JobContext, current_job
+from ._json import decode, encode
 from ._routes import ROUTES
 
 Parameter = str | int | float | bool | timedelta | datetime | None
@@ -34,7 +34,6 @@ _SIGNATURES = [
 #: A larger body would delay the other calls of its bulk.
 MAX_SHARED_BYTES = 64 << 10
 _is_unreserved = re.compile(r"[A-Za-z0-9_.~-]*").fullmatch
-_encoder = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
 #: The routes whose successful responses need not be JSON, apart from those of images.
 _ANY_TYPE = ("/metrics", "/openapi.yaml", "/backup", "/clients/")
 
@@ -106,6 +105,8 @@ class Answer:
     #: Leases are measured from this time.
     sent_at: float
     _cached: dict[str, Any] | Exception | None = None
+    #: `is_from_node` was found to be true.
+    is_genuine: bool = False
 
     @property
     def is_json(self) -> bool:
@@ -189,25 +190,6 @@ def _decode(body: bytes) -> dict[str, Any] | Exception:
     return value if isinstance(value, dict) else ValueError("it is not a JSON object")
 
 
-def decode(text: str | bytes) -> Any:
-    try:
-        return json.loads(text)
-    except ValueError:
-        return json.loads(text, parse_int=_integer)
-
-
-def _integer(digits: str) -> int | Decimal:
-    """`int` refuses more than 4,300 digits. One such message must not stop every worker."""
-    try:
-        return int(digits)
-    except ValueError:
-        return Decimal(digits)
-
-
-def encode(value: object) -> bytes:
-    return _encoder.encode(value).encode()
-
-
 def _quote(text: str) -> str:
     # Bytes are checked without Unicode's tables.
     is_plain = (text.isascii() and text.encode().isalnum()) or _is_unreserved(text)
@@ -254,12 +236,16 @@ def build_request(
 
 
 def request_from(
-    operation_id: str, name: str | None, body: object, parameters: dict[str, Parameter]
+    operation_id: str, name: str | None, body: object, parameters: Mapping[str, Parameter]
 ) -> Request:
-    """`build_request` without the cost of keywords. It may change `parameters`."""
+    """`build_request` without the cost of keywords."""
     route = _template(operation_id)
-    request = Request(route.method, _path(operation_id, route.path, name, parameters), {}, {})
-    request.signature, request.is_mutation = route.signature, route.is_mutation
+    if len(route.path) == 3 and type(name) is str:
+        path = _named_path(operation_id, name)
+    else:
+        path = _path(operation_id, route.path, name, parameters := dict(parameters))
+    request = Request(route.method, path, {}, {}, b"", "", route.signature)
+    request.is_mutation = route.is_mutation
     for key, value in parameters.items():
         if value is not None:
             _add_parameter(request, operation_id, route, key, value)
@@ -274,19 +260,6 @@ def request_from(
     # In a bulk, a stale read would need a leader.
     if route.is_shareable and "consistency" not in request.query:
         request.is_shareable = len(request.body) <= MAX_SHARED_BYTES
-    return request
-
-
-@functools.lru_cache(maxsize=256)
-def _ack_template(queue: str) -> Request:
-    return build_request("queue.ack", queue)
-
-
-def ack_request(queue: str, receipt: str) -> Request:
-    """A shortcut for the request that a worker builds for nearly every job."""
-    ack, body = _ack_template(queue), b'{"receipt":%b}' % encode(receipt)
-    request = Request(ack.method, ack.path, {}, {}, body, JSON, ack.signature)
-    request.is_shareable = request.is_mutation = True
     return request
 
 
@@ -320,6 +293,11 @@ def _add_parameter(
 def _add_header(request: Request, name: str, text: str) -> None:
     if request.headers.setdefault(name, text) != text:
         raise ValueError(f"{name} has two values.")
+
+
+@functools.lru_cache(maxsize=256)
+def _named_path(operation_id: str, name: str) -> str:
+    return _path(operation_id, _template(operation_id).path, name, {})
 
 
 def _path(

@@ -4,6 +4,7 @@ The parsers are generators that consume a buffer, and yield when they need more 
 connection ends, `EOFError` is thrown into them.
 """
 
+import functools
 import re
 from collections.abc import Generator
 from typing import NamedTuple
@@ -22,41 +23,68 @@ class InvalidResponse(ConnectionError):
 
 class Response(NamedTuple):
     status: int
-    #: Names are lowercase.
+    #: Names are lowercase. Other responses may share the dictionary, so it must not be changed.
     headers: dict[str, str]
     body: bytes
     keeps_alive: bool
 
 
+class _Head(NamedTuple):
+    status: int
+    headers: dict[str, str]
+    keeps_alive: bool
+    #: That of the body, if the head gives a valid one.
+    length: int | None
+
+
+def parse_whole(data: bytes) -> Response | None:
+    """For the usual case that one read yields exactly one response. Otherwise it returns None."""
+    text, end, body = data.partition(b"\r\n\r\n")
+    if not end or len(text) > _MAX_HEAD_BYTES:
+        return None
+    status, headers, keeps_alive, length = _head(text)
+    # An empty name comes from an empty line, with which the head has ended earlier.
+    is_plain = status == 200 and "transfer-encoding" not in headers and "" not in headers
+    is_whole = is_plain and length == len(body)
+    return Response(status, headers, body, keeps_alive) if is_whole else None
+
+
 def parse_response(buffer: bytearray, is_head: bool) -> Generator[None, None, Response]:
     status = 100
     while status < 200:
-        first, *lines = (yield from _until(buffer, _HEAD_END)).decode("latin-1").split("\n")
-        if not (found := _STATUS_LINE.match(first)):
-            raise InvalidResponse(f"the response is not HTTP: {first[:40]!r}")
-        status, keeps_alive = int(found[2]), found[1] == "1"
-    headers = _headers(lines)
-    keeps_alive &= "close" not in headers.get("connection", "").lower()
+        status, headers, keeps_alive, length = _head((yield from _until(buffer, _HEAD_END)))
     if is_head or status in (204, 304):
         body = b""
-    elif (encoding := headers.get("transfer-encoding")) is not None:
-        if encoding.lower() != "chunked":
+    elif "transfer-encoding" in headers:
+        if (encoding := headers["transfer-encoding"]).lower() != "chunked":
             raise InvalidResponse(f"the response has the transfer encoding {encoding!r}")
         body = yield from _chunks(buffer)
-    elif (length := headers.get("content-length")) is not None:
-        if not _LENGTH.fullmatch(length):
-            raise InvalidResponse(f"the response has the length {length!r}")
-        body = yield from _exactly(buffer, int(length))
+    elif length is not None:
+        body = yield from _exactly(buffer, length)
+    elif "content-length" in headers:
+        raise InvalidResponse(f"the response has the length {headers['content-length']!r}")
     else:
         body, keeps_alive = (yield from _rest(buffer)), False
     return Response(status, headers, body, keeps_alive)
+
+
+@functools.lru_cache(maxsize=64)
+def _head(text: bytes) -> _Head:
+    """Within one second, the heads of a node's responses differ in little but the length."""
+    first, *lines = text.decode("latin-1").split("\n")
+    if not (found := _STATUS_LINE.match(first)):
+        raise InvalidResponse(f"the response is not HTTP: {first[:40]!r}")
+    headers = _headers(lines)
+    keeps_alive = found[1] == "1" and "close" not in headers.get("connection", "").lower()
+    length = _LENGTH.fullmatch(headers.get("content-length", ""))
+    return _Head(int(found[2]), headers, keeps_alive, int(length[0]) if length else None)
 
 
 def _headers(lines: list[str]) -> dict[str, str]:
     headers: dict[str, str] = {}
     for line in lines:
         name, _, value = line.partition(":")
-        name, value = name.lower(), value.strip(" \t\r")
+        name, value = name.lower().rstrip("\r"), value.strip(" \t\r")
         if headers.setdefault(name, value) != value:
             headers[name] += f", {value}"
     return headers

@@ -117,6 +117,8 @@ class RetryState:
 
 
 def raise_if_retryable(answer: Answer, request: Request, has_waited: bool = False) -> Answer:
+    if answer.is_genuine and answer.status < 400:
+        return answer
     if request.is_expected and request.is_expected(answer):
         return answer
     status, header = answer.status, answer.headers.get("retry-after", "")

@@ -8,6 +8,7 @@ from ._arguments import flag, log, warn_once
 from ._calls import new_key
 from ._cluster import Cluster
 from ._errors import AttemptError, ParleyError, outdated_error
+from ._json import encode
 from ._messages import (
     Event,
     Restriction,
@@ -21,7 +22,6 @@ from ._messages import (
     parse_users_change,
     present,
 )
-from ._requests import encode
 from ._retries import RetryState
 from ._subscriptions import Subscription, shared_socket
 from ._websocket import ChatConnection, Data, NotMember

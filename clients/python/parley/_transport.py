@@ -17,7 +17,7 @@ from ._errors import AttemptError, ParleyError, interrupted_error
 from ._handoff import Reply
 from ._headroom import JOB_HEADER, NoRoom
 from ._http import Exchange, Node, attempt_error
-from ._loop import background_loop
+from ._loop import Tick, background_loop
 from ._nodes import Nodes
 from ._requests import Answer, Request
 from ._retries import RetryState, raise_if_retryable
@@ -82,6 +82,7 @@ class Transport:
         self._token: asyncio.Task[str] | None = None
         self._token_expiry = math.inf
         self._callers_hub = None
+        self._tick = Tick(self.loop)
         self._tasks: set[asyncio.Task[Any]] = set()
 
     # Tasks
@@ -312,24 +313,21 @@ class Transport:
         begun: Exchange | None = None,
     ) -> Answer:
         """Makes or continues one attempt at one node. Raises `AttemptError` if a retry may help."""
-        deadline = self.loop.time() + seconds
+        deadline = time.monotonic() + seconds
         if not node.ip:
             # An unresponsive name server must not use up the time for the other nodes.
             await self.ensure_resolved(node, min(seconds, max(1.0, probe_interval)))
         stale = None
         while True:
-            token = begun.token if begun else await self._token_by(deadline, stale)
-            limit = asyncio.timeout_at(deadline)
-            watches: list[asyncio.Task[None]] = []
-            timer = self.loop.call_later(
-                probe_interval, self._start_watch, watches, node, limit, probe_interval
+            token = begun.token if begun else self.known_token
+            if token is None or token == stale:
+                token = await self._token_by(deadline, stale)
+            answer = None
+            if not begun and seconds > 2 * Tick.SECONDS and (begun := node.begin(request, token)):
+                answer = await self._prompt_answer(begun)
+            answer = answer or await self._exchange(
+                node, request, token, deadline, probe_interval, begun
             )
-            try:
-                answer = await node.exchange(request, token, limit, begun)
-            finally:
-                timer.cancel()
-                for watch in watches:
-                    watch.cancel()
             self.has_answered |= bool(node.last_response_at)
             has_waited = (
                 bool(request.waits_until) and time.monotonic() - answer.sent_at > _ACCEPTED_AFTER
@@ -341,6 +339,41 @@ class Transport:
                     self.nodes.check_clock(node, str(answer.problem.get("detail")))
                 return raise_if_retryable(answer, request, has_waited)
             stale, begun = token, None
+
+    async def _prompt_answer(self, exchange: Exchange) -> Answer | None:
+        """Waits until the next tick. Most responses come by then, and so need no timers."""
+        done = self._tick.future()
+        try:
+            return await exchange.wait(done)
+        except BaseException as error:
+            exchange.abandon()
+            if isinstance(error, OSError):
+                raise attempt_error(error, in_doubt=True) from error
+            raise
+        finally:
+            self._tick.futures.discard(done)
+
+    async def _exchange(
+        self,
+        node: Node,
+        request: Request,
+        token: str,
+        deadline: float,
+        probe_interval: float,
+        begun: Exchange | None,
+    ) -> Answer:
+        """Waits until the deadline, or until the node fails its health probes."""
+        limit = asyncio.timeout_at(deadline)
+        watches: list[asyncio.Task[None]] = []
+        timer = self.loop.call_later(
+            probe_interval, self._start_watch, watches, node, limit, probe_interval
+        )
+        try:
+            return await node.exchange(request, token, limit, begun)
+        finally:
+            timer.cancel()
+            for watch in watches:
+                watch.cancel()
 
     async def ensure_resolved(self, node: Node, seconds: float) -> None:
         """Resolves the node's host name if necessary. Raises `AttemptError`."""

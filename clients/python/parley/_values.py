@@ -10,7 +10,8 @@ from ._bulks import MAX_OPERATIONS
 from ._calls import call
 from ._cluster import Cluster
 from ._errors import Unavailable
-from ._requests import Answer, Request, build_request, encode
+from ._json import encode
+from ._requests import Answer, Request, build_request
 from ._slots import idempotency_key
 from ._transport import Sender
 

@@ -14,7 +14,7 @@ from ._arguments import log
 from ._cluster import Cluster
 from ._errors import AttemptError, Full, ParleyError, outdated_error
 from ._http import Node, attempt_error
-from ._requests import decode, encode
+from ._json import decode, encode
 from ._retries import RetryState
 from ._routes import STATUSES
 

@@ -1,7 +1,7 @@
 """Fetches jobs for a worker's handlers, and settles the jobs that they have finished.
 
-A worker has `concurrency` handlers, which are threads or tasks of the caller. Each one calls `take`
-with the job that it has finished, and gets the next one. From then until it has a job, a handler is
+A worker has `concurrency` handlers, which are threads or tasks of the caller. Each one reports the
+job that it has finished, and gets the next one. From then until it has a job, a handler is
 accounted for in exactly one way:
 
     its last job waits to be settled  -->  an exchange: one bulk that settles jobs and receives more
@@ -23,21 +23,20 @@ from dataclasses import dataclass
 from typing import Any
 
 from ._arguments import Duration, log, seconds
-from ._bulks import attempt_together, take_bulk
 from ._cluster import Cluster
-from ._deliveries import Delivery, Settlement
+from ._deliveries import Delivery, Settlement, decode_deliveries
 from ._errors import LeaseLost, OutcomeUnknown, ParleyError, Postpone, Unavailable
+from ._exchanges import MAX_JOBS, attempt_exchange, take_settlements
 from ._handoff import Mailbox, Reply
 from ._headroom import NoRoom
+from ._leases import is_recent
 from ._order import StartOrder
 from ._outcomes import error_fields, postponement
-from ._requests import MAX_WAIT, Answer, Request, build_request
+from ._requests import MAX_SHARED_BYTES, MAX_WAIT, Answer, Request, build_request
 from ._transport import Failure, Outcome
 
 #: How long a stopping worker tries to requeue its unfinished jobs.
 _FINAL_NACK_SECONDS = 3
-#: The most jobs that a node delivers at once.
-_MAX_RECEIVED = 100
 #: While this many exchanges are in flight, finished jobs gather until the next tick.
 _USUAL_EXCHANGES = 2
 _MAX_TICK_SECONDS = 0.1
@@ -62,7 +61,10 @@ class Finished:
 
 
 class Worker:
-    """`mailbox` is the one through which async handlers call `take`."""
+    """Its handlers call `take`, perhaps through `mailbox`.
+
+    A subclass can pass jobs in another way, with `_on_free`, `_collect`, `_start` and `_dismiss`.
+    """
 
     def __init__(
         self,
@@ -95,7 +97,7 @@ class Worker:
         #: How many of them no settlement or receive accounts for. It is negative if an exchange
         #: has replaced jobs whose results turn out to wait for room.
         self._free = 0
-        self._settlements: deque[Settlement] = deque()
+        self._settlements: list[Settlement] = []
         self._exchanges = 0
         self._order = StartOrder(is_serial=concurrency == 1)
         #: The latest receive got all the jobs that it asked for.
@@ -174,25 +176,37 @@ class Worker:
         self._cluster.closers.discard(self._on_close)
         while self._held:
             self._held.pop().lease.lose("the client was closed")
-        while self._idle:
-            self._idle.popleft().succeed(None)
+        self._dismiss()
 
     # Handlers
 
     def take(self, reply: Reply, finished: Finished | None) -> None:
         """Replies with the next job, or with None when the worker stops."""
         try:
-            settlement = self._settlement(finished) if finished else None
+            self._on_free([finished])
         except Exception as error:
             return reply.fail(error)
         self._idle.append(reply)
-        if not settlement:
-            self._free += 1
-        elif settlement.request.is_shareable:
-            self._settlements.append(settlement)
-        else:
-            self._spawn(self._settle(settlement, None, 1))
         self._dispatch_soon()
+
+    def _on_free(self, handlers: list[Finished | None]) -> None:
+        """Accounts for handlers that wait for a job. Each may have finished one."""
+        for finished in handlers:
+            if not finished or not (settlement := self._settlement(finished)):
+                self._free += 1
+            elif settlement.size <= MAX_SHARED_BYTES:
+                self._settlements.append(settlement)
+            else:
+                self._spawn(self._settle(settlement, None, 1))
+
+    def _start(self, deliveries: list[Delivery]) -> None:
+        for delivery in deliveries:
+            self._idle.popleft().succeed(delivery)
+
+    def _dismiss(self) -> None:
+        """Tells the waiting handlers that there will be no more jobs."""
+        while self._idle:
+            self._idle.popleft().succeed(None)
 
     def _settlement(self, finished: Finished) -> Settlement | None:
         delivery, error, outcome = finished.delivery, finished.error, finished.outcome
@@ -269,15 +283,14 @@ class Worker:
         if self._cluster.is_closed:
             return self._on_close()
         if self._stopping.is_set() or not self._cluster.accepts_bulks:
-            while self._settlements:
-                self._spawn(self._settle(self._settlements.popleft(), None, 1))
+            for settlement in self._settlements:
+                self._spawn(self._settle(settlement, None, 1))
+            self._settlements.clear()
         if self._stopping.is_set():
-            while self._idle:
-                self._idle.popleft().succeed(None)
-            return
+            return self._dismiss()
         self._cluster.closers.add(self._on_close)
         while self._settlements and (is_overdue or self._exchanges < _USUAL_EXCHANGES):
-            self._begin_exchange(take_bulk(self._settlements, _MAX_RECEIVED))
+            self._begin_exchange(take_settlements(self._settlements))
         # While a receive waits, the queue is empty. When it returns, all free handlers get a turn.
         if self._free <= 0 or self._poll:
             return
@@ -288,12 +301,12 @@ class Worker:
             self._begin_poll()
 
     def _begin_poll(self) -> None:
-        self._poll = self._cluster.spawn(self._wait_for_jobs(self._reserve(_MAX_RECEIVED)))
+        self._poll = self._cluster.spawn(self._wait_for_jobs(self._reserve(MAX_JOBS)))
 
     def _begin_exchange(self, settlements: list[Settlement]) -> None:
         count, sent_at = len(settlements), None
         if not self._poll and count + self._free > 0:
-            count += self._reserve(_MAX_RECEIVED - count)
+            count += self._reserve(MAX_JOBS - count)
             self._order.receives.append(sent_at := time.monotonic())
         self._exchanges += 1
         self._spawn(self._exchange(settlements, count, sent_at))
@@ -305,34 +318,31 @@ class Worker:
 
     def _release(self, count: int) -> None:
         self._free += count
-        self._dispatch_soon()
+        if self._free or self._settlements:
+            self._dispatch_soon()
 
     async def _exchange(
         self, settlements: list[Settlement], count: int, sent_at: float | None
     ) -> None:
         """Settles jobs. With `sent_at`, the same request then receives up to `count`."""
-        requests = [each.request for each in settlements]
-        if sent_at:
-            requests.append(self._receive_request(count))
-        deadline = time.monotonic() + self._cluster.timeout
+        receive = self._receive_request(count) if sent_at else None
         try:
-            outcomes = await attempt_together(self._cluster, requests, deadline)
+            unsettled, received = await attempt_exchange(self._cluster, settlements, receive)
         finally:
             self._exchanges -= 1
             if sent_at:
                 self._order.receives.remove(sent_at)
         if sent_at:
-            count -= self._accept(outcomes.pop(), count)
-        for settlement, outcome in zip(settlements, outcomes, strict=True):
-            if isinstance(outcome, Answer) and outcome.status == 200:
-                settlement.delivery.lease.end()
-                self._drop(settlement.delivery)
-            else:
-                settlement.request.is_shareable = False
-                waits = isinstance(outcome, Failure) and isinstance(outcome.error, NoRoom)
-                handlers = int(waits or count > 0)
-                self._spawn(self._settle(settlement, outcome, handlers))
-                count -= handlers
+            count -= self._accept(received, count)
+        settled, now = [s.delivery for s in settlements if s not in unsettled], time.monotonic()
+        for delivery in settled:
+            delivery.lease.end(now)
+        self._drop(*settled)
+        for settlement, outcome in unsettled.items():
+            waits = isinstance(outcome, Failure) and isinstance(outcome.error, NoRoom)
+            handlers = int(waits or count > 0)
+            self._spawn(self._settle(settlement, outcome, handlers))
+            count -= handlers
         self._release(count)
 
     async def _settle(self, settlement: Settlement, outcome: Outcome, handlers: int) -> None:
@@ -386,35 +396,28 @@ class Worker:
         """Takes the jobs that a receive has brought, and returns their number."""
         deliveries = []
         if isinstance(outcome, Answer) and outcome.status == 200:
-            for delivery in (deliveries := self._decode(outcome)):
-                self._order.add(delivery, outcome.sent_at)
-                if delivery.is_provisional or not delivery.lease.begin(outcome.sent_at):
-                    delivery.is_confirming = True
-                    self._spawn(self._confirm(delivery))
+            deliveries = decode_deliveries(self._cluster, self._queue, outcome, self._lease)
+            if deliveries:
+                self._hold(deliveries, outcome.sent_at)
         elif isinstance(outcome, Answer) and not outcome.is_error(404):
             self._fail(outcome.error())
-        if deliveries:
-            self._held.update(deliveries)
-            self._may_end.clear()
         self._may_have_more = len(deliveries) == requested
         self._start_due()
         self._keep_ticking()
         return len(deliveries)
 
-    def _decode(self, answer: Answer) -> list[Delivery]:
-        """A job that is left out is redelivered later, and eventually becomes a dead letter."""
-        deliveries: list[Delivery] = []
-        jobs: list[dict[str, Any]] = []
-        try:
-            jobs = answer.json().get("messages") or [answer.json()]
-        except ParleyError as error:
-            log.error("A job of the queue %r cannot be decoded: %r", self._queue, error)
-        for job in jobs:
-            try:
-                deliveries.append(Delivery(self._cluster, self._queue, job, self._lease))
-            except (KeyError, TypeError, ValueError) as error:
-                log.error("A job of the queue %r cannot be decoded: %r", self._queue, error)
-        return deliveries
+    def _hold(self, deliveries: list[Delivery], sent_at: float) -> None:
+        """Begins the leases of the jobs that one receive has brought."""
+        is_timely, expiry = is_recent(sent_at, self._lease), sent_at + self._lease
+        for delivery in deliveries:
+            if is_timely and not delivery.is_provisional:
+                delivery.lease.lost.at = expiry
+            else:
+                delivery.is_confirming = True
+                self._spawn(self._confirm(delivery))
+        self._order.add(deliveries, sent_at)
+        self._held.update(deliveries)
+        self._may_end.clear()
 
     async def _confirm(self, delivery: Delivery) -> None:
         """For a job that is provisional, or arrived after a long wait."""
@@ -427,19 +430,23 @@ class Worker:
     def _start_due(self) -> None:
         if self._cluster.is_closed:
             return
-        is_stopping = self._stopping.is_set()
-        for delivery in self._order.take_all() if is_stopping else self._order.take_due():
-            if is_stopping or delivery.lease.lost.is_set():
+        is_stopping, now = self._stopping.is_set(), time.monotonic()
+        due = self._order.take_all() if is_stopping else self._order.take_due()
+        for delivery in due:
+            if is_stopping or delivery.lease.is_ended or delivery.lease.lost.at <= now:
                 self._drop(delivery)
                 self._spawn(self._settle(delivery.refund(), None, 1))
             else:
                 delivery.is_started = True
-                delivery.start_time_limit()
-                self._idle.popleft().succeed(delivery)
+                if delivery.time_limit:
+                    delivery.start_time_limit()
+        if started := [delivery for delivery in due if delivery.is_started]:
+            self._start(started)
 
-    def _drop(self, delivery: Delivery) -> None:
-        delivery.is_released = True
-        self._held.discard(delivery)
+    def _drop(self, *deliveries: Delivery) -> None:
+        for delivery in deliveries:
+            delivery.is_released = True
+        self._held.difference_update(deliveries)
         if not self._held:
             self._may_end.set()
 
