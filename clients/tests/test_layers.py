@@ -8,11 +8,12 @@ from cluster import ROOT
 
 #: From the bottom up.
 PYTHON = {
-    "basics": "arguments errors json routes threads loop handoff signals slots headroom pace",
+    "basics": "arguments errors json routes threads loop handoff signals slots headroom pace"
+    " cleanups before_1_3",
     "wire": "addresses credentials requests responses connection http nodes",
     "transport": "retries transport bulks lanes direct cluster",
-    "calls": "calls leases guard websocket",
-    "services": "values locks images downloads queues jobs outcomes deliveries exchanges order workers"
+    "calls": "attempts grants calls leases guard websocket",
+    "services": "values loads locks images downloads queues jobs outcomes deliveries exchanges order workers"
     " messages subscriptions rooms chat_calls live_inbox",
     "interface": "client schedules sources blocking blocking_chat async"
     " async_chat async_handlers init main",

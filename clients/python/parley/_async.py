@@ -25,9 +25,11 @@ from ._cluster import Cluster
 from ._deliveries import Delivery
 from ._downloads import FileInfo
 from ._errors import ParleyError
+from ._grants import Grants
 from ._guard import LeaseGuard
 from ._images import File, ImageInfo
 from ._jobs import JobInfo, JobState
+from ._loads import Turn
 from ._locks import Hold
 from ._messages import Message, RoomInfo
 from ._queues import JobID
@@ -85,8 +87,8 @@ class AsyncLock(BaseLock):
 
     async def commit(self, operations: Iterable[Operation]) -> list[Any]:
         """Applies a batch only if you still hold the lock; otherwise raises `LeaseLost`."""
-        with self._guard.shielded():
-            return await self._hold.cluster.run_async(self._hold.commit, list(operations))
+        with self._guard.shielded(), Grants(cluster := self._hold.cluster) as grants:
+            return await cluster.run_async(self._hold.commit, list(operations), grants)
 
 
 class AsyncJob(BaseJob):
@@ -120,8 +122,8 @@ class AsyncJob(BaseJob):
     async def commit(self, operations: Iterable[Operation], *, result: object = None) -> list[Any]:
         """Applies the operations and acknowledges the job atomically, or raises `LeaseLost`."""
         delivery, outcome = self._delivery, self._core.result(result)
-        with self._guard.shielded():
-            answers = await delivery.cluster.run_async(delivery.commit, list(operations), outcome)
+        with self._guard.shielded(), Grants(cluster := delivery.cluster) as grants:
+            answers = await cluster.run_async(delivery.commit, list(operations), outcome, grants)
             self._guard.disarm()
             return answers
 
@@ -173,19 +175,24 @@ class AsyncCache:
     async def load(
         self, key: str, loader: Callable[[], Awaitable[T]], *, ttl: Duration | None = None
     ) -> T:
-        """Returns the value. On a miss, one caller runs `loader` while the others wait."""
-        if entry := await self.entry(key):
-            return cast(T, entry.data)
-        cluster = self._core.cluster
-        queue = cluster.load_queue(
-            (asyncio.get_running_loop(), key), _values.LoadQueue(asyncio.Lock())
-        )
-        outages = queue.outages
-        async with queue.lock:
-            if entry := await cluster.run_async(queue.entry, cluster, key, outages):
-                return cast(T, entry.data)
-            value = self._core.value(await _resolved(loader()))
-            return cast(T, await cluster.run_async(_values.set_if_absent, cluster, key, value, ttl))
+        """Returns the value. On a miss, overlapping callers share one run of `loader`."""
+        while not (entry := await self.entry(key)):
+            cluster = self._core.cluster
+            with Turn(cluster, (asyncio.get_running_loop(), key)) as turn:
+                if not turn.is_loader:
+                    if values := await turn.wait_async():
+                        return cast(T, values[0])
+                # Another load may have ended since the first read.
+                elif entry := await self.entry(key):
+                    break
+                else:
+                    value = self._core.value(await _resolved(loader()))
+                    turn.begin_storing()
+                    stored = await cluster.run_async(
+                        _values.set_if_absent, cluster, key, value, ttl
+                    )
+                    return cast(T, turn.share(stored))
+        return cast(T, entry.data)
 
 
 class AsyncRegisters:
@@ -243,12 +250,15 @@ class AsyncParley(BaseClient):
     ) -> Any:
         """Calls any route of /openapi.yaml. Returns the decoded JSON, or bytes for other types."""
         body = self._core.body(body)
-        cluster = self._cluster
-        return await cluster.run_async(_calls.call, cluster, operation_id, name, body, parameters)
+        with Grants(cluster := self._cluster) as grants:
+            return await cluster.run_async(
+                _calls.call, cluster, operation_id, name, body, parameters, grants
+            )
 
     async def batch(self, operations: Iterable[Operation]) -> list[Any]:
         """Applies all operations or none, and returns their results."""
-        return await self._cluster.run_async(_calls.batch, self._cluster, list(operations))
+        with Grants(cluster := self._cluster) as grants:
+            return await cluster.run_async(_calls.batch, cluster, list(operations), grants)
 
     @contextlib.asynccontextmanager
     async def lock(
@@ -268,12 +278,8 @@ class AsyncParley(BaseClient):
         """
         cluster = self._cluster
         hold = Hold(cluster, name, ttl, wait, shared, keep)
-        try:
+        with hold.acquiring():
             await cluster.run_async(hold.acquire)
-        except BaseException as error:
-            if not isinstance(error, Exception):
-                cluster.start(hold.abandon)
-            raise
         try:
             task = asyncio.current_task()
             assert task
@@ -435,7 +441,7 @@ class AsyncParley(BaseClient):
                 worker.stop()
                 for task in tasks:
                     task.cancel()
-                await asyncio.shield(asyncio.wrap_future(cluster.start(worker.abort)))
+                await asyncio.wrap_future(cluster.clean_up(worker.abort))
                 # Let the handlers run their `finally` blocks, but do not wait for one that hangs.
                 await asyncio.wait(tasks, timeout=1)
         for each in loops:

@@ -24,9 +24,11 @@ from ._client import (
 from ._deliveries import Delivery
 from ._downloads import FileInfo
 from ._errors import ParleyError
+from ._grants import Grants
 from ._headroom import current_job
 from ._images import File, ImageInfo
 from ._jobs import JobInfo, JobState
+from ._loads import Turn
 from ._locks import Hold
 from ._messages import Message, RoomInfo
 from ._outcomes import error_fields
@@ -48,7 +50,8 @@ class Lock(BaseLock):
 
     def commit(self, operations: Iterable[Operation]) -> list[Any]:
         """Applies a batch only if you still hold the lock; otherwise raises `LeaseLost`."""
-        return self._hold.cluster.run(self._hold.commit, list(operations))
+        with Grants(cluster := self._hold.cluster) as grants:
+            return cluster.run(self._hold.commit, list(operations), grants)
 
 
 class Locking(contextlib.AbstractContextManager[Lock]):
@@ -113,8 +116,9 @@ class Job(BaseJob):
 
     def commit(self, operations: Iterable[Operation], *, result: object = None) -> list[Any]:
         """Applies the operations and acknowledges the job atomically, or raises `LeaseLost`."""
-        delivery = self._delivery
-        return delivery.cluster.run(delivery.commit, list(operations), self._core.result(result))
+        delivery, outcome = self._delivery, self._core.result(result)
+        with Grants(delivery.cluster) as grants:
+            return delivery.cluster.run(delivery.commit, list(operations), outcome, grants)
 
 
 class Cache:
@@ -157,17 +161,22 @@ class Cache:
         return self._core.run(_values.increment, key, by, ttl)
 
     def load(self, key: str, loader: Callable[[], T], *, ttl: Duration | None = None) -> T:
-        """Returns the value. On a miss, one caller runs `loader` while the others wait."""
-        if entry := self.entry(key):
-            return cast(T, entry.data)
-        cluster = self._core.cluster
-        queue = cluster.load_queue(key, _values.LoadQueue(threading.Lock()))
-        outages = queue.outages
-        with queue.lock:
-            if entry := self._core.run(queue.entry, key, outages):
-                return cast(T, entry.data)
-            check_has_run(value := loader(), "loader")
-            return cast(T, self._core.run(_values.set_if_absent, key, self._core.value(value), ttl))
+        """Returns the value. On a miss, overlapping callers share one run of `loader`."""
+        while not (entry := self.entry(key)):
+            with Turn(self._core.cluster, key) as turn:
+                if not turn.is_loader:
+                    if values := turn.wait():
+                        return cast(T, values[0])
+                # Another load may have ended since the first read.
+                elif entry := self.entry(key):
+                    break
+                else:
+                    check_has_run(value := loader(), "loader")
+                    value = self._core.value(value)
+                    turn.begin_storing()
+                    stored = self._core.run(_values.set_if_absent, key, value, ttl)
+                    return cast(T, turn.share(stored))
+        return cast(T, entry.data)
 
 
 class Registers:
@@ -221,11 +230,13 @@ class Parley(BaseClient):
     ) -> Any:
         """Calls any route of /openapi.yaml. Returns the decoded JSON, or bytes for other types."""
         body = self._core.body(body)
-        return self._core.run(_calls.call, operation_id, name, body, parameters)
+        with Grants(self._cluster) as grants:
+            return self._core.run(_calls.call, operation_id, name, body, parameters, grants)
 
     def batch(self, operations: Iterable[Operation]) -> list[Any]:
         """Applies all operations or none, and returns their results."""
-        return self._core.run(_calls.batch, list(operations))
+        with Grants(self._cluster) as grants:
+            return self._core.run(_calls.batch, list(operations), grants)
 
     def lock(
         self,
@@ -392,7 +403,7 @@ class Parley(BaseClient):
                 try:
                     supervisor.wait()
                 finally:
-                    cluster.run(worker.abort)
+                    cluster.clean_up(worker.abort).wait()
 
     def room(
         self,
@@ -511,12 +522,8 @@ class Parley(BaseClient):
 
 @contextlib.contextmanager
 def _hold(hold: Hold) -> Iterator[Lock]:
-    try:
+    with hold.acquiring():
         hold.cluster.run(hold.acquire)
-    except BaseException as error:
-        if not isinstance(error, Exception):
-            hold.cluster.start(hold.abandon)
-        raise
     try:
         yield Lock(hold)
     except BaseException:

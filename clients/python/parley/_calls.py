@@ -7,15 +7,16 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
+from ._grants import Grants
 from ._requests import MAX_SHARED_BYTES, Answer, Operation, Parameter, Request, build_request
 from ._retries import RetryState
 from ._routes import ROUTES
 from ._slots import idempotency_key
 from ._transport import Sender
 
-#: The operations that take a lock or jobs. They go alone, so that canceling them closes their
-#: connection, upon which the node revokes the grant.
+#: The operations that take a lock or jobs. They go alone, so that `Grants` can follow them.
 _GRANT = re.compile(r"POST /lock/|POST /queue/[^?]*/receive|GET ", re.IGNORECASE)
+_GRANT_IDS = ("lock.acquire", "queue.receive", "queue.take")
 
 
 def new_key() -> str:
@@ -29,6 +30,7 @@ async def call(
     name: str | None,
     body: object,
     parameters: dict[str, Parameter],
+    grants: Grants | None = None,
 ) -> Any:
     request = build_request(operation_id, name, body, **parameters)
     wait = _take_wait(request)
@@ -37,7 +39,12 @@ async def call(
     needs_key = takes_key and "Idempotency-Key" not in request.headers
     retry = RetryState(cluster)
     with contextlib.ExitStack() as stack:
-        if needs_key and not wait:
+        if grants and _may_grant(operation_id, request):
+            grants.watch(request)
+            if needs_key and not wait:
+                request.headers["Idempotency-Key"] = grants.new_key()
+                grants.repeatable = request if operation_id in _GRANT_IDS else None
+        elif needs_key and not wait:
             request.headers["Idempotency-Key"] = stack.enter_context(idempotency_key())
         if not request.is_mutation or "Idempotency-Key" in request.headers:
             answer: Answer | None = await cluster.send(request, retry)
@@ -47,6 +54,15 @@ async def call(
         raise retry.error()
     answer.check()
     return answer.json() if answer.is_json else answer.body
+
+
+def _may_grant(operation_id: str, request: Request) -> bool:
+    """With a key of their own, callers can still ask for what they were granted, so it stays."""
+    if "Idempotency-Key" in request.headers:
+        return False
+    if operation_id in ("batch", "bulk"):
+        return not re.search(rb'(?i)"idempotency[-_]key"', request.body)
+    return operation_id in _GRANT_IDS and "ack" not in request.query
 
 
 def _take_wait(request: Request) -> float:
@@ -61,13 +77,23 @@ def _take_wait(request: Request) -> float:
     return wait
 
 
-async def batch(cluster: Sender, operations: Iterable[Operation]) -> list[Any]:
+async def batch(
+    cluster: Sender, operations: Iterable[Operation], grants: Grants | None = None
+) -> list[Any]:
     steps = [vars(operation) for operation in operations]
     if not steps:
         return []
-    with idempotency_key() as key:
-        request = build_request("batch", None, {"operations": steps}, idempotency_key=key)
-        has_grant = any(_GRANT.match(f"{step['method']} {step['path']}") for step in steps)
-        is_small = len(request.body) <= MAX_SHARED_BYTES
-        request.is_shareable = ROUTES["batch"].is_shareable and is_small and not has_grant
+    request = build_request("batch", None, {"operations": steps})
+    granting = [step for step in steps if _GRANT.match(f"{step['method']} {step['path']}")]
+    is_small = len(request.body) <= MAX_SHARED_BYTES
+    request.is_shareable = ROUTES["batch"].is_shareable and is_small and not granting
+    with contextlib.ExitStack() as stack:
+        if grants and granting:
+            grants.watch(request)
+            key = grants.new_key()
+            is_harmless = granting == steps and not any("ack=" in step["path"] for step in steps)
+            grants.repeatable = request if is_harmless else None
+        else:
+            key = stack.enter_context(idempotency_key())
+        request.headers["Idempotency-Key"] = key
         return list((await cluster.send(request)).json()["answers"])

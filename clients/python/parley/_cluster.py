@@ -8,13 +8,13 @@ import asyncio
 import contextlib
 import functools
 import os
-import threading
 import time
 import weakref
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from typing import Any, ParamSpec, TypeVar, cast
 
 from . import _direct
+from ._cleanups import Cleanup, Cleanups
 from ._errors import ParleyError, closed_error
 from ._handoff import Mailbox, Reply, bridge_to
 from ._headroom import current_job
@@ -36,14 +36,15 @@ class Cluster(Transport):
         super().__init__(settings)
         #: Called when the client closes.
         self.closers: set[Callable[[], object]] = set()
+        #: The calls of `cache.load` that run their loaders.
+        self.loads: dict[object, Any] = {}
         #: Until this time, uploads begin without an idempotency key, and so without bytes.
         self.refuses_upload_keys_until = 0.0
         #: A caller's thread is waiting for its own response, at most until this time.
         self._busy_until = 0.0
         self._reads, self._changes = Lane(), Lane()
         self._mailbox = Mailbox(self.loop)
-        self._loading = weakref.WeakValueDictionary[object, Any]()
-        self._loading_lock = threading.Lock()
+        self._cleanups = Cleanups(self.loop)
         self._process = os.getpid()
         # A client that is dropped without `close` must not leak its sockets.
         finalizer = weakref.finalize(self, _close_idle, self.nodes.idle, self.loop, self._process)
@@ -120,6 +121,14 @@ class Cluster(Transport):
             self.call_soon(reply.cancel)
             raise
 
+    def clean_up(self, cleanup: Cleanup) -> Result[None]:
+        """Like `start`, but it cannot be canceled, and `close` waits for it. Thread-safe."""
+        if not self.is_inherited:
+            return self._cleanups.start(cleanup)
+        # Locks and jobs stay with the parent.
+        (result := Result[None]()).set_result(None)
+        return result
+
     def close(self) -> Result[None]:
         result = Result[None]()
         self._mailbox.post(self._close, Reply(result))
@@ -144,11 +153,6 @@ class Cluster(Transport):
             if not self.is_closed:
                 raise
 
-    def load_queue(self, key: object, new: T) -> T:
-        """Returns the queue shared by the loaders of this key, or `new` if there is none."""
-        with self._loading_lock:
-            return cast(T, self._loading.setdefault(key, new))
-
     # Tasks
 
     def _begin(self, reply: Reply, function: Callable[[], Coroutine[Any, Any, object]]) -> None:
@@ -158,25 +162,31 @@ class Cluster(Transport):
             self.relay(function(), reply)
 
     def _close(self, reply: Reply) -> None:
-        async def finish() -> None:
-            if self._tasks:
-                await asyncio.wait(self._tasks, timeout=2)
-            self.nodes.idle.close_all()
+        self.loop.create_task(self._shut_down()).add_done_callback(
+            functools.partial(complete, reply)
+        )
 
+    async def _shut_down(self) -> None:
+        await self._cleanups.finish()
         self.is_closed = True
         for closer in [self._reads.close, self._changes.close, *self.closers]:
             closer()
         for task in self._tasks:
             # After its first step, so that it runs its `finally` blocks.
             self.loop.call_soon(task.cancel)
-        self.loop.create_task(finish()).add_done_callback(functools.partial(complete, reply))
+        if self._tasks:
+            await asyncio.wait(self._tasks, timeout=2)
+        # Those tasks may have left something to give back.
+        await self._cleanups.finish()
+        self.nodes.idle.close_all()
 
     # Requests
 
     async def send(self, request: Request, retry: RetryState | None = None) -> Answer:
         # A bulk has one timeout for all its calls.
         is_usual = not retry or (retry.timeout == self.timeout and not retry.causes)
-        if is_usual and self._may_share(request):
+        # The lanes close with the client, but its cleanups go on.
+        if is_usual and self._may_share(request) and not self.is_closed:
             return await self.send_soon(request, retry)
         return await super().send(request, retry)
 

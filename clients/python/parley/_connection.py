@@ -5,6 +5,7 @@ request, and leave the response to the background loop. Only one thread uses it 
 """
 
 import asyncio
+import contextlib
 import socket
 import ssl
 import time
@@ -95,6 +96,16 @@ class Connection:
     # A KeyboardInterrupt can drop a connection on its way from one owner to the next.
     __del__ = close
 
+    @property
+    def awaits_response(self) -> bool:
+        """During a request: it is written completely, and the connection is still open."""
+        return not self._unsent and self._socket.fileno() >= 0
+
+    def stop_sending(self) -> None:
+        self.is_reusable = False
+        with contextlib.suppress(OSError):
+            self._socket.shutdown(socket.SHUT_WR)
+
     def is_silent(self) -> bool:
         """False if the server has closed the idle connection, or has sent something unasked."""
         try:
@@ -133,6 +144,7 @@ class Connection:
         outcome, self._outcome = self._outcome, None
         assert outcome
         if isinstance(outcome, OSError):
+            self.close()
             raise outcome
         # After an early refusal, the node has not read the whole request.
         if not outcome.keeps_alive or self._received or self._unsent:

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 from pathlib import Path
 
+from . import _before_1_3
 from ._errors import ParleyError
 
 _CERTIFICATE = re.compile(r"-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----(.*?)-----END", re.S)
@@ -34,13 +35,16 @@ def _unquoted(text: str) -> str:
     return text[1:-1].strip() if len(text) > 1 and text[0] == text[-1] in "\"'" else text
 
 
-def is_clock_error(refusal: str) -> bool:
+def is_clock_error(refusal: ParleyError) -> bool:
     """True if a node calls a token expired or not yet valid, and this machine's clock disagrees."""
-    found = re.match(r"the token (expired at|is valid from) (\S+); here it is ", refusal)
-    if not found:
+    fields = refusal.answer
+    times = fields if "node_time" in fields else _before_1_3.token_times(refusal.detail)
+    try:
+        if "token_expired_at" in times:
+            return datetime.now(UTC) < datetime.fromisoformat(times["token_expired_at"])
+        return datetime.now(UTC) >= datetime.fromisoformat(times["token_valid_from"])
+    except (KeyError, TypeError, ValueError):
         return False
-    # Times in UTC sort as strings.
-    return (found[2] > datetime.now(UTC).isoformat()) == (found[1] == "expired at")
 
 
 class TokenFile:

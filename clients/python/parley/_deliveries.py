@@ -9,6 +9,7 @@ from typing import Any
 from ._arguments import log
 from ._cluster import Cluster
 from ._errors import Full, LeaseLost, OutcomeUnknown, ParleyError, Unavailable
+from ._grants import Grants
 from ._headroom import JobContext, current_job
 from ._jobs import parse_time
 from ._leases import Lease
@@ -112,18 +113,20 @@ class Delivery(JobContext):
                 self.lease.lose(f"{answer.node} refused to renew it")
         self.lease.check()
 
-    async def commit(self, operations: list[Operation], outcome: Mapping[str, object]) -> list[Any]:
+    async def commit(
+        self, operations: list[Operation], outcome: Mapping[str, object], grants: Grants
+    ) -> list[Any]:
         acknowledgement = operation("queue.ack", self.queue, {**self.receipt, **outcome})
         # The handler may have passed the job to a thread of its own.
         current_job.set(self)
         self.lease.is_ending = True
         try:
-            answers = await self.lease.commit(acknowledgement, operations)
+            answers = await self.lease.commit(acknowledgement, operations, grants)
         except ParleyError as error:
             # The result may make the batch too deep or too large.
             if "result" not in outcome or error.status not in (400, 413) or not error.answer:
                 raise
-            return await self.commit(operations, DROPPED_RESULT)
+            return await self.commit(operations, DROPPED_RESULT, grants)
         finally:
             self.lease.is_ending = False
         self.is_committed = True

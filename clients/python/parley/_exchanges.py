@@ -35,6 +35,15 @@ def take_settlements(waiting: list[Settlement]) -> list[Settlement]:
     return taken
 
 
+def receive_request(queue: str, lease: float, count: int) -> Request:
+    limit = count if count > 1 else None
+    request = build_request("queue.receive", queue, visibility=lease, max=limit)
+    request.accepts_invalid_json = True
+    # If the response is lost, the jobs return to the queue when their leases expire.
+    request.is_mutation = False
+    return request
+
+
 async def attempt_exchange(
     cluster: Cluster, settlements: list[Settlement], receive: Request | None
 ) -> tuple[Unsettled, Outcome]:

@@ -7,20 +7,24 @@ import contextlib
 import os
 from collections.abc import Iterator
 from contextvars import ContextVar
+from typing import Any
 
+from . import _before_1_3
 from ._arguments import log
 from ._errors import AttemptError, ParleyError
 
 JOB_HEADER = "Parley-Job"
-#: The limits that draining a backlog can lift.
-ROOM_LIMITS = (
-    *("job_memory", "job_disk", "state", "state_share", "disk", "disk_headroom"),
-    *("pending_growth", "compaction"),
-)
+
+
+def lacks_room(problem: dict[str, Any]) -> bool:
+    """True for a refusal that draining a backlog can lift."""
+    if "no_room" in problem:
+        return bool(problem["no_room"])
+    return _before_1_3.no_room(problem.get("limit"))
 
 
 class NoRoom(AttemptError):
-    """A node has refused a job's request because of one of `ROOM_LIMITS`."""
+    """A node has refused a job's request because the cluster is full."""
 
     def __init__(self, refusal: ParleyError) -> None:
         super().__init__(refusal.detail, status=refusal.status)

@@ -97,7 +97,7 @@ class IdleConnections:
 class Exchange:
     """A request that is on its way. It owns its connection until the response has arrived."""
 
-    __slots__ = ("_answer", "_connection", "node", "request", "sent_at", "token")
+    __slots__ = ("_connection", "answer", "node", "request", "sent_at", "token")
 
     def __init__(self, node: "Node", connection: Connection, request: Request, token: str) -> None:
         self.node = node
@@ -105,10 +105,12 @@ class Exchange:
         self.token = token
         self.sent_at = time.monotonic()
         self._connection = connection
-        self._answer: Answer | None = None
+        self.answer: Answer | None = None
         cost = request.operation_count / _OPERATIONS_PER_SECOND
         connection.refilled_at = max(connection.refilled_at, self.sent_at) + cost
         try:
+            if request.exchanges is not None:
+                request.exchanges.append(self)
             connection.send(node.message(request, token), request.method == "HEAD")
         except BaseException:
             connection.close()
@@ -120,19 +122,39 @@ class Exchange:
 
     async def wait(self, done: asyncio.Future[None]) -> Answer | None:
         """None if `done` is completed first. Then another wait or `abandon` must follow."""
-        if self._answer:
-            return self._answer
+        if self.answer:
+            return self.answer
         return self._finish() if await self._connection.wait(done) else None
 
     def abandon(self) -> None:
-        if not self._answer:
+        """Closes the connection, unless the response may be needed to give back a grant."""
+        request = self.request
+        if request.exchanges is None or not self._connection.awaits_response:
+            self.close()
+        elif not self.answer and (request.waits_until or 0) > self.sent_at:
+            # The node ends the wait. What it has already written can still be read.
+            self._connection.stop_sending()
+
+    async def late_answer(self) -> Answer | None:
+        """After `abandon`. None if the connection fails."""
+        try:
+            if self.answer or self._connection.awaits_response:
+                return await self.wait(asyncio.get_running_loop().create_future())
+        except OSError:
+            pass
+        finally:
+            self.close()
+        return None
+
+    def close(self) -> None:
+        if not self.answer:
             self._connection.close()
 
     def _finish(self) -> Answer:
         node = self.node
         status, headers, body, _ = self._connection.take_response()
         media_type = _media_type(headers.get("content-type", ""))
-        answer = self._answer = Answer(node.name, status, headers, media_type, body, self.sent_at)
+        answer = self.answer = Answer(node.name, status, headers, media_type, body, self.sent_at)
         node.idle.put(node, self._connection)
         if answer.is_from_node(self.request):
             answer.is_genuine = True

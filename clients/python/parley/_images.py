@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import IO, Any, Protocol
 
 from ._arguments import check_has_run, log
+from ._attempts import CLEANUP_SECONDS, Attempts
 from ._calls import call
 from ._cluster import Cluster
 from ._errors import AttemptError, ParleyError, outdated_error
@@ -22,7 +23,6 @@ from ._jobs import parse_time, record
 from ._pace import FIRST_SIZE, Pace
 from ._requests import Answer, Parameter, Request, build_request
 from ._retries import RetryState
-from ._slots import idempotency_key
 
 
 class Readable(Protocol):
@@ -139,6 +139,9 @@ class Upload:
         self._metadata = _metadata(name, room, user)
         self._user = user
         self._pace = Pace(cluster.timeout, None if piece_size is PIECE_SIZE else piece_size)
+        #: The requests that may create the image, or complete it.
+        self._attempts = Attempts()
+        self._key = ""
 
     @property
     def is_done(self) -> bool:
@@ -153,17 +156,52 @@ class Upload:
         while self.done <= before and not self.is_done:
             piece = await self._pieces.get(self.done, self._pace.size)
             request = build_request("image.append", self.id, upload_offset=self.done)
+            if self.done + len(piece) == self.total:
+                self._attempts.watch(request)
             answer = await self._send(request, piece, retry)
             if answer and answer.status in (409, 423):
                 retry.record(self._cluster.node, AttemptError(answer.error().detail))
                 answer = None
-            # Part of the piece may have arrived. Any node can report the offset.
-            while not answer:
-                answer = await self._cluster.send(build_request("image.progress", self.id), retry)
-                if answer.status == 423:
-                    self._fail_over(retry, "it cannot report the upload offset")
-                    answer = None
+            # Part of the piece may have arrived.
+            answer = answer or await self._progress(retry)
             self.done = int(answer.header("upload-offset"))
+
+    def end(self) -> None:
+        """Called on the caller's thread. An unfinished image is deleted: nobody has its ID."""
+        if self.is_done:
+            self._attempts.close()
+        else:
+            self._cluster.clean_up(self._abandon)
+
+    async def _abandon(self) -> None:
+        def retry() -> RetryState:
+            return RetryState(self._cluster, CLEANUP_SECONDS)
+
+        async def on_answer(answer: Answer) -> None:
+            if answer.status == 201:
+                self.id = self.id or _image_id(answer)
+
+        async def repeat_creation() -> None:
+            # Without bytes, it completes no image unless that is empty.
+            if not self.id and self._key and self.total:
+                request = self._begin_request(self._key, is_mutation=False)
+                request.exchanges = None
+                await on_answer(await self._cluster.send(request, retry()))
+
+        await self._attempts.follow(CLEANUP_SECONDS, on_answer, repeat_creation)
+        if self.id:
+            answer = await self._progress(retry())
+            # A complete image stays: others may have seen it, and it may have a job.
+            if int(answer.header("upload-offset")) < self.total:
+                await self._cluster.send(build_request("image.delete", self.id), retry())
+
+    async def _progress(self, retry: RetryState) -> Answer:
+        """Any node can report the offset."""
+        while True:
+            answer = await self._cluster.send(build_request("image.progress", self.id), retry)
+            if answer.status != 423:
+                return answer
+            self._fail_over(retry, "it cannot report the upload offset")
 
     async def _send(self, request: Request, piece: memoryview, retry: RetryState) -> Answer | None:
         """None if the response was lost, or the piece is too large for a proxy."""
@@ -199,55 +237,61 @@ class Upload:
         if tries_key:
             answer = await self._create_with_key(piece, retry)
         if not answer:
-            retry.in_doubt_since = None
+            retry.in_doubt_since, self._key = None, ""
             # After a lost response, start another upload. The cluster removes the empty one.
-            answer = await cluster.send(self._begin_request(is_mutation=False), retry)
+            answer = await cluster.send(self._begin_request("", is_mutation=False), retry)
             # If this fails too, the key was not the reason.
             if tries_key and answer.status < 300:
                 cluster.refuses_upload_keys_until = time.monotonic() + _KEYLESS_SECONDS
-        image = answer.header("location").rpartition("/")[2]
+        image = _image_id(answer)
         # An older node makes the caller the owner, so erasing the user would miss the image.
         if self._user is not None and "parley-owner" not in answer.headers:
             with contextlib.suppress(ParleyError):
                 await delete(cluster, image)
             raise outdated_error("uploads for a user", answer.node)
         self.id, self.done = image, int(answer.headers.get("upload-offset", 0))
+        self._attempts.close()
 
     async def _create_with_key(self, piece: memoryview, retry: RetryState) -> Answer | None:
         """None if the cluster takes no key, and no attempt can have completed an image."""
-        refusals = 0
-        with idempotency_key() as key:
-            while True:
-                # Only a complete image is visible, and has a job.
-                request = self._begin_request(
-                    len(piece) == self.total or bool(retry.in_doubt_since)
-                )
-                request.headers["Idempotency-Key"] = key
-                request.is_expected = lambda it: not retry.in_doubt_since and _refuses_key(it)
-                answer = await self._send(request, piece, retry)
-                # The bytes may be stored, or be the cause. The response says where to continue.
-                piece = piece[:0]
-                if not answer:
-                    continue
-                if not _refuses_key(answer):
-                    return answer
-                # While an older node is a member, no node accepts a key. But this one may be a
-                # former member, so the others get their turn.
-                refusals += 1
-                if not retry.in_doubt_since or refusals >= len(self._cluster.nodes.all):
-                    return None
-                self._fail_over(retry, answer.error().detail)
+        refusals, self._key = 0, self._attempts.new_key()
+        while True:
+            # Only a complete image is visible, and has a job.
+            is_mutation = len(piece) == self.total or bool(retry.in_doubt_since)
+            request = self._begin_request(self._key, is_mutation)
+            request.is_expected = lambda it: not retry.in_doubt_since and _refuses_key(it)
+            answer = await self._send(request, piece, retry)
+            # The bytes may be stored, or be the cause. The response says where to continue.
+            piece = piece[:0]
+            if not answer:
+                continue
+            if not _refuses_key(answer):
+                return answer
+            # While an older node is a member, no node accepts a key. But this one may be a
+            # former member, so the others get their turn.
+            refusals += 1
+            if not retry.in_doubt_since or refusals >= len(self._cluster.nodes.all):
+                return None
+            self._fail_over(retry, answer.error().detail)
 
-    def _begin_request(self, is_mutation: bool) -> Request:
+    def _begin_request(self, key: str, is_mutation: bool) -> Request:
         request = build_request(
-            "image.begin", upload_length=self.total, upload_metadata=self._metadata
+            "image.begin",
+            upload_length=self.total,
+            upload_metadata=self._metadata,
+            idempotency_key=key or None,
         )
+        self._attempts.watch(request)
         request.is_mutation = is_mutation
         return request
 
     def _fail_over(self, retry: RetryState, cause: str) -> None:
         retry.record(self._cluster.node, AttemptError(cause))
         self._cluster.nodes.fail_over(self._cluster.node)
+
+
+def _image_id(creation: Answer) -> str:
+    return creation.header("location").rpartition("/")[2]
 
 
 def _refuses_key(answer: Answer) -> bool:
@@ -281,7 +325,11 @@ def open_upload(
     if piece_size < 1:
         raise ValueError(f"piece_size must be a number of bytes, not {piece_size}.")
     with _open(source) as file:
-        yield Upload(cluster, file, name or _name(source), room, user, piece_size)
+        upload = Upload(cluster, file, name or _name(source), room, user, piece_size)
+        try:
+            yield upload
+        finally:
+            upload.end()
 
 
 @contextlib.asynccontextmanager

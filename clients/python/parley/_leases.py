@@ -10,6 +10,7 @@ from typing import Any
 from ._calls import batch
 from ._cluster import Cluster
 from ._errors import AttemptError, LeaseLost, ParleyError
+from ._grants import Grants
 from ._http import Node
 from ._requests import Answer, Operation, Request
 from ._threads import gevent_hub
@@ -151,11 +152,13 @@ class Lease:
             if on_lost := self.on_lost:
                 on_lost()
 
-    async def commit(self, lease_check: Operation, operations: Iterable[Operation]) -> list[Any]:
+    async def commit(
+        self, lease_check: Operation, operations: Iterable[Operation], grants: Grants
+    ) -> list[Any]:
         """Applies a batch that starts with `lease_check`, which succeeds only for the holder."""
         self.check()
         try:
-            return (await batch(self.cluster, [lease_check, *operations]))[1:]
+            return (await batch(self.cluster, [lease_check, *operations], grants))[1:]
         except ParleyError as error:
             if error.answer.get("operation") == 0:
                 self.lose(f"{error.node} refused the commit")

@@ -2,18 +2,20 @@
 
 import asyncio
 import contextlib
+import functools
 import math
 import os
 import secrets
 import socket
 import time
-from collections.abc import Iterable
-from concurrent.futures import Future
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from ._arguments import Duration, flag, log, seconds
+from ._attempts import CLEANUP_SECONDS
 from ._cluster import Cluster
-from ._errors import AttemptError, LeaseLost, ParleyError
+from ._errors import AttemptError, LeaseLost, Locked, ParleyError
+from ._grants import Grant, Grants
 from ._leases import Lease
 from ._requests import MAX_WAIT, Operation, build_request, operation
 from ._retries import RetryState
@@ -53,10 +55,27 @@ class Hold:
         self._is_shared = flag("shared", shared)
         self._keep = keep
         self._owner = _new_owner()
+        self._grants = Grants(cluster)
         self._acquire_task: asyncio.Task[Any] | None = None
+
+    @contextlib.contextmanager
+    def acquiring(self) -> Iterator[None]:
+        """Surrounds the caller's wait for `acquire`, and gives back what that has left behind."""
+        try:
+            yield
+        except BaseException as error:
+            if isinstance(error, Locked) and not self._grants.is_in_doubt:
+                self._grants.close()
+            else:
+                self.cluster.clean_up(self._abandon)
+            raise
 
     async def acquire(self) -> None:
         self._acquire_task = asyncio.current_task()
+        await self._acquire()
+        self._grants.keep_only(self._grant(self.fence))
+
+    async def _acquire(self) -> None:
         end = time.monotonic() + self._wait
         retry = RetryState(self.cluster)
         provisional_ttl = _PROVISIONAL_TTL
@@ -73,6 +92,7 @@ class Hold:
             )
             request.waits_until = min(end, time.monotonic() + (0 if is_direct else MAX_WAIT))
             is_direct = False
+            self._grants.watch(request)
             answer = await self.cluster.send_once(request, retry)
             if answer and answer.status not in (409, 423):
                 sent_at = answer.sent_at if ttl == self._ttl else -math.inf
@@ -116,48 +136,35 @@ class Hold:
         # An unanswered confirmation may have been applied. The release may in turn arrive late, so
         # this grant must never be taken for ours again.
         self._owner = _new_owner()
-        await asyncio.wait([self.cluster.spawn(self._discard(fence))], timeout=2)
+        release = functools.partial(self._grants.release, self._grant(fence))
+        await asyncio.wait([asyncio.wrap_future(self.cluster.clean_up(release))], timeout=2)
         return False
 
-    async def _discard(self, fence: int) -> None:
-        """Releases a grant that the caller never got, if a node can be reached."""
-        with contextlib.suppress(ParleyError):
-            await self.cluster.send(build_request("lock.release", self.name, token=fence))
+    def _grant(self, fence: int) -> Grant:
+        return Grant(True, self.name, str(fence))
 
-    async def abandon(self) -> None:
-        """Cleans up after a caller that stopped waiting, perhaps just as the lock was granted."""
-        if not self._acquire_task:
-            return
-        self._acquire_task.cancel()
-        await asyncio.wait([self._acquire_task])
+    async def _abandon(self) -> None:
+        """For a caller that has stopped waiting, perhaps just as the lock was granted."""
+        if self._acquire_task:
+            self._acquire_task.cancel()
+            await asyncio.wait([self._acquire_task])
         if hasattr(self, "lease"):
             self.lease.end()
-            await self._discard(self.fence)
-        with contextlib.suppress(ParleyError):
-            if fence := await self._fence_if_held(RetryState(self.cluster)):
-                await self._discard(fence)
+            self._grants.take_back(grant := self._grant(self.fence))
+            await self._grants.release(grant)
+        await self._grants.give_back(self._release_by_owner)
 
-    async def commit(self, operations: Iterable[Operation]) -> list[Any]:
+    async def _release_by_owner(self) -> None:
+        if fence := await self._fence_if_held(RetryState(self.cluster, CLEANUP_SECONDS)):
+            await self._grants.release(self._grant(fence))
+
+    async def commit(self, operations: Iterable[Operation], grants: Grants) -> list[Any]:
         lease_check = operation("lock.renew", self.name, token=self.fence, ttl=self._ttl)
-        return await self.lease.commit(lease_check, operations)
+        return await self.lease.commit(lease_check, operations, grants)
 
     def end(self) -> Result[None]:
         """Called on the caller's thread. Fails with `LeaseLost` if the lock was lost meanwhile."""
-        ended = Result[None]()
-        # Not cancellable: if the release never started, the lease would be renewed forever.
-        ended.set_running_or_notify_cancel()
-
-        def propagate(release: Future[None]) -> None:
-            if error := release.exception():
-                ended.set_exception(self.lease.error() if self.lease.lost else error)
-            else:
-                ended.set_result(None)
-
-        if self.cluster.is_inherited:
-            ended.set_result(None)
-        else:
-            self.cluster.start(self._release).add_done_callback(propagate)
-        return ended
+        return self.cluster.clean_up(self._release)
 
     async def _release(self) -> None:
         timeout = min(self.cluster.timeout, max(1.0, self.lease.remaining))

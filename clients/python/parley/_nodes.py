@@ -10,7 +10,7 @@ import time
 
 from ._addresses import Address
 from ._credentials import is_clock_error
-from ._errors import AttemptError
+from ._errors import AttemptError, ParleyError
 from ._http import IdleConnections, Node
 from ._threads import unpatched
 
@@ -44,12 +44,12 @@ class Nodes:
             self.current = self.all[(index + 1) % len(self.all)]
         self.refresh(node)
 
-    def check_clock(self, node: Node, refusal: str) -> None:
+    def check_clock(self, node: Node, refusal: ParleyError) -> None:
         """Raises `AttemptError` if the node's clock is wrong. If all seem wrong, ours is."""
         if is_clock_error(refusal):
             self._skewed = {node, *self._skewed.intersection(self.all)}
             if not self._skewed.issuperset(self.all):
-                raise AttemptError(refusal, status=401)
+                raise AttemptError(refusal.detail, status=401)
 
     def refresh(self, node: Node) -> None:
         """Resolves a failing node's name again, because the node may have moved."""

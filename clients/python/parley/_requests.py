@@ -4,6 +4,7 @@ import functools
 import json
 import re
 import time
+from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -75,6 +76,8 @@ class Request:
     has_own_dedup: bool = False
     #: True for a response that the caller handles, although it would otherwise be retried.
     is_expected: Callable[["Answer"], bool] | None = None
+    #: Collects its exchanges, which then stay open when they are abandoned. See `Attempts`.
+    exchanges: deque[Any] | None = None
 
     @property
     def wait(self) -> float:

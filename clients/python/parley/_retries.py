@@ -6,7 +6,7 @@ import time
 from typing import Protocol
 
 from ._errors import AttemptError, OutcomeUnknown, ParleyError, Unavailable
-from ._headroom import ROOM_LIMITS, NoRoom
+from ._headroom import NoRoom, lacks_room
 from ._http import Node
 from ._nodes import Nodes
 from ._requests import Answer, Request
@@ -134,7 +134,7 @@ def raise_if_retryable(answer: Answer, request: Request, has_waited: bool = Fals
             retry_after=retry_after,
             ends_wait=has_waited,
         )
-    if request.job and not request.job.is_released and answer.problem.get("limit") in ROOM_LIMITS:
+    if request.job and not request.job.is_released and lacks_room(answer.problem):
         raise NoRoom(answer.error())
     # One user's excess must not pile up in the backend that relays it.
     if status == 429 and answer.problem.get("limit") == "user_rate":

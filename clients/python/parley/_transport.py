@@ -131,7 +131,9 @@ class Transport:
             return self._source
         task = self._token
         if not task or (task.done() and self.known_token in (None, stale)):
-            task = self._token = self.spawn(self._fetch_token(self._source))
+            # Closing the client does not cancel it, because its cleanups need a token too.
+            task = self._token = self.loop.create_task(self._fetch_token(self._source))
+            task.add_done_callback(self._forget)
         return await asyncio.shield(task)
 
     async def _token_by(self, deadline: float, stale: str | None) -> str:
@@ -336,7 +338,7 @@ class Transport:
             is_final = stale is not None and not has_waited
             if answer.status != 401 or is_final or not self.can_refresh_token:
                 if answer.status == 401:
-                    self.nodes.check_clock(node, str(answer.problem.get("detail")))
+                    self.nodes.check_clock(node, answer.error())
                 return raise_if_retryable(answer, request, has_waited)
             stale, begun = token, None
 

@@ -3,19 +3,16 @@
 import asyncio
 import json
 from collections.abc import Iterable
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from ._arguments import Duration
 from ._bulks import MAX_OPERATIONS
 from ._calls import call
 from ._cluster import Cluster
-from ._errors import Unavailable
 from ._json import encode
 from ._requests import Answer, Request, build_request
 from ._slots import idempotency_key
 from ._transport import Sender
-
-T = TypeVar("T")
 
 
 class Entry(NamedTuple):
@@ -30,27 +27,6 @@ class Register(NamedTuple):
 
     value: str
     version: int
-
-
-class LoadQueue(Generic[T]):
-    """The callers that want to load one key. They take `lock` one at a time."""
-
-    def __init__(self, lock: T) -> None:
-        self.lock = lock
-        #: How many times a caller found the cluster unavailable. `_cause` is the latest reason.
-        self.outages = 0
-        self._cause = ""
-
-    async def entry(self, cluster: Sender, key: str, outages: int) -> Entry | None:
-        """Callers queued during an outage fail together, instead of timing out one by one."""
-        if self.outages > outages:
-            raise Unavailable(self._cause)
-        try:
-            return await entry(cluster, key)
-        except Unavailable as error:
-            self._cause = error.detail
-            self.outages += 1
-            raise
 
 
 async def entry(cluster: Sender, key: str) -> Entry | None:

@@ -243,7 +243,7 @@ class ChatConnection:
             answer = await self.request("authenticate", {"token": token}, seconds)
         except ParleyError as error:
             if stale is not None or not self._cluster.can_refresh_token:
-                self._cluster.nodes.check_clock(self.node, error.detail)
+                self._cluster.nodes.check_clock(self.node, error)
                 raise
             return await self._send_token(seconds, token)
         self._token = token

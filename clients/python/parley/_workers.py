@@ -23,16 +23,18 @@ from dataclasses import dataclass
 from typing import Any
 
 from ._arguments import Duration, log, seconds
+from ._attempts import LATE_SECONDS
 from ._cluster import Cluster
 from ._deliveries import Delivery, Settlement, decode_deliveries
 from ._errors import LeaseLost, OutcomeUnknown, ParleyError, Postpone, Unavailable
-from ._exchanges import MAX_JOBS, attempt_exchange, take_settlements
+from ._exchanges import MAX_JOBS, attempt_exchange, receive_request, take_settlements
+from ._grants import Grants
 from ._handoff import Mailbox, Reply
 from ._headroom import NoRoom
 from ._leases import is_recent
 from ._order import StartOrder
 from ._outcomes import error_fields, postponement
-from ._requests import MAX_SHARED_BYTES, MAX_WAIT, Answer, Request, build_request
+from ._requests import MAX_SHARED_BYTES, MAX_WAIT, Answer, Request
 from ._transport import Failure, Outcome
 
 #: How long a stopping worker tries to requeue its unfinished jobs.
@@ -103,6 +105,8 @@ class Worker:
         #: The latest receive got all the jobs that it asked for.
         self._may_have_more = False
         self._poll: asyncio.Task[None] | None = None
+        #: Those of the latest poll.
+        self._grants: Grants | None = None
         #: The tasks that settle jobs.
         self._tasks: set[asyncio.Task[None]] = set()
         self._is_dispatch_due = False
@@ -325,7 +329,7 @@ class Worker:
         self, settlements: list[Settlement], count: int, sent_at: float | None
     ) -> None:
         """Settles jobs. With `sent_at`, the same request then receives up to `count`."""
-        receive = self._receive_request(count) if sent_at else None
+        receive = receive_request(self._queue, self._lease, count) if sent_at else None
         try:
             unsettled, received = await attempt_exchange(self._cluster, settlements, receive)
         finally:
@@ -352,7 +356,9 @@ class Worker:
 
     async def _wait_for_jobs(self, count: int) -> None:
         try:
-            answer = await self._receive(count)
+            # A stop cancels the poll, and must not wait long for a node that hangs.
+            with Grants(self._cluster, LATE_SECONDS) as self._grants:
+                answer = await self._receive(count)
             count -= (accepted := self._accept(answer, count))
             # Avoid a busy loop while jobs cannot be decoded.
             if answer.status == 200 and not accepted:
@@ -383,11 +389,9 @@ class Worker:
         return answer
 
     def _receive_request(self, count: int) -> Request:
-        limit = count if count > 1 else None
-        request = build_request("queue.receive", self._queue, visibility=self._lease, max=limit)
-        request.accepts_invalid_json = True
-        # If the response is lost, the jobs return to the queue when their leases expire.
-        request.is_mutation = False
+        """For a poll."""
+        assert self._grants
+        self._grants.watch(request := receive_request(self._queue, self._lease, count))
         return request
 
     # Jobs
