@@ -13,8 +13,8 @@ PYTHON = {
     "wire": "addresses credentials requests responses connection http nodes",
     "transport": "retries transport bulks lanes direct cluster",
     "calls": "attempts grants calls leases guard websocket",
-    "services": "values loads locks images downloads queues jobs outcomes deliveries exchanges order workers"
-    " messages subscriptions rooms chat_calls live_inbox",
+    "services": "values loads locks images downloads queues jobs outcomes deliveries"
+    " exchanges order workers messages subscriptions rooms chat_calls live_inbox",
     "interface": "client schedules sources blocking blocking_chat async"
     " async_chat async_handlers init main",
 }

@@ -1,6 +1,6 @@
 """The loads and the table of bench-instructions, whose header lists the settings.
 
-The requests are those of `parley-bench chat` and `parley-bench http`.
+The requests are those of `parley-bench chat` and `parley-bench http`, and of a worker.
 """
 
 import contextlib
@@ -14,6 +14,7 @@ import sys
 from collections import Counter
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 from bench_cluster import Connection, Node
 from bench_lockstep import Cluster, has_input
@@ -22,6 +23,7 @@ TABLE = Path("docs/reference/Speed.md")
 #: The C library chooses its code by the processor, so machines differ more than runs do.
 TOLERANCE = 0.03
 RECEIVERS, IN_FLIGHT, CLIENTS = 30, 256, 128
+HANDLERS, WORKER_WARM_UP, WORKER_STEPS = 32, 8, 32
 CACHED = [f"/cache/k{number}" for number in range(1000)]
 VALUE = '{"data":"0123456789abcdef"}'
 
@@ -104,6 +106,34 @@ def queue(cluster: Cluster) -> Load:
         yield 3 * CLIENTS
 
 
+def work(cluster: Cluster) -> Load:
+    """A worker at the leader. Each of its bulks acknowledges 32 jobs and receives as many."""
+    connection, path = Connection(cluster.nodes[0]), "/queue/work"
+
+    def bulk(operations: list[tuple[str, object]]) -> list[Any]:
+        steps = [
+            {"method": "POST", "path": path + suffix} | ({"body": body} if body else {})
+            for suffix, body in operations
+        ]
+        text = json.dumps({"operations": steps}, separators=(",", ":"))
+        return list(cluster.exchange([connection], [("POST", "/bulk", text)])[0]["responses"])
+
+    for step in range(WORKER_WARM_UP + WORKER_STEPS + 1):
+        bulk([("", {"n": step * HANDLERS + number}) for number in range(HANDLERS)])
+    receive = (f"/receive?visibility=30&max={HANDLERS}", None)
+    # An older build gets an ack for each job, as it does from the libraries.
+    probe, received = bulk([("/acks", {"receipts": ["1-1"]}), receive])
+    while True:
+        receipts = [job["receipt"] for job in received["body"]["messages"]]
+        acks: list[tuple[str, object]] = [("/ack", {"receipt": each}) for each in receipts]
+        if probe["status"] == 200:
+            acks = [("/acks", {"receipts": receipts})]
+        *settled, received = bulk([*acks, receive])
+        if any(it["status"] != 200 or "stale" in it["body"].get("outcomes", []) for it in settled):
+            sys.exit(f"an acknowledgment has failed: {settled}")
+        yield len(receipts)
+
+
 def lock(cluster: Cluster) -> Load:
     clients, paths = connect(cluster), [f"/lock/l12345-{number}" for number in range(CLIENTS)]
     while True:
@@ -133,6 +163,7 @@ LOADS: dict[str, tuple[Callable[[Cluster], Load], int, int]] = {
     "lock": (lock, 1, 4),
     "write": (lambda cluster: cache(cluster, "POST", VALUE), 2, 8),
     "read": (lambda cluster: cache(cluster, "GET", ""), 2, 8),
+    "work": (work, WORKER_WARM_UP, WORKER_STEPS),
 }
 
 
@@ -147,6 +178,7 @@ def parse(file: Path) -> tuple[int, int]:
 
 
 def measure(cluster: Cluster, name: str, access: str) -> list[float]:
+    """The instructions and allocations of all nodes, and the instructions of the leader."""
     start, warm_up, steps = LOADS[name]
     load = start(cluster)
     for _ in range(warm_up):
@@ -157,18 +189,22 @@ def measure(cluster: Cluster, name: str, access: str) -> list[float]:
         Path(directory).mkdir(parents=True, exist_ok=True)
         for file, role in zip(files, ["leader", "follower1", "follower2"], strict=True):
             shutil.copy(file, f"{directory}/{name}-{access}-{role}")
-    return [sum(counts) / requests for counts in zip(*map(parse, files), strict=True)]
+    instructions, allocations = zip(*map(parse, files), strict=True)
+    return [count / requests for count in (sum(instructions), sum(allocations), instructions[0])]
 
 
-def report(name: str, access: str, instructions: float, allocations: float) -> bool:
+def report(name: str, access: str, instructions: float, allocations: float, leader: float) -> bool:
     """Returns whether the counts match the table."""
     page = TABLE.read_text()
     row = re.search(rf"\n\| `{name}`.*\| {access} \| ([\d,]+) \| ([\d.]+) \|", page)
     if not row:
-        sys.exit(f"{TABLE} has no row for {name}, {access}")
+        if os.environ.get("TABLE"):
+            sys.exit(f"{TABLE} has no row for {name}, {access}")
+        print(f"{name:7}{access:7}{instructions:14,.0f}{allocations:23.2f}{leader:23,.0f}")
+        return False
     changes = instructions / int(row[1].replace(",", "")) - 1, allocations / float(row[2]) - 1
     counts = f"{instructions:14,.0f}{changes[0]:+9.1%}{allocations:14.2f}{changes[1]:+9.1%}"
-    print(f"{name:7}{access:7}{counts}", flush=True)
+    print(f"{name:7}{access:7}{counts}{leader:14,.0f}", flush=True)
     if os.environ.get("TABLE") == "write":
         cells = f"{round(instructions, -2):,.0f} | {allocations:.2f}"
         TABLE.write_text(page[: row.start(1)] + cells + page[row.end(2) :])
@@ -177,8 +213,9 @@ def report(name: str, access: str, instructions: float, allocations: float) -> b
 
 def main() -> None:
     selected, matches = os.environ.get("LOADS"), []
-    print(f"Per request, on three nodes together. Changes are against {TABLE}.")
-    print(f"{'':14}{'instructions':>14}{'change':>9}{'allocations':>14}{'change':>9}")
+    print(f"Per request or job, on three nodes together. Changes are against {TABLE}.")
+    print(f"{'':14}{'instructions':>14}{'change':>9}{'allocations':>14}{'change':>9}", end="")
+    print(f"{'the leader':>14}")
     for access in (os.environ.get("ACCESS") or "open closed").split():
         with contextlib.closing(Cluster(access)) as cluster:
             cluster.wait_until_ready()

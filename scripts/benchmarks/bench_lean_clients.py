@@ -1,21 +1,25 @@
 #!/usr/bin/env python3
 """Compares the Python library with bare loops of redis-py and nats-py, which renew no leases.
 
+It also counts the function calls that a job costs the library, which do not depend on noise.
 It needs the packages in requirements.txt, and clients/python in PYTHONPATH.
 `make bench-peers PART=lean` starts the servers and runs it.
 """
 
 import argparse
 import asyncio
+import cProfile
 import importlib
 import json
 import statistics
+import sys
 import time
 import uuid
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
+from concurrent.futures import Executor
 from typing import Any
 
-from parley import AsyncParley
+from bench_builds import library_process
 
 JOBS = 6_000
 CONCURRENCY = 32
@@ -23,6 +27,8 @@ ROUND_SECONDS = 60
 
 #: Jobs per second: sent, and processed.
 Rates = tuple[float, float]
+Measure = Callable[[Awaitable[object]], Awaitable[float]]
+Run = Callable[[str, str], Coroutine[Any, Any, Rates]]
 
 
 async def rate(work: Awaitable[object]) -> float:
@@ -31,15 +37,37 @@ async def rate(work: Awaitable[object]) -> float:
     return JOBS / (time.perf_counter() - started_at)
 
 
-async def send_rate(send: Callable[[dict[str, Any]], Awaitable[object]]) -> float:
+async def send_rate(
+    send: Callable[[dict[str, Any]], Awaitable[object]], measure: Measure = rate
+) -> float:
     async def sender(first: int) -> None:
         for number in range(first, JOBS, CONCURRENCY):
             await send({"n": number})
 
-    return await rate(asyncio.gather(*map(sender, range(CONCURRENCY))))
+    return await measure(asyncio.gather(*map(sender, range(CONCURRENCY))))
 
 
-async def run_parley(nodes: str, queue: str) -> Rates:
+async def count_calls(work: Awaitable[object]) -> float:
+    """Per job, including built-in functions, on this thread and on that of the library."""
+    background = importlib.import_module("parley._loop").background_loop()
+
+    async def call(function: Callable[[], None]) -> None:
+        function()
+
+    async def on_background(function: Callable[[], None]) -> None:
+        # From Python 3.12 on, one profiler sees all threads.
+        if sys.version_info < (3, 12):
+            await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(call(function), background))
+
+    own, other = cProfile.Profile(), cProfile.Profile()
+    await on_background(other.enable)
+    with own:
+        await work
+    await on_background(other.disable)
+    return sum(entry.callcount for each in (own, other) for entry in each.getstats()) / JOBS
+
+
+async def run_parley(nodes: str, queue: str, measure: Measure = rate) -> Rates:
     done, seen = asyncio.Event(), set[int]()
 
     async def handle(job: Any) -> None:
@@ -47,9 +75,13 @@ async def run_parley(nodes: str, queue: str) -> Rates:
         if len(seen) == JOBS:
             done.set()
 
-    async with AsyncParley(nodes) as parley:
-        sent = await send_rate(lambda job: parley.send(queue, job))
-        return sent, await rate(parley.work(queue, handle, concurrency=CONCURRENCY, stop=done))
+    async with importlib.import_module("parley").AsyncParley(nodes) as parley:
+        sent = await send_rate(lambda job: parley.send(queue, job), measure)
+        return sent, await measure(parley.work(queue, handle, concurrency=CONCURRENCY, stop=done))
+
+
+async def count_parley(nodes: str, queue: str) -> Rates:
+    return await run_parley(nodes, queue, count_calls)
 
 
 async def run_redis(port: str, queue: str) -> Rates:
@@ -80,37 +112,52 @@ async def run_nats(address: str, queue: str) -> Rates:
         return sent, await rate(work(await stream.pull_subscribe(queue, "w")))
 
 
-def report(sides: list[list[Rates]]) -> None:
+def run_round(run: Run, server: str) -> Rates:
+    return asyncio.run(asyncio.wait_for(run(server, uuid.uuid4().hex), ROUND_SECONDS))
+
+
+def report(heading: str, sides: dict[str, list[Rates]]) -> None:
     titles = [f"{CONCURRENCY} concurrent sends", f"worker, {CONCURRENCY} handlers"]
-    names = ["redis-py", "nats-py", "other"][: len(sides) - 1]
-    print(f"{'Lean clients, jobs per second':32}    Parley", *(f"{n:>9}  ratio" for n in names))
+    print(f"{heading:32}    Parley", *(f"{name:>9}  ratio" for name in list(sides)[1:]))
     for index, title in enumerate(titles):
-        own, *others = (statistics.median(each[index] for each in rounds) for rounds in sides)
+        own, *others = (statistics.median(it[index] for it in rounds) for rounds in sides.values())
         cells = "".join(f"{other:10,.0f}{own / other:7.2f}" for other in others)
         print(f"{title:32}{own:10,.0f}{cells}")
 
 
-async def main() -> None:
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parley", help="the HTTP addresses of the nodes, separated by commas")
     parser.add_argument("redis", help="the local port of Redis")
     parser.add_argument("nats", help="the addresses of the NATS servers, separated by commas")
     parser.add_argument("--other", help="the HTTP addresses of the nodes of another build")
+    parser.add_argument("--other-library", help="the clients/python of that build")
     parser.add_argument("--rounds", type=int, default=5)
     arguments = parser.parse_args()
-    sides: dict[str, Callable[[str, str], Awaitable[Rates]]]
-    sides = {"parley": run_parley, "redis": run_redis, "nats": run_nats}
-    if arguments.other:
-        sides["other"] = run_parley
-    results: dict[str, list[Rates]] = {name: [] for name in sides}
-    for number in range(arguments.rounds):
-        for name, run in sides.items():
-            # Each round uses another server, because it matters whether that is the leader.
-            servers = vars(arguments)[name].split(",")
-            async with asyncio.timeout(ROUND_SECONDS):
-                results[name].append(await run(servers[number % len(servers)], uuid.uuid4().hex))
-    report(list(results.values()))
+    with library_process() as own, library_process(arguments.other_library) as other:
+        sides: dict[str, tuple[Executor, Run, str]] = {
+            "Parley": (own, run_parley, arguments.parley),
+            "redis-py": (own, run_redis, arguments.redis),
+            "nats-py": (own, run_nats, arguments.nats),
+        }
+        if arguments.other:
+            sides["other"] = (other, run_parley, arguments.other)
+        rates: dict[str, list[Rates]] = {name: [] for name in sides}
+        for number in range(arguments.rounds):
+            for name, (process, run, addresses) in sides.items():
+                # Each round uses another server, because it matters whether that is the leader.
+                servers = addresses.split(",")
+                server = servers[number % len(servers)]
+                rates[name].append(process.submit(run_round, run, server).result())
+        calls = {
+            name: [process.submit(run_round, count_parley, addresses).result()]
+            for name, (process, run, addresses) in sides.items()
+            if run is run_parley
+        }
+    report("Lean clients, jobs per second", rates)
+    print()
+    report("Python calls per job", calls)
 
 
 if __name__ == "__main__":
-    asyncio.run(main())
+    main()
