@@ -2,15 +2,17 @@
 
 import asyncio
 import contextlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from typing import Any
 
 import pytest
+from documents import blocks
 from test_command import parley, running
 
 from cluster import Cluster, Proxy, until
 from driving import Start
 from gateway import Gateway, Request, problem
-from parley import AsyncParley
+from parley import AsyncParley, Parley
 
 pytestmark = pytest.mark.long
 
@@ -126,6 +128,27 @@ def test_a_grant_is_released_if_its_confirmation_is_canceled(
 
     leave_confirmations_in_doubt(cluster, gateway, name)
     asyncio.run(main())
+
+
+def test_the_recipe_runs_a_job_on_one_host_only(cluster: Cluster, name: str) -> None:
+    """One host starts during the job, and another one after it."""
+
+    def start_host(job: Callable[[], object]) -> None:
+        with Parley(cluster.nodes) as client:
+            names: dict[str, Any] = {"parley": client}
+            exec(recipe.replace("nightly", name), names)
+            names["run_on_one_host"](job)
+
+    def first_job() -> None:
+        runs.append("first")
+        start_host(lambda: runs.append("second"))
+
+    [recipe] = [text for *_, text in blocks("docs/building/Recipes.md") if "on_one_host" in text]
+    runs: list[str] = []
+    start_host(first_job)
+    start_host(lambda: runs.append("third"))
+    assert runs == ["first"]
+    cluster.call("DELETE", f"/lock/{name}?token={cluster.call('GET', f'/lock/{name}')['fence']}")
 
 
 def test_the_command_runs_with_the_whole_lease(

@@ -340,8 +340,13 @@ def test_canceled_waits_end_at_the_node(runs: Runs, cluster: Cluster) -> None:
             await asyncio.gather(waits, return_exceptions=True)
             await asyncio.to_thread(until, lambda: proxy.is_idle, "the connections to end")
 
+    def record(_: int, data: bytes) -> bool:
+        if b"wait=" in data:
+            sent.append(data)
+        return False
+
     (_, run, proxy), sent = next(runs), list[bytes]()
-    proxy.holds = lambda _, data: b"wait=" in data and sent.append(data)  # type: ignore[func-returns-value]
+    proxy.holds = record
     index = cluster.call("GET", f"/lock/{run.name}")["index"]
     id = cluster.call("POST", f"/queue/{run.name}?delay={HOUR}", {})["id"]
     asyncio.run(main())

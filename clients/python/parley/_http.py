@@ -106,8 +106,6 @@ class Exchange:
         self.sent_at = time.monotonic()
         self._connection = connection
         self.answer: Answer | None = None
-        cost = request.operation_count / _OPERATIONS_PER_SECOND
-        connection.refilled_at = max(connection.refilled_at, self.sent_at) + cost
         try:
             if request.exchanges is not None:
                 request.exchanges.append(self)
@@ -115,6 +113,8 @@ class Exchange:
         except BaseException:
             connection.close()
             raise
+        cost = request.operation_count / _OPERATIONS_PER_SECOND
+        connection.refilled_at = max(connection.refilled_at, self.sent_at) + cost
 
     def wait_until(self, deadline: float) -> Answer | None:
         """Blocks the thread. After None, either `wait` or `abandon` must follow."""

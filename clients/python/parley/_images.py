@@ -183,11 +183,12 @@ class Upload:
 
         async def repeat_creation() -> None:
             # Without bytes, it completes no image unless that is empty.
-            if not self.id and self._key and self.total:
+            if may_repeat and not self.id and self.total:
                 request = self._begin_request(self._key, is_mutation=False)
                 request.exchanges = None
                 await on_answer(await self._cluster.send(request, retry()))
 
+        may_repeat = self._key and not any(map(_refuses_key, self._attempts.answers))
         await self._attempts.follow(CLEANUP_SECONDS, on_answer, repeat_creation)
         if self.id:
             answer = await self._progress(retry())

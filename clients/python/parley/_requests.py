@@ -125,6 +125,10 @@ class Answer:
 
     def is_from_node(self, request: Request) -> bool:
         """False for responses from proxies, load balancers and other servers."""
+        if self.status == 200 and self.media_type == JSON and self.body and request.signature:
+            decoded = self._decoded
+            if type(decoded) is dict and request.signature in decoded:
+                return True
         is_head, is_tus = request.method == "HEAD", "tus-resumable" in self.headers
         # A response to HEAD has no body to identify it by.
         if is_head and request.path.startswith("/images") and not is_tus:
@@ -181,16 +185,14 @@ class Answer:
     @property
     def _decoded(self) -> dict[str, Any] | Exception:
         if self._cached is None:
-            self._cached = _decode(self.body)
+            try:
+                value = decode(self.body)
+                self._cached = (
+                    value if type(value) is dict else ValueError("it is not a JSON object")
+                )
+            except (ValueError, RecursionError) as error:
+                self._cached = error.with_traceback(None)
         return self._cached
-
-
-def _decode(body: bytes) -> dict[str, Any] | Exception:
-    try:
-        value = decode(body)
-    except (ValueError, RecursionError) as error:
-        return error.with_traceback(None)
-    return value if isinstance(value, dict) else ValueError("it is not a JSON object")
 
 
 def _quote(text: str) -> str:

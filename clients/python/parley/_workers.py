@@ -322,8 +322,7 @@ class Worker:
 
     def _release(self, count: int) -> None:
         self._free += count
-        if self._free or self._settlements:
-            self._dispatch_soon()
+        self._dispatch_soon()
 
     async def _exchange(
         self, settlements: list[Settlement], count: int, sent_at: float | None
@@ -347,7 +346,8 @@ class Worker:
             handlers = int(waits or count > 0)
             self._spawn(self._settle(settlement, outcome, handlers))
             count -= handlers
-        self._release(count)
+        if count or self._free or self._settlements:
+            self._release(count)
 
     async def _settle(self, settlement: Settlement, outcome: Outcome, handlers: int) -> None:
         await settlement.complete(outcome)
