@@ -272,15 +272,14 @@ def test_an_interrupted_thread_leaves_nothing(
                 parley._cluster.run(asyncio.sleep, 0)
                 proxy.release()
 
-    caller = threading.get_ident()
+    caller, previous = threading.get_ident(), signal.getsignal(signal.SIGUSR1)
     try:
         for point, run, proxy in runs:
             if not is_interrupted(point, run, proxy):
                 break
             check(run, proxy, point)
     finally:
-        # A last signal may still be on its way.
-        signal.signal(signal.SIGUSR1, signal.SIG_IGN)
+        signal.signal(signal.SIGUSR1, previous)
     assert point > 0
 
 
