@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import billiard  # type: ignore[import-untyped]
 from celery import Celery
 from celery.exceptions import Reject
 
@@ -120,3 +121,6 @@ def kill(worker: subprocess.Popen[bytes]) -> None:
 if "TEST_URL" in os.environ:
     app = make_app(os.environ["TEST_URL"], lease=float(os.environ["TEST_LEASE"]))
     app.conf.update(json.loads(os.environ.get("TEST_SETTINGS", "{}")))
+    # Unlike `worker_pool_start_method`, this works with every version of Celery.
+    if method := app.conf.get("billiard_start_method"):
+        billiard.set_start_method(method, force=True)

@@ -4,6 +4,7 @@ import os
 import sys
 from typing import Any
 
+from billiard import current_process  # type: ignore[import-untyped]
 from celery._state import get_current_worker_task
 
 #: The applications of the running workers, by process ID, because pool processes inherit this.
@@ -22,4 +23,8 @@ def worker_app() -> Any:
 
 def is_unattended() -> bool:
     """True in tasks and in beat, where nobody waits for a send, or would repeat a failed one."""
-    return bool(task_app()) or ("celery.apps.beat" in sys.modules and not worker_app())
+    if get_current_worker_task():
+        return True
+    # The process that `worker --beat` starts does not load the module of `celery beat`.
+    is_beat = "celery.apps.beat" in sys.modules or current_process().name == "Beat"
+    return is_beat and not worker_app()

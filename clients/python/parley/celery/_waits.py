@@ -1,18 +1,22 @@
 """Measures how long a task has waited for room, and extends its time limits by that much.
 
 The prefork pool enforces them in the main process, so its children report through shared memory.
+A forked child inherits that memory, and a spawned one gets a descriptor for it.
 """
 
 import functools
 import hashlib
 import mmap
+import os
 import struct
 import sys
+import tempfile
 import time
 import weakref
 from collections.abc import Callable
 from typing import Any
 
+from billiard import reduction  # type: ignore[import-untyped]
 from celery.utils.log import current_process_index
 
 from .._errors import Full, ParleyError
@@ -23,10 +27,11 @@ ACK_TOKEN = "parley_ack_token"
 #: The digest of an ack token, the seconds of past waits, and the start of the current one or 0.
 _RECORD = struct.Struct("16sdd")
 _MAX_PROCESSES = 4_096
+_SHARED_BYTES = _RECORD.size * _MAX_PROCESSES
 _MIN_EXTENSION = 0.1
 
-#: A record for each pool process.
-_shared = mmap.mmap(-1, _RECORD.size * _MAX_PROCESSES)
+#: A record for each pool process. None unless this process belongs to a prefork worker.
+_shared: mmap.mmap | None = None
 #: The tasks of this process that have waited, by ack token.
 _local = weakref.WeakValueDictionary[str, "TaskContext"]()
 
@@ -54,7 +59,8 @@ class TaskContext(JobContext):
     def _report(self, past: float, since: float) -> None:
         self.times = past, since
         _local[self.ack_token] = self
-        if (index := current_process_index(base=0)) is not None and index < _MAX_PROCESSES:
+        index = current_process_index(base=0)
+        if _shared and index is not None and index < _MAX_PROCESSES:
             record = _RECORD.pack(_digest(self.ack_token), past, since)
             _shared[index * _RECORD.size : (index + 1) * _RECORD.size] = record
 
@@ -62,8 +68,46 @@ class TaskContext(JobContext):
 def seconds_waited(ack_token: str) -> float:
     if context := _local.get(ack_token):
         return _total(*context.times)
-    offset = _shared.find(_digest(ack_token))
-    return 0 if offset < 0 else _total(*_RECORD.unpack_from(_shared, offset)[1:])
+    if not _shared or (offset := _shared.find(_digest(ack_token))) < 0:
+        return 0
+    return _total(*_RECORD.unpack_from(_shared, offset)[1:])
+
+
+def share_with(pool: Any) -> None:
+    """Called before a prefork pool starts its processes."""
+    global _shared
+    _shared = mmap.mmap(_shared_file(os.getpid()), _SHARED_BYTES)
+    pool.options["initargs"] = _InitializerArguments(pool.options["initargs"])
+
+
+@functools.cache
+def _shared_file(_process: int) -> int:
+    """One for each main process, because every pool numbers its processes from 0."""
+    try:
+        # A container may have no writable directory.
+        descriptor = os.memfd_create("parley-waits")
+    except (AttributeError, OSError):
+        with tempfile.TemporaryFile() as file:
+            descriptor = os.dup(file.fileno())
+    os.ftruncate(descriptor, _SHARED_BYTES)
+    return descriptor
+
+
+class _InitializerArguments(tuple[Any, ...]):
+    """The pool pickles these for each process that it does not fork.
+
+    Unpickling imports this package, and so also registers the URL schemes there.
+    """
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _on_spawn, (reduction.DupFd(_shared_file(os.getpid())), tuple(self))
+
+
+def _on_spawn(duplicate: Any, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
+    global _shared
+    _shared = mmap.mmap(descriptor := duplicate.detach(), _SHARED_BYTES)
+    os.close(descriptor)
+    return arguments
 
 
 def extend_time_limits(pool: Any, hub: Any) -> None:
@@ -74,6 +118,18 @@ def extend_time_limits(pool: Any, hub: Any) -> None:
         for name in ("on_soft_timeout", "on_hard_timeout"):
             if expire := getattr(pool._pool, name, None):
                 setattr(pool._pool, name, functools.partial(_on_process_timeout, hub, expire))
+        results = pool._pool._result_handler
+        if check := results.check_timeouts:
+            results.check_timeouts = functools.partial(_check_timeouts, pool._pool._cache, check)
+
+
+def _check_timeouts(jobs: dict[int, Any], check: Callable[[], None]) -> None:
+    """A pool that is shutting down does not rely on its timers, but looks at the start times."""
+    for job in list(jobs.values()):
+        if job._time_accepted:
+            started_at = vars(job).setdefault("parley_started_at", job._time_accepted)
+            job._time_accepted = started_at + _extension(job._timeout_callback, 0)
+    check()
 
 
 def _on_process_timeout(hub: Any, expire: Callable[[Any], None], job: Any, used: float = 0) -> None:

@@ -47,6 +47,8 @@ class ParleyStep(bootsteps.StartStopStep):
         if self.enabled:
             _process.workers[os.getpid()] = consumer.app
             _guard_requests(consumer)
+            if consumer.pool.uses_semaphore:
+                _waits.share_with(consumer.pool)
 
     def start(self, consumer: Any) -> None:
         transport, conf = consumer.connection.transport, consumer.app.conf
