@@ -12,16 +12,28 @@ import importlib
 import multiprocessing
 import os
 import statistics
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from multiprocessing.connection import Connection
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 PROCESSES = 2
 WARM_UP_TASKS = 50
+#: For this long after its start, a worker on Parley looks up whether each task was revoked.
+SETTLING_SECONDS = 5
 TIMEOUT = 180
 ROWS = ["publish and run", "the same, and get the results", "only publish", "only run a backlog"]
+FORK = multiprocessing.get_context("fork")
+
+
+class Side(NamedTuple):
+    broker: str
+    backend: str
+    #: The directory with Parley's library, unless that is in PYTHONPATH.
+    library: str | None = None
 
 
 def count(path: str) -> None:
@@ -31,7 +43,8 @@ def count(path: str) -> None:
         file.write(b".")
 
 
-def make_task(broker: str, backend: str) -> Any:
+def make_task(side: Side) -> Any:
+    broker, backend, _ = side
     if broker.startswith("parley"):
         importlib.import_module("parley.celery")
     app = importlib.import_module("celery").Celery(broker=broker, backend=backend)
@@ -41,16 +54,16 @@ def make_task(broker: str, backend: str) -> Any:
     return app.task(count, name="count", shared=False)
 
 
-def run_worker(broker: str, backend: str) -> None:
+def run_worker(side: Side) -> None:
     # Even a quiet worker announces its shutdown there.
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
     options = f"--quiet worker --concurrency {PROCESSES} --loglevel ERROR"
-    make_task(broker, backend).app.worker_main(options.split())
+    make_task(side).app.worker_main(options.split())
 
 
 @contextlib.contextmanager
-def worker(broker: str, backend: str) -> Iterator[None]:
-    process = multiprocessing.get_context("fork").Process(target=run_worker, args=(broker, backend))
+def worker(side: Side) -> Iterator[None]:
+    process = FORK.Process(target=run_worker, args=(side,))
     process.start()
     try:
         yield
@@ -90,6 +103,38 @@ def measure(task: Any, tasks: int, counter: Path) -> list[float]:
     return [*rates, rate(wait)]
 
 
+def serve(side: Side, counter: Path, parent: Connection) -> None:
+    """Measures a round for each number of tasks that it receives, until that is 0.
+
+    Each side publishes from a process of its own, because their libraries may differ.
+    """
+    if side.library:
+        sys.path.insert(0, side.library)
+    with worker(side):
+        task = make_task(side)
+        while tasks := parent.recv():
+            parent.send(measure(task, tasks, counter))
+
+
+@contextlib.contextmanager
+def publisher(side: Side, counter: Path) -> Iterator[Callable[[int], list[float]]]:
+    near, far = FORK.Pipe()
+    process = FORK.Process(target=serve, args=(side, counter, far))
+    process.start()
+    far.close()
+
+    def run_round(tasks: int) -> list[float]:
+        near.send(tasks)
+        return list(near.recv())
+
+    try:
+        yield run_round
+    finally:
+        with contextlib.suppress(OSError):
+            near.send(0)
+        process.join()
+
+
 def report(results: dict[str, list[list[float]]]) -> None:
     peers = "".join(f"{name:>10}{'ratio':>7}" for name in list(results)[1:])
     print(f"{'Celery, tasks per second':32}{'Parley':>10}{peers}")
@@ -99,30 +144,42 @@ def report(results: dict[str, list[list[float]]]) -> None:
         print(f"{title:32}{own:10,.0f}{cells}")
 
 
+def on_parley(nodes: str, library: str | None = None) -> Side:
+    url = ";".join(f"parley://{node}" for node in nodes.split(","))
+    return Side(url, url, library)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("nodes", help="the HTTP addresses of the nodes, separated by commas")
     parser.add_argument("redis", type=int, help="the local port of Redis")
     parser.add_argument("rabbitmq", type=int, nargs="?", help="the local port of a RabbitMQ node")
+    parser.add_argument("--other", metavar="NODES", help="the nodes of another build")
+    parser.add_argument("--other-library", metavar="DIR", help="the clients/python of that build")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--tasks", type=int, default=1_000)
     arguments = parser.parse_args()
-    parley = ";".join(f"parley://{node}" for node in arguments.nodes.split(","))
+    library = arguments.other_library
+    if library and not arguments.other:
+        parser.error("--other-library needs --other, or both workers would share one queue")
+    if library and not Path(library, "parley", "celery").is_dir():
+        parser.error(f"{library} does not contain parley/celery")
     redis = f"redis://127.0.0.1:{arguments.redis}"
-    sides = {"Parley": (parley, parley), "Redis": (redis, redis)}
+    sides = {"Parley": on_parley(arguments.nodes), "Redis": Side(redis, redis)}
     if arguments.rabbitmq:
-        sides["RabbitMQ"] = (f"amqp://127.0.0.1:{arguments.rabbitmq}", redis)
+        sides["RabbitMQ"] = Side(f"amqp://127.0.0.1:{arguments.rabbitmq}", redis)
+    if arguments.other:
+        sides["other"] = on_parley(arguments.other, library)
     results: dict[str, list[list[float]]] = {name: [] for name in sides}
-    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as workers:
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         counter = Path(folder, "counter")
-        for urls in sides.values():
-            workers.enter_context(worker(*urls))
-        tasks = {name: make_task(*urls) for name, urls in sides.items()}
-        for task in tasks.values():
-            measure(task, WARM_UP_TASKS, counter)
+        runners = {name: stack.enter_context(publisher(sides[name], counter)) for name in sides}
+        for run_round in runners.values():
+            run_round(WARM_UP_TASKS)
+        time.sleep(SETTLING_SECONDS)
         for _ in range(arguments.rounds):
-            for name, task in tasks.items():
-                results[name].append(measure(task, arguments.tasks, counter))
+            for name, run_round in runners.items():
+                results[name].append(run_round(arguments.tasks))
     report(results)
 
 
