@@ -269,6 +269,33 @@ def test_a_receive_waits_for_acknowledgments_only_briefly_and_while_the_pool_is_
             assert [each.payload for each in messages] == [0, 1, 2]
 
 
+def test_acknowledgments_gather_without_wakeups_until_a_receive_returns(
+    url: str, name: str, observer: Observer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def count(field: str) -> int:
+        return int(observer.client.call("queue.stats", f"{name}.q")[field])
+
+    monkeypatch.setattr(_consumers, "_GATHER_SECONDS", DAY)
+    monkeypatch.setattr(_consumers, "_BUSY_SECONDS", 2 * TIMEOUT)
+    messages: list[Any] = []
+    with connect(url) as connection:
+        for number in range(3):
+            Producer(connection).publish(number, routing_key="q")
+        with Consumer(connection, [Queue("q")], on_message=messages.append, prefetch_count=4):
+            while len(messages) < 3:
+                connection.drain_events(timeout=TIMEOUT)
+            until(lambda: count("waiting_consumers"), "the receive")
+            consumer = messages[0].held.consumer
+            messages[0].ack()
+            until(lambda: consumer._flush_timer, "the timer")
+            with monkeypatch.context() as patch:
+                patch.setattr(consumer.mailbox, "post", None)
+                messages[2].ack(multiple=True)
+            assert count("completed_total") == 0
+            Producer(connection).publish(3, routing_key="q")
+            until(lambda: count("completed_total") == 3, "the acknowledgments")
+
+
 def test_the_first_delivery_of_a_message_is_renewed(url: str, observer: Observer) -> None:
     with connect(url) as connection:
         Producer(connection).publish("long", routing_key="q")

@@ -21,13 +21,12 @@ from kombu.utils.encoding import bytes_to_str
 
 from .._arguments import log
 from .._errors import Conflict, Full
-from .._requests import operation
 from . import _process
 from ._chords import Chord
 from ._errors import OUTAGES
 from ._messages import MAX_DELAY
 from ._namespace import Limits, Namespace, open_namespace
-from ._results import MAX_BYTES, Watch, from_json, store, to_json, write
+from ._results import MAX_BYTES, Watch, from_json, step, store, to_json, write
 from ._settings import backend_limits
 from ._urls import parse_urls, without_secrets
 from ._workflows import wait_for_room
@@ -100,8 +99,8 @@ class Backend(KeyValueStoreBackend):
 
     def _set(self, key: str | bytes, value: str | bytes, ttl: float | None) -> None:
         body = {"data": to_json(value)}
-        step = operation("cache.set", self._name(key), body, ttl=ttl)
-        wait_for_room(lambda: write(self._namespace, [step]))
+        steps = [step("cache.set", self._name(key), body, ttl=ttl)]
+        wait_for_room(lambda: write(self._namespace, steps))
 
     def delete(self, key: bytes) -> None:
         self._namespace.delete([self._name(key)])

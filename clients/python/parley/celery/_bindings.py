@@ -57,13 +57,8 @@ class Bindings:
             if await self._write([*others, binding], version, [mark] if lifetime else []):
                 return
 
-    async def keep_alive(
-        self, binding: Binding, lifetime: float | None, is_added: bool
-    ) -> asyncio.Task[None]:
-        """Returns a task that adds the binding if necessary, and renews a temporary one."""
-        return self._namespace.cluster.spawn(self._renew(binding, lifetime, is_added))
-
-    async def _renew(self, binding: Binding, lifetime: float | None, is_added: bool) -> None:
+    async def keep_alive(self, binding: Binding, lifetime: float | None, is_added: bool) -> None:
+        """Adds the binding if necessary, and renews a temporary one until this is canceled."""
         while lifetime or not is_added:
             await asyncio.sleep(lifetime / 3 if lifetime and is_added else _RETRY_SECONDS)
             try:

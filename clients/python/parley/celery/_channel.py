@@ -5,13 +5,11 @@ from collections.abc import Callable
 from typing import Any
 
 from .._arguments import log
-from .._deliveries import Delivery
 from .._errors import Full, ParleyError, Postpone
-from .._requests import build_request
 from ._consumers import Consumer, Received
 from ._errors import OUTAGES, translated
+from ._gets import Getter
 from ._held import Crash, Held, Rejection
-from ._messages import parse_job
 from ._prefetch import Prefetch
 from ._routing import RoutingChannel
 from ._settings import warn_of
@@ -25,6 +23,7 @@ class Channel(RoutingChannel):
     def __init__(self, connection: Any, **options: Any) -> None:
         super().__init__(connection, **options)
         self._prefetch = Prefetch(_DEFAULT_PREFETCH, self._options.queue_order)
+        self._getter = Getter(self._prompt, self._options.lease)
         #: By tag.
         self._active: dict[str, Consumer] = {}
         #: The active consumers, and the canceled ones that may still hold jobs.
@@ -81,14 +80,8 @@ class Channel(RoutingChannel):
 
     @translated
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Any:
-        cluster, name = self._cluster, self._prompt.prefix + self._aliases.get(queue, queue)
-        request = build_request("queue.receive", name, visibility=self._options.lease)
-        if (answer := self._namespace.request(request)).is_error(404):
-            return None
-        delivery = Delivery(cluster, name, answer.json(), self._options.lease)
-        message = parse_job(delivery.data, delivery.receipt["receipt"], delivery.count > 1)
-        cluster.run(delivery.lease.start, answer.sent_at)
-        return self._accept(Held(delivery, message), no_ack)
+        queue = self._aliases.get(queue, queue)
+        return self._getter.get(self._namespace, queue, lambda held: self._accept(held, no_ack))
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
         tags = list(self._unsettled) if multiple else [delivery_tag]
@@ -133,4 +126,5 @@ class Channel(RoutingChannel):
                 self.release(tag)
             for closing in [self._cluster.start(each.close) for each in self._workers]:
                 closing.wait()
+            self._getter.close()
         super().close()

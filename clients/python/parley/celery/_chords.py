@@ -11,9 +11,9 @@ import hashlib
 from typing import Any
 
 from .._errors import Conflict
-from .._requests import Operation, operation
+from .._requests import Operation
 from ._namespace import Namespace
-from ._results import from_json, to_json, write
+from ._results import from_json, step, to_json, write
 
 
 class Chord:
@@ -61,10 +61,10 @@ class Chord:
 
     def _set(self, name: str, value: object, version: int | None = None) -> Operation:
         key = f"{self._key}.{name}"
-        return operation("cache.set", key, {"data": value}, ttl=self._ttl, version=version)
+        return step("cache.set", key, {"data": value}, ttl=self._ttl, version=version)
 
     def _add(self, name: str, amount: int) -> Operation:
-        return operation("cache.increment", f"{self._key}.{name}", by=amount, ttl=self._ttl)
+        return step("cache.increment", f"{self._key}.{name}", by=amount, ttl=self._ttl)
 
 
 def _position(index: Any) -> tuple[bool, int]:

@@ -37,6 +37,7 @@ _GATHER_SECONDS = 0.01
 _CLOSE_SECONDS = 10
 _CLOSE_SECONDS_IF_DOWN = 3
 _MAX_REMEMBERED = 10_000
+_NOT_A_MESSAGE = {"error": "This is not a Celery message.", "final": True}
 
 #: The latest jobs that this process has acknowledged. They return if an outage loses that request.
 _acknowledged = OrderedDict[tuple[str, str, float], None]()
@@ -52,13 +53,17 @@ def _task_count(kind: Literal["reserved", "active"]) -> int:
     return len(getattr(sys.modules.get("celery.worker.state"), f"{kind}_requests", ()))
 
 
-@dataclass(slots=True, kw_only=True)
+@dataclass(slots=True, kw_only=True, eq=False)
 class Received(Held):
     consumer: "Consumer"
     is_revoked: bool = False
 
     def settle(self, requeue: Postpone | None) -> None:
-        self.consumer.mailbox.post(self.consumer.on_settled, self, requeue)
+        if not requeue:
+            _acknowledged[_identity(self.delivery, self.message)] = None
+            if len(_acknowledged) > _MAX_REMEMBERED:
+                _acknowledged.popitem(last=False)
+        self.consumer.settle(self, requeue)
 
 
 class Inbox:
@@ -84,7 +89,10 @@ class Inbox:
             os.write(self._writer, b".")
 
     def take(self) -> Received | Exception | None:
-        item = self._items.popleft() if self._items else None
+        try:
+            item = self._items.popleft()
+        except IndexError:
+            item = None
         if not self._items:
             with contextlib.suppress(BlockingIOError):
                 os.read(self.descriptor, 4096)
@@ -92,6 +100,14 @@ class Inbox:
             if self._items:
                 os.write(self._writer, b".")
         return item
+
+    def withdraw(self, item: Received) -> bool:
+        """False if the item is not here, because the other thread has taken it."""
+        try:
+            self._items.remove(item)
+        except ValueError:
+            return False
+        return True
 
     def wait(self, seconds: float | None) -> bool:
         """Under gevent, this blocks only the calling greenlet."""
@@ -134,7 +150,8 @@ class Consumer(Worker):
         self._received: dict[str, Received] = {}
         #: When the latest job arrived.
         self._received_at = -math.inf
-        self._finished: list[Finished] = []
+        #: The jobs that wait for the next flush, each with the reason not to acknowledge it.
+        self._settled: deque[tuple[Received, Exception | None]] = deque()
         #: During a flush: the jobs that new slots settle in the request that gets their next job.
         self._flushed: list[Finished] = []
         self._flush_timer: asyncio.TimerHandle | None = None
@@ -146,6 +163,17 @@ class Consumer(Worker):
         """Stops receiving. The jobs that kombu has are renewed until it settles them."""
         self.is_canceled = True
         self.mailbox.post(self._stop)
+
+    def settle(self, received: Received, error: Exception | None) -> None:
+        """Thread-safe. It wakes the background loop only if that has something to do now."""
+        # In this order, because a flush clears its timer before it takes the settlements.
+        self._settled.append((received, error))
+        if not (self._flush_timer and self._may_gather()):
+            self.mailbox.post(self._on_settled)
+
+    @property
+    def gathered(self) -> int:
+        return len(self._settled)
 
     @property
     def is_done(self) -> bool:
@@ -159,27 +187,32 @@ class Consumer(Worker):
         self._abort_deadline = time.monotonic() + seconds
         await self.abort()
 
-    def on_settled(self, received: Received, requeue: Postpone | None) -> None:
-        if self._received.get(received.delivery.id) is received:
-            del self._received[received.delivery.id]
-        if not requeue:
-            _acknowledged[_identity(received.delivery, received.message)] = None
-            if len(_acknowledged) > _MAX_REMEMBERED:
-                _acknowledged.popitem(last=False)
-        self._gather(Finished(received.delivery, requeue, {}))
-
-    def _gather(self, finished: Finished) -> None:
-        """Settlements gather while other slots wait for jobs, or the pool has work in reserve."""
-        self._finished.append(finished)
-        self._prefetch.unsettled -= 1
-        self._prefetch.gathering += 1
-        count = len(self._finished)
-        waiting = _task_count("reserved") - _task_count("active")
-        may_wait = self._poll or self._free or waiting > count
-        if not may_wait or self._stopping.is_set() or 2 * count >= self._prefetch.limit:
-            self._flush()
-        else:
+    def _on_settled(self) -> None:
+        if not self._settled:
+            return
+        if self._may_gather():
             self._flush_later()
+        else:
+            self._flush()
+
+    def _may_gather(self) -> bool:
+        """Settlements gather while other slots wait for jobs, or the pool has work in reserve.
+
+        Any thread may call this.
+        """
+        if self._stopping.is_set():
+            return False
+        # They would need a request of their own now, but can share the next receive.
+        if self._poll and len(self._prefetch.members) == 1:
+            return True
+        if self._has_enough():
+            return False
+        if self._poll or self._free:
+            return True
+        return _task_count("reserved") - _task_count("active") > len(self._settled)
+
+    def _has_enough(self) -> bool:
+        return 2 * len(self._settled) >= self._prefetch.limit
 
     def _flush_later(self) -> None:
         if not self._flush_timer:
@@ -188,8 +221,13 @@ class Consumer(Worker):
     def _flush(self) -> None:
         if self._flush_timer:
             self._flush_timer.cancel()
-        self._flushed, self._finished, self._flush_timer = self._finished, [], None
-        self._prefetch.gathering -= len(self._flushed)
+        self._flush_timer = None
+        while self._settled:
+            received, error = self._settled.popleft()
+            if self._received.get(received.delivery.id) is received:
+                del self._received[received.delivery.id]
+            self._flushed.append(Finished(received.delivery, error, {}))
+        self._prefetch.in_use -= len(self._flushed)
         self._prefetch.distribute(self)
         while self._flushed:
             if settlement := self._settlement(self._flushed.pop()):
@@ -215,11 +253,11 @@ class Consumer(Worker):
         if not delivery:
             return
         self._received_at = time.monotonic()
-        if self.is_returning or self._prefetch.unsettled >= self._prefetch.limit:
+        if self.is_returning or self._prefetch.is_full:
             self.is_returning, self.is_empty = True, False
             self._returns_in_flight += 1
             return self._spawn(self._return(delivery.refund()))
-        self._prefetch.unsettled += 1
+        self._prefetch.in_use += 1
         if self.is_empty and not self.open_slots:
             self.is_empty = False
             self._cluster.loop.call_soon(self._prefetch.distribute)
@@ -231,6 +269,8 @@ class Consumer(Worker):
         self._dispatch_soon()
 
     def _dispatch(self, is_overdue: bool = False) -> None:
+        if self._has_enough() and not self._poll:
+            self._flush()
         if self.is_returning and not self._stopping.is_set():
             while self._free:
                 self._free -= 1
@@ -245,8 +285,7 @@ class Consumer(Worker):
             message = parse_job(delivery.data, delivery.receipt["receipt"], delivery.count > 1)
         except (KeyError, TypeError, ValueError) as error:
             log.error("The %s is not a Celery message: %r", delivery.subject, error)
-            outcome = {"error": "This is not a Celery message.", "final": True}
-            return self.mailbox.post(self._gather, Finished(delivery, error, outcome))
+            return self.settle(Received(delivery, {}, consumer=self), error)
         received = Received(delivery, message, consumer=self)
         if _identity(delivery, message) in _acknowledged:
             return received.settle(None)
@@ -279,7 +318,7 @@ class Consumer(Worker):
         for received, keys in jobs:
             received.is_revoked = _revocations.is_revoked(received.message, keys, stored)
             delay = 0 if received.is_revoked else seconds_until_due(received.message)
-            if delay > _DUE_SOON_SECONDS:
+            if delay > _DUE_SOON_SECONDS or self._stopping.is_set():
                 received.settle(Postpone(delay))
             else:
                 self._inbox.put(received)
@@ -293,7 +332,7 @@ class Consumer(Worker):
             settlement = settlement_of(delivery, error)
             settlement.retries_while = self._is_open
             return settlement
-        return delivery.failure(finished.outcome)
+        return delivery.failure(_NOT_A_MESSAGE)
 
     def _is_open(self) -> bool:
         return self._abort_deadline is None
@@ -341,6 +380,10 @@ class Consumer(Worker):
 
     def _stop(self) -> None:
         self._prefetch.leave(self)
+        # kombu may never read its inbox again, as in a warm shutdown that waits for a long task.
+        for received in self._received.values():
+            if self._inbox.withdraw(received):
+                received.settle(Postpone(0))
         self._flush()
         # If this receive were canceled, its jobs would wait for their leases to expire.
         if self._poll and self._is_taking_turn:

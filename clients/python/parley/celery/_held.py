@@ -31,7 +31,7 @@ def settlement_of(delivery: Delivery, requeue: Postpone | None) -> Settlement:
     return delivery.refund(requeue.delay)
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class Held:
     """The job behind one of kombu's messages. A worker's hooks find it in `message.held`."""
 
@@ -43,4 +43,4 @@ class Held:
 
     def settle(self, requeue: Postpone | None) -> None:
         """Acknowledges or requeues the job. Thread-safe."""
-        self.delivery.cluster.run(settlement_of(self.delivery, requeue).complete)
+        raise NotImplementedError

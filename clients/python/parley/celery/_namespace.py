@@ -14,6 +14,7 @@ from .._bulks import MAX_OPERATIONS
 from .._calls import batch, call
 from .._cluster import Cluster
 from .._errors import AttemptError, ParleyError
+from .._headroom import current_job
 from .._http import Node
 from .._requests import Answer, Operation, Parameter, Request, build_request
 from .._retries import RetryState
@@ -179,6 +180,27 @@ class Sender:
     def _send_soon(self, request: Request) -> asyncio.Future[Answer]:
         retry = _Retry(self._cluster, self._namespace.limits, self._namespace.shared)
         return self._cluster.send_soon(request, retry)
+
+
+class Background:
+    """A task on the background loop. Its owner can keep it before it starts, so that an interrupt
+    cannot leave it running without one.
+    """
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._task: asyncio.Task[None] | None = None
+
+    def start(self, function: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        def spawn() -> None:
+            # The task outlives the job of the caller.
+            current_job.set(None)
+            self._task = self._cluster.spawn(function())
+
+        self._cluster.call_soon(spawn)
+
+    def cancel(self) -> None:
+        self._cluster.call_soon(lambda: self._task and self._task.cancel())
 
 
 class _BlockingSender(Sender):

@@ -20,21 +20,29 @@ class Member(Protocol):
     #: The slots that wait for a job.
     open_slots: int
 
+    @property
+    def gathered(self) -> int:
+        """The jobs that kombu has settled, whose slots are not free until the next flush."""
+
     def add_slots(self, count: int) -> None: ...
 
 
 class Prefetch:
     def __init__(self, limit: int, order: str = "round_robin") -> None:
         self.limit = limit
-        #: The jobs that kombu has, or is about to get.
-        self.unsettled = 0
-        #: The jobs that it has settled, whose slots are free once the settlements have gathered.
-        self.gathering = 0
+        #: The jobs that kombu has, is about to get, or has settled since the last flush.
+        self.in_use = 0
         #: In the order of their turns.
         self.members: list[Member] = []
         self._order = order
         self._turn: Member | None = None
         self._turn_end = 0.0
+
+    @property
+    def is_full(self) -> bool:
+        """kombu must not get another job."""
+        excess = self.in_use - self.limit
+        return excess >= 0 and excess >= sum(each.gathered for each in self.members)
 
     def join(self, member: Member) -> None:
         self.members.append(member)
@@ -52,7 +60,7 @@ class Prefetch:
 
     def distribute(self, settling: Member | None = None) -> None:
         """If all queues are empty, `settling` keeps its slots, which costs it no request."""
-        free = self.limit - self.unsettled - self.gathering
+        free = self.limit - self.in_use
         ready = [each for each in self.members if not each.is_empty and not each.is_returning]
         if ready:
             if (free := free - sum(each.open_slots for each in ready)) > 0:

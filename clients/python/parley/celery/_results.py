@@ -15,7 +15,7 @@ from kombu.exceptions import EncodeError
 
 from .._calls import call
 from .._errors import ParleyError
-from .._requests import Operation, operation
+from .._requests import Operation, Parameter, build_request
 from .._values import Entry, entry
 from ._namespace import Namespace, Sender
 
@@ -35,6 +35,12 @@ def from_json(value: Any) -> str | bytes:
     return value if isinstance(value, str) else base64.b64decode(value["base64"])
 
 
+def step(operation_id: str, key: str, body: object = None, **parameters: Parameter) -> Operation:
+    """Unlike `operation`, it does not copy the body through JSON, which is costly for a result."""
+    request = build_request(operation_id, key, **parameters)
+    return Operation(request.method, request.target, request.headers, body)
+
+
 def write(namespace: Namespace, operations: list[Operation]) -> list[Any]:
     """A batch with a result. After `EncodeError`, Celery marks the task as failed."""
     try:
@@ -49,10 +55,10 @@ def store(
     namespace: Namespace, key: str, payload: str | bytes, ttl: float | None, version: int
 ) -> None:
     """Raises `Conflict` if the version does not match."""
-    value = operation("cache.set", key, {"data": to_json(payload)}, ttl=ttl, version=version)
+    value = step("cache.set", key, {"data": to_json(payload)}, ttl=ttl, version=version)
     # An expiry is a synced write. Locks that end on the same whole second share one.
     lease = round(_LOCK_SECONDS + -time.time() % 1, 3)
-    write(namespace, [value, operation("lock.acquire", key, lock_type="shared", ttl=lease)])
+    write(namespace, [value, step("lock.acquire", key, lock_type="shared", ttl=lease)])
 
 
 class Watch:

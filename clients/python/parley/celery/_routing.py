@@ -1,9 +1,7 @@
 """The half of a channel that declares queues and publishes messages."""
 # mypy: allow-subclassing-any
 
-import asyncio
 import contextlib
-import functools
 from typing import Any
 
 from amqp.exceptions import RecoverableConnectionError
@@ -18,7 +16,7 @@ from . import _process, _replies, _revocations
 from ._bindings import Binding, Bindings
 from ._errors import OUTAGES, ParleyError, translated
 from ._messages import Message, job_request
-from ._namespace import Limits, Namespace
+from ._namespace import Background, Limits, Namespace
 from ._settings import BrokerOptions, check_queue, duration, warn_of
 from ._workflows import use_headroom, wait_for_room
 
@@ -28,6 +26,7 @@ _LEASES_PER_LIFETIME = 2
 _MAX_UNREAD = 10_000
 #: In the properties, which kombu keeps when it publishes a message again after an error.
 _KEY = "parley_deduplication_key"
+_TIMEOUTS = ("timeout", "confirm_timeout")
 
 
 class RoutingChannel(virtual.Channel):
@@ -45,7 +44,7 @@ class RoutingChannel(virtual.Channel):
         #: The names in the cluster of the control queues, by the names that Celery gives them.
         self._aliases: dict[str, str] = {}
         self._declarations: dict[str, dict[str, Any]] = {}
-        self._renewals: dict[tuple[str, Binding], asyncio.Task[None]] = {}
+        self._renewals: dict[tuple[str, Binding], Background] = {}
         #: The bindings of permanent queues that this channel has declared, with their exchanges.
         self._permanent: set[tuple[str, Binding]] = set()
 
@@ -100,8 +99,8 @@ class RoutingChannel(virtual.Channel):
             is_added = False
         self.state.binding_declare(queue, exchange, routing_key, None)
         if lifetime or not is_added:
-            renewal = namespace.run(bindings.keep_alive, binding, lifetime, is_added)
-            self._renewals[exchange, binding] = renewal
+            renewal = self._renewals[exchange, binding] = Background(self._cluster)
+            renewal.start(lambda: bindings.keep_alive(binding, lifetime, is_added))
         if not lifetime:
             self._permanent.add((exchange, binding))
 
@@ -161,7 +160,7 @@ class RoutingChannel(virtual.Channel):
     def _stop_renewing(self, *keys: tuple[str, Binding]) -> None:
         for key in keys:
             if renewal := self._renewals.pop(key, None):
-                self._cluster.call_soon(renewal.cancel)
+                renewal.cancel()
 
     def _size(self, queue: str) -> int:
         stats = self._namespace.call("queue.stats", self._namespace.prefix + queue)
@@ -175,21 +174,23 @@ class RoutingChannel(virtual.Channel):
 
     @translated
     def basic_publish(self, message: Message, exchange: str, routing_key: str, **call: Any) -> None:
-        namespace = self._namespace
-        publish = functools.partial(self._publish, message, exchange, routing_key)
-        names = [name for name in ("timeout", "confirm_timeout") if call.get(name)]
-        if not names:
-            return wait_for_room(lambda: publish(namespace), message["headers"].get("id"))
-        timeout = min(duration(name, call[name]) for name in names)
-        limits = Limits(timeout, min(timeout, namespace.limits.retry_period))
-        use_headroom(lambda: publish(namespace.within(limits)))
+        what = message, exchange, routing_key
+        if call.get("timeout") or call.get("confirm_timeout"):
+            timeout = min(duration(name, call[name]) for name in _TIMEOUTS if call.get(name))
+            limits = Limits(timeout, min(timeout, self._namespace.limits.retry_period))
+            use_headroom(lambda: self._publish(*what, self._prompt.within(limits)))
+        elif _process.is_unattended():
+            wait_for_room(lambda: self._publish(*what, self._patient), message["headers"].get("id"))
+        else:
+            self._publish(*what, self._prompt)
 
     def _publish(
         self, message: Message, exchange: str, routing_key: str, namespace: Namespace
     ) -> None:
         key = message["properties"].setdefault(_KEY, new_key())
-        properties = {name: each for name, each in message["properties"].items() if name != _KEY}
-        properties["delivery_info"] = {"exchange": exchange, "routing_key": routing_key}
+        delivery_info = {"exchange": exchange, "routing_key": routing_key}
+        properties = {**message["properties"], "delivery_info": delivery_info}
+        del properties[_KEY]
         message = {**message, "properties": properties}
         if not exchange:
             if _replies.is_reply_queue(routing_key) and (
