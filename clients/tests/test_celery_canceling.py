@@ -1,5 +1,6 @@
 """A call of kombu or Celery that is interrupted gives back what its caller never received."""
 
+import asyncio
 import contextlib
 import itertools
 import signal
@@ -10,12 +11,17 @@ from typing import Any
 import pytest
 from celery.exceptions import TimeoutError as ResultTimeout
 from kombu import Connection, Consumer, Exchange, Producer, Queue
+from kombu.exceptions import OperationalError
+from stepping import SteppingProxy
 from test_celery_safety import DAY, TIMEOUT, drain
 
 from celery_tasks import make_app
 from cluster import Cluster, until
 from gateway import Gateway
+from parley import _cleanups, _workers
 from parley._cluster import Cluster as LibraryCluster
+from parley.celery import _consumers, _replies
+from parley.celery._namespace import Background, Limits
 
 pytestmark = pytest.mark.long
 
@@ -92,7 +98,88 @@ def test_an_interrupted_get_returns_its_job_and_completes_its_acknowledgment(
         with interrupted_at(gateway, step):
             message = Queue("q")(link).get(no_ack=no_ack)
             message.ack()
+    # Before that, a receive that is still on its way would look like a refund.
+    until(lambda: not _cleanups._unfinished, "the cleanup")
     assert states(nodes, f"{name}.q") == ([("ready", 0)] if step < 2 else [])
+
+
+def test_a_get_that_times_out_returns_the_job_that_arrives_later(nodes: Cluster, name: str) -> None:
+    with SteppingProxy(nodes.url(1)) as proxy, connect(proxy.url, name) as link:
+        Producer(link).publish("job", "q")
+        channel = link.default_channel
+        channel._prompt = channel._prompt.within(Limits(1))
+        proxy.holds = lambda *_: True
+        with pytest.raises(OperationalError):
+            Queue("q")(channel).get()
+        proxy.release()
+        until(lambda: not _cleanups._unfinished, "the cleanup")
+        assert states(nodes, f"{name}.q") == [("ready", 0)]
+
+
+def test_a_get_skips_a_job_that_is_no_message_once_it_has_failed_on_it(
+    nodes: Cluster, name: str
+) -> None:
+    nodes.call("POST", f"/queue/{name}.q", {"file": "cat.png"})
+    with connect(nodes.url(1), name) as link:
+        Producer(link).publish("next", "q")
+        with pytest.raises(KeyError):
+            Queue("q")(link).get()
+        until(lambda: not _cleanups._unfinished, "the cleanup")
+        assert Queue("q")(link).get(no_ack=True).payload == "next"
+
+
+@pytest.fixture
+def patient(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Even on a loaded machine, a late response still counts, and a busy wait lasts."""
+    for module in (_workers, _replies):
+        monkeypatch.setattr(module, "LATE_SECONDS", TIMEOUT)
+    monkeypatch.setattr(_consumers, "_BUSY_SECONDS", TIMEOUT)
+
+
+@pytest.mark.usefixtures("patient")
+@pytest.mark.parametrize("held_job", range(3), ids=["first receive", "exchange", "wait"])
+def test_a_canceled_consumer_returns_the_job_that_is_on_its_way(
+    nodes: Cluster, name: str, held_job: int
+) -> None:
+    messages: list[Any] = []
+    queue = f"{name}.q"
+    with SteppingProxy(nodes.url(1)) as proxy, connect(nodes.url(1), name) as sender:
+        proxy.holds = lambda _, data: f"job{held_job}".encode() in data
+        for number in range(min(held_job + 1, 2)):
+            Producer(sender).publish([f"job{number}"], "q")
+        with connect(proxy.url, name) as link:
+            with Consumer(link, [Queue("q")], on_message=messages.append, prefetch_count=1):
+                for count in range(held_job):
+                    drain(link, messages, count + 1)
+                    messages[-1].ack()
+                if held_job == 2:
+                    stats = f"/queue/{queue}/stats"
+                    until(lambda: nodes.call("GET", stats)["waiting_consumers"], "the wait")
+                    Producer(sender).publish(["job2"], "q")
+                assert proxy.is_holding.wait(TIMEOUT)
+            # The background loop has seen the cancellation by then.
+            link.transport.namespace.run(asyncio.sleep, 0)
+            proxy.release()
+        until(lambda: states(nodes, queue) == [("ready", 0)], "the return of the job")
+
+
+@pytest.mark.usefixtures("patient")
+@pytest.mark.parametrize("marker", [b"message consumed", b"POST /batch"])
+def test_a_stopping_worker_returns_the_timer_of_replies(
+    nodes: Cluster, name: str, marker: bytes
+) -> None:
+    timers = f"{name}.celery-reply-timers"
+    nodes.call("POST", f"/queue/{timers}", {})
+    with SteppingProxy(nodes.url(1)) as proxy, connect(proxy.url, name) as link:
+        namespace = link.transport.namespace
+        proxy.holds = lambda _, data: marker in data
+        (task := Background(namespace.cluster)).start(lambda: _replies.remove_expired(namespace))
+        assert proxy.is_holding.wait(TIMEOUT)
+        task.cancel()
+        namespace.run(asyncio.sleep, 0)
+        if marker == b"message consumed":
+            proxy.release()
+        until(lambda: states(nodes, timers) == [("ready", 0)], "the return of the timer")
 
 
 def test_a_canceled_consumer_returns_the_jobs_that_kombu_has_not_read(

@@ -20,7 +20,7 @@ PYTHON = {
 }
 CELERY = {
     "basics": "errors urls tls process waits workflows namespace settings messages prefetch",
-    "cluster": "bindings revocations replies held gets consumers results chords",
+    "cluster": "bindings revocations replies held consumers results chords",
     "interface": "routing channel worker broker backend init",
 }
 JAVASCRIPT = {

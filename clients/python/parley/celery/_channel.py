@@ -5,11 +5,14 @@ from collections.abc import Callable
 from typing import Any
 
 from .._arguments import log
+from .._deliveries import Delivery
 from .._errors import Full, ParleyError, Postpone
+from .._grants import Grants
+from .._requests import Answer, build_request
 from ._consumers import Consumer, Received
 from ._errors import OUTAGES, translated
-from ._gets import Getter
 from ._held import Crash, Held, Rejection
+from ._messages import parse_job
 from ._prefetch import Prefetch
 from ._routing import RoutingChannel
 from ._settings import warn_of
@@ -23,7 +26,6 @@ class Channel(RoutingChannel):
     def __init__(self, connection: Any, **options: Any) -> None:
         super().__init__(connection, **options)
         self._prefetch = Prefetch(_DEFAULT_PREFETCH, self._options.queue_order)
-        self._getter = Getter(self._prompt, self._options.lease)
         #: By tag.
         self._active: dict[str, Consumer] = {}
         #: The active consumers, and the canceled ones that may still hold jobs.
@@ -80,8 +82,29 @@ class Channel(RoutingChannel):
 
     @translated
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Any:
-        queue = self._aliases.get(queue, queue)
-        return self._getter.get(self._namespace, queue, lambda held: self._accept(held, no_ack))
+        name = self._prompt.prefix + self._aliases.get(queue, queue)
+        request = build_request("queue.receive", name, visibility=self._options.lease)
+        with Grants(self._cluster) as grants:
+            grants.watch(request)
+            if (answer := self._namespace.request(request)).is_error(404):
+                return None
+            try:
+                held = self._hold(name, answer)
+            except (KeyError, TypeError, ValueError):
+                # It is not a message. If it were given back, it would block the queue.
+                grants.close()
+                raise
+        return self._accept(held, no_ack)
+
+    def _hold(self, queue: str, answer: Answer) -> Held:
+        delivery = Delivery(self._cluster, queue, answer.json(), self._options.lease)
+        message = parse_job(delivery.data, delivery.receipt["receipt"], delivery.count > 1)
+        try:
+            self._cluster.run(delivery.lease.start, answer.sent_at)
+        except BaseException:
+            self._cluster.call_soon(delivery.lease.end)
+            raise
+        return Held(delivery, message)
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
         tags = list(self._unsettled) if multiple else [delivery_tag]
@@ -126,5 +149,4 @@ class Channel(RoutingChannel):
                 self.release(tag)
             for closing in [self._cluster.start(each.close) for each in self._workers]:
                 closing.wait()
-            self._getter.close()
         super().close()

@@ -42,5 +42,8 @@ class Held:
     crash: str = ""
 
     def settle(self, requeue: Postpone | None) -> None:
-        """Acknowledges or requeues the job. Thread-safe."""
-        raise NotImplementedError
+        """Acknowledges or requeues the job. Thread-safe, and an interrupt does not cancel it."""
+        cluster = self.delivery.cluster
+        # In a forked child, `start` raises an error, while `clean_up` would do nothing.
+        start = cluster.start if cluster.is_inherited else cluster.clean_up
+        start(settlement_of(self.delivery, requeue).complete).wait()

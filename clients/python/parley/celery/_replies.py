@@ -13,8 +13,10 @@ from typing import Any
 from celery.backends.rpc import RPCBackend
 
 from .._arguments import log
+from .._attempts import LATE_SECONDS
 from .._calls import batch
 from .._errors import ParleyError
+from .._grants import Grants
 from .._queues import send_request
 from .._requests import MAX_WAIT, build_request, operation
 from ._messages import Message
@@ -57,12 +59,14 @@ async def remove_expired(namespace: Namespace) -> None:
         request = build_request("queue.receive", timers)
         request.waits_until = time.monotonic() + MAX_WAIT
         try:
-            if not (answer := await cluster.send(request)).is_error(404):
-                timer = answer.json()
-                steps = [operation("queue.ack", timers, {"receipt": timer["receipt"]})]
-                if is_reply_queue(queue := str(timer["message"].get("queue"))):
-                    steps.append(operation("queue.purge", namespace.prefix + queue))
-                await batch(cluster, steps)
+            with Grants(cluster, LATE_SECONDS) as grants:
+                grants.watch(request)
+                if not (answer := await cluster.send(request)).is_error(404):
+                    timer = answer.json()
+                    steps = [operation("queue.ack", timers, {"receipt": timer["receipt"]})]
+                    if is_reply_queue(queue := str(timer["message"].get("queue"))):
+                        steps.append(operation("queue.purge", namespace.prefix + queue))
+                    await batch(cluster, steps)
         except ParleyError as error:
             if error.status == 403:
                 return log.warning("Expired replies are not removed: %s", error)
