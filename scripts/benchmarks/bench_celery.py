@@ -9,6 +9,7 @@ import argparse
 import contextlib
 import fcntl
 import importlib
+import itertools
 import multiprocessing
 import os
 import statistics
@@ -144,9 +145,13 @@ def report(results: dict[str, list[list[float]]]) -> None:
         print(f"{title:32}{own:10,.0f}{cells}")
 
 
-def on_parley(nodes: str, library: str | None = None) -> Side:
-    url = ";".join(f"parley://{node}" for node in nodes.split(","))
-    return Side(url, url, library)
+def on_parley(nodes: str, library: str | None = None) -> list[Side]:
+    """Each round uses another node, because it matters whether that is the leader.
+
+    With a list of URLs, each process would pick one at random for all rounds.
+    """
+    urls = [f"parley://{node}/{index}" for index, node in enumerate(nodes.split(","))]
+    return [Side(url, url, library) for url in urls]
 
 
 def main() -> None:
@@ -165,21 +170,24 @@ def main() -> None:
     if library and not Path(library, "parley", "celery").is_dir():
         parser.error(f"{library} does not contain parley/celery")
     redis = f"redis://127.0.0.1:{arguments.redis}"
-    sides = {"Parley": on_parley(arguments.nodes), "Redis": Side(redis, redis)}
+    sides = {"Parley": on_parley(arguments.nodes), "Redis": [Side(redis, redis)]}
     if arguments.rabbitmq:
-        sides["RabbitMQ"] = Side(f"amqp://127.0.0.1:{arguments.rabbitmq}", redis)
+        sides["RabbitMQ"] = [Side(f"amqp://127.0.0.1:{arguments.rabbitmq}", redis)]
     if arguments.other:
         sides["other"] = on_parley(arguments.other, library)
     results: dict[str, list[list[float]]] = {name: [] for name in sides}
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         counter = Path(folder, "counter")
-        runners = {name: stack.enter_context(publisher(sides[name], counter)) for name in sides}
-        for run_round in runners.values():
+        runners = {
+            name: [stack.enter_context(publisher(side, counter)) for side in variants]
+            for name, variants in sides.items()
+        }
+        for run_round in itertools.chain(*runners.values()):
             run_round(WARM_UP_TASKS)
         time.sleep(SETTLING_SECONDS)
-        for _ in range(arguments.rounds):
-            for name, run_round in runners.items():
-                results[name].append(run_round(arguments.tasks))
+        for index in range(arguments.rounds):
+            for name, variants in runners.items():
+                results[name].append(variants[index % len(variants)](arguments.tasks))
     report(results)
 
 
