@@ -31,7 +31,7 @@ def settlement_of(delivery: Delivery, requeue: Postpone | None) -> Settlement:
     return delivery.refund(requeue.delay)
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class Held:
     """The job behind one of kombu's messages. A worker's hooks find it in `message.held`."""
 
@@ -42,5 +42,8 @@ class Held:
     crash: str = ""
 
     def settle(self, requeue: Postpone | None) -> None:
-        """Acknowledges or requeues the job. Thread-safe."""
-        self.delivery.cluster.run(settlement_of(self.delivery, requeue).complete)
+        """Acknowledges or requeues the job. Thread-safe, and an interrupt does not cancel it."""
+        cluster = self.delivery.cluster
+        # In a forked child, `start` raises an error, while `clean_up` would do nothing.
+        start = cluster.start if cluster.is_inherited else cluster.clean_up
+        start(settlement_of(self.delivery, requeue).complete).wait()
