@@ -135,11 +135,22 @@ export class Batcher {
   async #sendTogether(lane, calls) {
     const [{ attempt: first, request: { headers } }] = calls;
     const scope = new Scope();
-    const shared = { ...first, signal: scope.signal, sent: false };
+    let isSent = false;
+    const shared = {
+      ...first,
+      signal: scope.signal,
+      abandoned: undefined,
+      get sent() {
+        return isSent;
+      },
+      set sent(value) {
+        isSent = value;
+        if (!scope.signal.aborted) for (const { attempt } of calls) attempt.sent = value;
+      },
+    };
     let waiting = calls.length;
     for (const { attempt } of calls) {
       scope.defer(onAbort(attempt.signal, () => {
-        attempt.sent = shared.sent;
         if (--waiting > 0 && shared.sent) return;
         // While the connection is still being opened, the call can be withdrawn.
         scope.abort();
@@ -162,10 +173,7 @@ export class Batcher {
       }
     } catch (error) {
       if (scope.signal.aborted) return;
-      for (const call of calls) {
-        call.attempt.sent = shared.sent;
-        call.reject(error);
-      }
+      for (const call of calls) call.reject(error);
     } finally {
       scope.abort();
     }

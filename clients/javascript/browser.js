@@ -2,6 +2,10 @@
 
 import { AttemptError, describe } from "./errors.js";
 import { blobSource } from "./streams.js";
+import { Scope } from "./time.js";
+
+/** A page cannot see how much of a body is sent. One up to this size is assumed to be gone. */
+const SMALL_BODY = 64 << 10;
 
 /** @returns {import("./platform.js").Platform} */
 export function create() {
@@ -10,11 +14,14 @@ export function create() {
     processName: "browser",
 
     async exchange(attempt, { method, path, headers, bytes }) {
+      // A page cannot half-close a connection.
+      const mustClose = attempt.wait > 0 || (bytes?.length ?? 0) > SMALL_BODY;
+      const scope = new Scope(attempt.signal, mustClose ? attempt.abandoned : undefined);
       const request = new Request(attempt.node + path, {
         method,
         headers,
         body: bytes,
-        signal: attempt.signal,
+        signal: scope.signal,
         cache: "no-store",
         redirect: "manual",
       });

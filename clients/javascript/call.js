@@ -3,6 +3,7 @@
 import { kindOf } from "./arguments.js";
 import { MAX_WAIT } from "./client.js";
 import { LeaseLost, refusal } from "./errors.js";
+import { requestGrants } from "./grants.js";
 import { build, readParameters } from "./request.js";
 import { routes } from "./routes.js";
 import { checkSeconds, now } from "./time.js";
@@ -40,7 +41,8 @@ export async function call(client, id, name, options) {
       signal, timeout, isMutation, needsKey, wait: remaining, once: isMutation && !needsKey,
     };
     const isJob = id === "queue.job";
-    const answer = await client.request(request, policy, isLast || isJob ? [304] : [404, 423]);
+    const expected = isLast || isJob ? [304] : [404, 423];
+    const answer = await requestGrants(client, request, policy, expected);
     const isUnchanged = isJob
       ? ["ready", "delayed", "active"].includes(answer.json?.state)
       : id === "lock.get" && answer.json?.index === Number(parameters.index);
@@ -65,7 +67,7 @@ export async function batch(client, operations, { signal, timeout }, guard, job)
     body: { operations: guard ? [guard, ...operations] : operations },
   });
   const policy = { signal, timeout, isMutation: true, needsKey: true };
-  const answer = await client.request({ ...request, job }, policy, [409]);
+  const answer = await requestGrants(client, { ...request, job }, policy, [409]);
   const { status, node, json } = answer;
   if (status < 300) return json.answers.slice(guard ? 1 : 0);
   if (guard && json.operation === 0 && [404, 409].includes(json.answer.status)) {

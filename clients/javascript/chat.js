@@ -273,7 +273,9 @@ async function createRoom(client, name, options) {
   const json = await request(client, "room.create", undefined, { body }, options);
   const ignored = ["roles", "data"].find((field) => json.ignored?.includes(field));
   if (!ignored) return toRoomInfo(json);
-  await request(client, "room.delete", json.room_id, {}, options).catch(() => {});
+  // Without the signal: a canceled call must not leave the room behind either.
+  const limits = { timeout: options.timeout };
+  await request(client, "room.delete", json.room_id, {}, limits).catch(() => {});
   throw unsupported(`${ignored} in a new room`, client.nodes.current);
 }
 

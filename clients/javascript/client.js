@@ -29,6 +29,8 @@ import { Token } from "./token.js";
  * @property {boolean} [hasChannel] Uses a WebSocket, which selects and monitors its own node.
  * @property {number} [inDoubtSince] When an earlier attempt was sent that may have been applied.
  * @property {(since: number) => void} [onDoubt] Called after each such attempt.
+ * @property {import("./unclaimed.js").Unclaimed<import("./index.js").Json>} [unclaimed] Guards the
+ *   attempts of `request` and `tryBulk`.
  *
  * @typedef {import("./platform.js").Incoming & {
  *   node: string, json: import("./index.js").Json, sentAt: number
@@ -136,21 +138,25 @@ export class Client {
     let slot;
     // A caller's bytes may not be JSON. A retry goes alone, in case the bulk was the problem.
     let bulkAttempts = policy.wait || policy.once || isBytes(request.body) ? 0 : 1;
+    /** @param {Attempt} attempt */
+    const action = async (attempt) => {
+      // Each `dedup` would take headroom for five minutes, while a slot is used again.
+      const dropsDedup = request.hasOwnDedup && attempt.wasRefused;
+      if (dropsDedup) request = { ...request, path: request.path.replace(DEDUP, "$1") };
+      // Take the key only now, or every queued call would occupy a slot.
+      if (policy.needsKey || dropsDedup) headers["Idempotency-Key"] ??= (slot = takeKey()).key;
+      // A request that gets only one attempt should not waste it on a dead node.
+      if (policy.once && !await this.#isAlive(attempt, probeTimeout(this.timeout))) {
+        throw new AttemptError("no answer to /health");
+      }
+      return this.send(attempt, { ...request, headers, body }, expected, bulkAttempts-- > 0);
+    };
     try {
-      return await this.withRetries(policy, async (attempt) => {
-        // Each `dedup` would take headroom for five minutes, while a slot is used again.
-        const dropsDedup = request.hasOwnDedup && attempt.wasRefused;
-        if (dropsDedup) request = { ...request, path: request.path.replace(DEDUP, "$1") };
-        // Take the key only now, or every queued call would occupy a slot.
-        if (policy.needsKey || dropsDedup) headers["Idempotency-Key"] ??= (slot = takeKey()).key;
-        // A request that gets only one attempt should not waste it on a dead node.
-        if (policy.once && !await this.#isAlive(attempt, probeTimeout(this.timeout))) {
-          throw new AttemptError("no answer to /health");
-        }
-        return this.send(attempt, { ...request, headers, body }, expected, bulkAttempts-- > 0);
-      });
+      return await this.withRetries(policy, policy.unclaimed?.guard(action) ?? action);
     } finally {
-      slot?.release();
+      // The key may be needed again, to find out what to give back.
+      if (slot && policy.unclaimed) policy.unclaimed.defer(slot.release);
+      else slot?.release();
     }
   }
 
@@ -196,7 +202,7 @@ export class Client {
    * @param {string | undefined} token
    */
   onRefusal(target, answer, token) {
-    const clockError = this.nodes.clockError(target, answer.json?.detail);
+    const clockError = this.nodes.clockError(target, answer.json);
     if (answer.status === 401 && !clockError) this.token.onRefused(token);
     return clockError ?? refusal(answer);
   }

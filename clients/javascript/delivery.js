@@ -109,13 +109,15 @@ export class Delivery {
 
   /**
    * @param {unknown} result
-   * @param {(request: import("./request.js").Request) => Promise<boolean>} offer Returns true if
-   *   the request was answered as a part of another one.
+   * @param {(request: import("./request.js").Request, receipt?: string) => Promise<boolean>} offer
+   *   Gets the receipt if that is all there is to send. Returns true if the request was answered as
+   *   a part of another one.
    */
   async acknowledge(result, offer) {
     const fields = this.#resultFields(result);
     const request = this.#request("queue.ack", fields);
-    if (await offer(request)) return;
+    const isPlain = Object.keys(fields).length === 0;
+    if (await offer(request, isPlain ? this.#json.receipt : undefined)) return;
     const plain = this.#request("queue.ack", "result" in fields ? DROPPED_RESULT : {});
     await this.#settle({ ...request, job: this.context }, plain).catch(async (error) => {
       // The wait for room has ended without any.

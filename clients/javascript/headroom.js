@@ -1,14 +1,10 @@
 // Lets the requests of a job use the headroom of a full cluster, and wait if that is used up. A
 // request names its job only after a refusal, because it then cannot share a bulk.
 
+import { isRoomLimit } from "./before-1-3.js";
 import { OutcomeUnknown, refusal } from "./errors.js";
 import { backoff, now, sleep } from "./time.js";
 
-/** The limits that draining a backlog can lift. */
-const ROOM_LIMITS = [
-  "job_memory", "job_disk", "state", "state_share", "disk", "disk_headroom", "pending_growth",
-  "compaction",
-];
 const MAX_PAUSE = 1;
 /** Keeps the timers of a paused time limit from spinning. */
 const MIN_REMAINDER = 0.1;
@@ -82,7 +78,7 @@ export class NoRoom {
 export function needsRoom(answer, job) {
   // Even a handler that has lost its job gets the usual retries after a 503.
   if (answer?.status === 503 && job?.signal?.aborted) return false;
-  return job?.isReleased === false && ROOM_LIMITS.includes(answer?.json?.limit);
+  return job?.isReleased === false && (answer?.json?.no_room ?? isRoomLimit(answer?.json?.limit));
 }
 
 /**

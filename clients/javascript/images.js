@@ -3,6 +3,7 @@
 import { checkUnicode, kindOf, spelling, warnOnce } from "./arguments.js";
 import { IMAGE_BYTES, TUS } from "./call.js";
 import { AttemptError, ParleyError } from "./errors.js";
+import { imageId } from "./grants.js";
 import { camelCase, pages } from "./jobs.js";
 import { unsupported } from "./messages.js";
 import { Pace } from "./pace.js";
@@ -10,6 +11,7 @@ import { build } from "./request.js";
 import { takeKey } from "./slots.js";
 import { blobSource, bytesSource, isStream, openStream, readingAhead } from "./streams.js";
 import { now } from "./time.js";
+import { Unclaimed } from "./unclaimed.js";
 
 /**
  * @typedef {import("./client.js").Client} Client
@@ -44,6 +46,8 @@ export async function upload(client, image, given) {
   const source = await (isStream(image)
     ? openStream(client, image, size, signal)
     : open(client, image));
+  /** @type {Transfer | undefined} */
+  let transfer;
   try {
     if (size !== undefined && size !== source.size) {
       throw new TypeError(`The image has ${source.size} bytes, but size is ${size}.`);
@@ -58,14 +62,14 @@ export async function upload(client, image, given) {
       uploadMetadata: pairs.join(",") || undefined,
     });
     const pace = new Pace(timeout ?? client.timeout, pieceSize);
-    const transfer = new Transfer(client, source, pace, { signal, timeout });
+    transfer = new Transfer(client, source, pace, { signal, timeout });
     if (source.size > 0) progress?.(0, source.size);
-    const { header, node } = await transfer.begin(withHeaders(request, TUS));
-    const id = header("location")?.split("/").pop();
+    const created = await transfer.begin(withHeaders(request, TUS));
+    const [{ header, node }, id] = [created, imageId(created)];
     if (!id) throw new ParleyError("The response to a new upload has no Location.", { node });
     // An older node makes the caller the owner, so erasing the user would miss the image.
     if (user !== undefined && header("parley-owner") === undefined) {
-      await deleteImage(client, id, { signal, timeout }).catch(() => {});
+      await deleteImage(client, id, { timeout }).catch(() => {});
       throw unsupported("uploads for a user", node);
     }
     let done = Number(header("upload-offset")) || 0;
@@ -74,7 +78,13 @@ export async function upload(client, image, given) {
       done = await transfer.append(id, done);
       progress?.(done, source.size);
     }
+    transfer.unclaimed.claim();
     return id;
+  } catch (error) {
+    const deleted = transfer?.unclaimed.giveBack();
+    // A call that is canceled or has timed out does not wait.
+    if (!signal?.aborted && !(error instanceof ParleyError)) await deleted;
+    throw error;
   } finally {
     await source.close?.();
   }
@@ -102,6 +112,10 @@ class Transfer {
   #read;
   #pace;
   #options;
+  /** The last attempt to begin has an idempotency key. */
+  #hasKey = false;
+  /** The last piece that was sent would complete the image. */
+  #isCompleting = false;
 
   /**
    * @param {Client} client
@@ -115,6 +129,8 @@ class Transfer {
     this.#read = readingAhead(source);
     this.#pace = pace;
     this.#options = options;
+    /** @type {Unclaimed<Answer | number | undefined>} The answer of `begin`, and then offsets. */
+    this.unclaimed = new Unclaimed(client, (...state) => this.#deleteUnfinished(...state));
   }
 
   /**
@@ -128,7 +144,7 @@ class Transfer {
     const created = triesKey && await this.#beginWithKey(request);
     if (created) return created;
     // After a lost response, this starts another upload. The cluster removes the unused one.
-    const answer = await client.request(request, this.#options);
+    const answer = await client.request(request, { ...this.#options, unclaimed: this.unclaimed });
     // Only now is it certain that the key was the reason.
     if (triesKey) client.refusesUploadKeysUntil = now() + KEYLESS_TIME;
     return answer;
@@ -150,22 +166,24 @@ class Transfer {
     const policy = { ...this.#options, isMutation, onDoubt: () => isInDoubt = true };
     /** @param {Answer} answer */
     const isExpected = (answer) => refusesKey(answer) && (!isInDoubt || answer.status === 400);
-    try {
-      return await this.#client.withRetries(policy, async (attempt) => {
-        const keyed = withHeaders(request, { "Idempotency-Key": (slot ??= takeKey()).key });
-        // The bytes may be stored, or be the cause. The response says where to continue.
-        const body = attempts.some(({ sent }) => sent) ? undefined : piece;
-        attempts.push(attempt);
-        const answer = await this.#send(attempt, { ...keyed, isExpected }, body);
-        if (answer.status < 300) return answer;
-        // While an older node is a member, no node accepts a key. But this one may be a former
-        // member, so the others get their turn.
-        if (!isInDoubt || ++refusals >= this.#client.nodes.count) return undefined;
-        throw new AttemptError(answer.json.detail, { status: answer.status, refused: true });
-      });
-    } finally {
-      slot?.release();
-    }
+    this.unclaimed.defer(() => slot?.release());
+    this.#hasKey = true;
+    const created = await this.#client.withRetries(policy, this.unclaimed.guard(async (attempt) => {
+      const keyed = withHeaders(request, { "Idempotency-Key": (slot ??= takeKey()).key });
+      // The bytes may be stored, or be the cause. The response says where to continue.
+      const body = attempts.some(({ sent }) => sent) ? undefined : piece;
+      attempts.push(attempt);
+      const answer = await this.#send(attempt, { ...keyed, isExpected }, body);
+      if (answer.status < 300) return answer;
+      // While an older node is a member, no node accepts a key. But this one may be a former
+      // member, so the others get their turn.
+      if (!isInDoubt || ++refusals >= this.#client.nodes.count) return undefined;
+      throw new AttemptError(answer.json.detail, { status: answer.status, refused: true });
+    }));
+    this.#hasKey = created !== undefined;
+    slot?.release();
+    slot = undefined;
+    return created;
   }
 
   /**
@@ -175,14 +193,11 @@ class Transfer {
    */
   async append(id, offset) {
     const client = this.#client;
-    const piece = await this.#read(offset, this.#pace.size).catch(async (error) => {
-      // The unfinished upload would count against the quota for a day.
-      await deleteImage(client, id, this.#options).catch(() => {});
-      throw error;
-    });
+    const piece = await this.#read(offset, this.#pace.size);
     const request = build("image.append", id, { uploadOffset: offset });
     let isRetry = false;
-    return client.withRetries({ ...this.#options, isMutation: true }, async (attempt) => {
+    const policy = { ...this.#options, isMutation: true };
+    return client.withRetries(policy, this.unclaimed.guard(async (attempt) => {
       if (isRetry) {
         const { durable } = await getProgress(client, attempt, id);
         if (durable !== offset) return durable;
@@ -194,7 +209,27 @@ class Transfer {
       if (answer.status < 300 && durable > offset) return durable;
       const cause = answer.json?.detail ?? "the node accepted no bytes";
       throw new AttemptError(cause, { keepNode: true });
-    });
+    }));
+  }
+
+  /**
+   * Without its ID, the caller cannot resume the upload, and it would count against the quota for a
+   * day. A complete image stays, because others may have seen it.
+   * @param {(Answer | number)[]} results
+   * @param {boolean} isInDoubt
+   * @param {import("./client.js").Policy} policy
+   */
+  async #deleteUnfinished(results, isInDoubt, policy) {
+    const client = this.#client;
+    // The image could become complete between the lookup and the deletion. A second call follows.
+    if (this.#isCompleting && this.unclaimed.isPending) return;
+    // Repeating the request for an empty image would complete it.
+    const mayRepeat = isInDoubt && this.#hasKey && this.#size > 0;
+    const created = results[0] ?? (mayRepeat ? await this.unclaimed.repeat(policy) : undefined);
+    const id = typeof created === "object" && imageId(created);
+    if (!id) return;
+    const { durable } = await client.withRetries(policy, (at) => getProgress(client, at, id));
+    if (durable < this.#size) await client.request(build("image.delete", id), policy, [404]);
   }
 
   /**
@@ -206,6 +241,7 @@ class Transfer {
    */
   async #send(attempt, request, body, expected) {
     if (!body) return this.#client.send(attempt, request, expected);
+    this.#isCompleting = Number(request.headers["Upload-Offset"] ?? 0) + body.length === this.#size;
     const withBody = { ...withHeaders(request, IMAGE_BYTES), body };
     try {
       const answer = await this.#client.send(attempt, withBody, expected);

@@ -28,7 +28,10 @@ export interface ParleyOptions {
 }
 
 export interface CallOptions {
-  /** Cancels the call, which throws the signal's reason. A change may still be applied. */
+  /**
+   * Cancels the call, which throws the signal's reason. A change may still be applied. Locks, jobs
+   * and unfinished uploads that you never received are given back.
+   */
   signal?: AbortSignal;
   /** Overrides the client's `timeout`. */
   timeout?: number;
@@ -199,7 +202,10 @@ export interface Cache {
   delete(key: string, options?: WriteOptions): Promise<void>;
   /** Adds `by` (default: 1) and returns the sum. `ttl` applies only if the key was absent. */
   increment(key: string, options?: CallOptions & { by?: number; ttl?: number }): Promise<number>;
-  /** Returns the value. On a miss, stores and returns the result of `loader`. */
+  /**
+   * Returns the value. On a miss, stores and returns the result of `loader`. Calls that overlap
+   * share one result, also a failure.
+   */
   load<T>(
     key: string,
     loader: () => T,
@@ -234,7 +240,7 @@ export interface LockOptions extends CallOptions {
   /** How long to wait before throwing `Locked`. Default: forever. */
   wait?: number;
   shared?: boolean;
-  /** After the body, hold the lock for this long instead of releasing it. */
+  /** After the body, hold the lock for this long instead of releasing it. Use it with `wait: 0`. */
   keep?: number;
 }
 

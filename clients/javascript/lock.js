@@ -2,15 +2,17 @@
 
 import { checkFunction } from "./arguments.js";
 import { batch } from "./call.js";
-import { CLOSE_TIMEOUT } from "./client.js";
 import { AttemptError, LeaseLost, Locked, refusal } from "./errors.js";
+import { releaseLock } from "./grants.js";
 import { confirm, Lease, STALE } from "./lease.js";
 import { build, uniqueId } from "./request.js";
 import { backoff, checkSeconds, now, sleep } from "./time.js";
+import { Unclaimed } from "./unclaimed.js";
 
 /**
  * @typedef {import("./client.js").Client} Client
  * @typedef {import("./index.js").LockOptions} LockOptions
+ * @typedef {{fence: number, sentAt: number}} Grant
  */
 
 /** A grant may never reach its client. So it has this lease, until a renewal confirms it. */
@@ -110,7 +112,10 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
   // The node refuses more than a day, and should do so before a wait.
   let isDirect = (ttl > PROVISIONAL_TTL && ttl <= MAX_DIRECT_TTL) || ttl > 86_400;
 
-  /** @param {import("./client.js").Attempt} attempt */
+  /**
+   * @param {import("./client.js").Attempt} attempt
+   * @returns {Promise<Grant | "ended" | undefined>}
+   */
   async function take(attempt) {
     if (unanswered.size > 0) {
       const { json } = await client.send({ ...attempt, wait: 0 }, build("lock.get", name));
@@ -139,22 +144,32 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
     throw refusal({ ...answer, json: { ...answer.json, detail: `${name} is held by others.` } });
   }
 
+  /** @type {Unclaimed<Grant | "ended" | undefined>} */
+  const unclaimed = new Unclaimed(client, (grants, isInDoubt, policy) => Promise.all([
+    ...grants.map((grant) => grant !== "ended" && releaseLock(client, name, grant.fence, policy)),
+    isInDoubt && releaseLostGrant(client, name, id, policy),
+  ]));
+  let grant;
   try {
     for (;;) {
       const policy = { signal, timeout, wait: isDirect ? 0 : Math.max(0, end - now()) };
-      const grant = await client.withRetries(policy, take);
+      grant = await client.withRetries(policy, unclaimed.guard(take));
       isDirect = false;
       if (!grant) continue;
       const held = grant !== "ended" && await confirmGrant(client, name, ttl, grant, policy);
-      if (held) return held;
+      if (held) {
+        unclaimed.claim();
+        return held;
+      }
       if (++losses >= 3 && now() >= end) {
         throw new Locked(`Each lease of ${name} expired before it could be used. Raise ttl.`);
       }
       await sleep(backoff(losses - 1), signal, client.closing);
     }
   } catch (error) {
-    const isCancelled = signal?.aborted || client.closing.aborted;
-    if (isCancelled && attempts > 0) await abandon(client, name, id).catch(() => {});
+    const released = unclaimed.giveBack();
+    // The program may exit next. But a call that has found no node must keep to its timeout.
+    if (grant || signal?.aborted || client.closing.aborted) await released;
     throw error;
   }
 }
@@ -164,33 +179,25 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
  * @param {Client} client
  * @param {string} name
  * @param {number} ttl
- * @param {{fence: number, sentAt: number}} grant
+ * @param {Grant} grant
  * @param {import("./client.js").Policy} policy
  */
 async function confirmGrant(client, name, ttl, { fence, sentAt }, { signal, timeout }) {
   const renewal = build("lock.renew", name, { token: fence, ttl });
   const spec = { what: `lock "${name}"`, seconds: ttl, renewal };
-  try {
-    // With `until`, it does not queue behind the client's other calls.
-    const since = await confirm(client, spec, sentAt, { signal, timeout, until: client.closing });
-    return since === undefined ? undefined : { fence, since, spec };
-  } catch (error) {
-    // The confirmation may have been applied.
-    const policy = { timeout: CLOSE_TIMEOUT, until: client.closed };
-    await client.request(build("lock.release", name, { token: fence }), policy).catch(() => {});
-    throw error;
-  }
+  // With `until`, it does not queue behind the client's other calls.
+  const since = await confirm(client, spec, sentAt, { signal, timeout, until: client.closing });
+  return since === undefined ? undefined : { fence, since, spec };
 }
 
 /**
- * Cleans up after a caller that stopped waiting, perhaps just as the lock was granted.
+ * Without the response, only the grant of the last owner can be found.
  * @param {Client} client
  * @param {string} name
  * @param {string} id Part of the owner of each attempt.
+ * @param {import("./client.js").Policy} policy
  */
-async function abandon(client, name, id) {
-  const policy = { timeout: CLOSE_TIMEOUT, until: client.closed };
+async function releaseLostGrant(client, name, id, policy) {
   const { json } = await client.request(build("lock.get", name), policy);
-  if (!json.owners.at(-1)?.includes(id)) return;
-  await client.request(build("lock.release", name, { token: json.fence }), policy);
+  if (json.owners.at(-1)?.includes(id)) await releaseLock(client, name, json.fence, policy);
 }

@@ -42,16 +42,18 @@ export function toOperation({ method, path, headers, body }) {
  */
 export async function tryBulk(client, operations, policy) {
   if (operations.length < 2 || !client.batcher.canUse(client.nodes.current)) return [];
-  let attempts = 0;
-  return await client.withRetries(policy, async (attempt) => {
-    if (++attempts > 1) return [];
+  /** @param {import("./client.js").Attempt} attempt */
+  const send = async (attempt) => {
     const [platform, token] = await Promise.all([client.platform(), client.token.get()]);
     attempt.signal.throwIfAborted();
     const [{ node }, sentAt] = [attempt, now()];
     const responses =
       await client.batcher.sendBulk(platform, attempt, operations, token && `Bearer ${token}`);
     return responses?.map((each) => ({ ...each, json: decode(each), node, sentAt })) ?? [];
-  });
+  };
+  const action = policy.unclaimed?.guard(send) ?? send;
+  let attempts = 0;
+  return await client.withRetries(policy, async (at) => ++attempts > 1 ? [] : await action(at));
 }
 
 /**

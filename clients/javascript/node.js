@@ -238,6 +238,11 @@ function finish(request, bytes, attempt) {
     const fail = (error) => reject(new AttemptError(describe(error)));
     request.on("error", fail);
     const cancel = onAbort(attempt.signal, () => request.destroy());
+    const cancelWithdrawal = onAbort(attempt.abandoned, () => {
+      if (bytes && !request.writableFinished) request.destroy();
+      // After a half-close, the node has either written its response or revokes the grant.
+      else if (attempt.wait > 0) request.socket?.end();
+    });
     request.on("socket", (/** @type {Untyped} */ socket) => {
       if (request.reusedSocket) attempt.sent = true;
       else socket.once(socket.encrypted ? "secureConnect" : "connect", () => attempt.sent = true);
@@ -249,6 +254,7 @@ function finish(request, bytes, attempt) {
       response.on("data", (/** @type {Uint8Array} */ part) => parts.push(part));
       response.on("end", () => {
         cancel();
+        cancelWithdrawal();
         const { statusCode, headers } = response;
         resolve({ status: statusCode, header: (name) => headers[name], bytes: concat(parts) });
       });

@@ -1,6 +1,7 @@
 // Node selection and name resolution.
 
 import { kindOf } from "./arguments.js";
+import { tokenTimesIn } from "./before-1-3.js";
 import { AttemptError, describe } from "./errors.js";
 import { getEnv } from "./platform.js";
 import { now } from "./time.js";
@@ -70,13 +71,15 @@ export class Nodes {
    * Returns an error that fails over if a node calls the token expired or not yet valid, and this
    * machine's clock disagrees. If all clocks seem wrong, ours is.
    * @param {Target} target
-   * @param {unknown} refusal
+   * @param {import("./index.js").Json} refusal
    */
   clockError({ node, addresses }, refusal) {
-    const found = /^the token (expired at|is valid from) (\S+); here it is /.exec(String(refusal));
-    if (!found || (Date.parse(found[2]) > Date.now()) !== (found[1] === "expired at")) return;
+    const { token_expired_at: end, token_valid_from: start } =
+      refusal?.node_time ? refusal : tokenTimesIn(refusal?.detail);
+    const isValidHere = end ? Date.parse(end) > Date.now() : Date.parse(start) <= Date.now();
+    if (!isValidHere) return;
     if (this.#skewed.add(`${node} ${addresses?.[0]}`).size >= this.count) return;
-    return new AttemptError(String(refusal), { status: 401, refused: true });
+    return new AttemptError(String(refusal.detail), { status: 401, refused: true });
   }
 
   /**

@@ -8,6 +8,8 @@
  *
  * @typedef {object} Progress
  * @property {AbortSignal} signal
+ * @property {AbortSignal} [abandoned] The caller has left. End a wait at the node, and stop sending
+ *   a body, but read a response that is on its way if that is possible.
  * @property {boolean} sent The node may have received the request.
  * @property {number} wait How long the node may wait for a lock or a message.
  * @property {string} [ackToken] Names the job that lets it use the headroom.

@@ -3,9 +3,9 @@
 import { checkFunction } from "./arguments.js";
 import { call } from "./call.js";
 import { Conflict } from "./errors.js";
+import { Loads } from "./loads.js";
 import { getMany } from "./many.js";
 import { build } from "./request.js";
-import { race } from "./time.js";
 
 /** @typedef {import("./client.js").Client} Client */
 
@@ -14,8 +14,7 @@ import { race } from "./time.js";
  * @returns {import("./index.js").Cache}
  */
 export function createCache(client) {
-  /** @type {Map<string, Promise<import("./index.js").Json>>} */
-  const loads = new Map();
+  const loads = new Loads();
 
   /** @type {import("./index.js").Cache} */
   const cache = {
@@ -53,13 +52,9 @@ export function createCache(client) {
     async load(key, loader, options) {
       checkFunction("cache.load", loader);
       const { ttl, signal, timeout } = client.check("cache.load", options);
-      const found = await read(client, "cache.get", key, { signal, timeout });
-      if (found) return found.data;
+      const get = () => read(client, "cache.get", key, { signal, timeout });
       // The shared load has no signal: one caller's abort must not cancel it for the others.
-      const load = loads.get(key) ??
-        fill(key, loader, { ttl, timeout }).finally(() => loads.delete(key));
-      loads.set(key, load);
-      return race(load, signal);
+      return await loads.get(key, get, () => fill(key, loader, { ttl, timeout }), signal);
     },
   };
 

@@ -1,26 +1,25 @@
 // Receives jobs from a queue and runs a handler for each. While the queue has jobs, one request
 // acknowledges those that are done and fetches the next ones.
 
+import { AckPacker } from "./acks.js";
 import { checkFunction } from "./arguments.js";
 import { countFitting } from "./bulk.js";
 import { MAX_WAIT, CLOSE_TIMEOUT } from "./client.js";
 import { Delivery } from "./delivery.js";
 import { LeaseLost, ParleyError, Unavailable } from "./errors.js";
 import { postponement } from "./failures.js";
-import { STALE } from "./lease.js";
+import { refundJobs } from "./grants.js";
 import { toOperation, tryBulk } from "./many.js";
 import { onTerminate } from "./platform.js";
 import { build } from "./request.js";
 import {
   after, backoff, checkSeconds, Condition, now, onAbort, race, Scope, sleep,
 } from "./time.js";
+import { Unclaimed } from "./unclaimed.js";
 
 /**
  * @typedef {import("./client.js").Answer} Answer
- *
- * @typedef {object} HeldAck An acknowledgment that waits for the next receive.
- * @property {import("./bulk.js").Encoded} operation
- * @property {(isAnswered: boolean) => void} resolve
+ * @typedef {import("./acks.js").HeldAck} HeldAck
  */
 
 /** The maximum number of messages that a node delivers in one response. */
@@ -44,6 +43,7 @@ export class Worker {
   #running = 0;
   /** @type {HeldAck[] | undefined} Undefined while the next receive may be far away. */
   #held;
+  #packer;
   #jobEnded = new Condition();
   /** Aborted when the grace period ends. */
   #handlers = new Scope();
@@ -72,6 +72,7 @@ export class Worker {
     }
     this.#client = client;
     this.#queue = queue;
+    this.#packer = new AckPacker(queue);
     this.#handler = handler;
     this.#concurrency = concurrency;
     this.#lease = checkSeconds("lease", lease);
@@ -175,11 +176,35 @@ export class Worker {
     if (waits) this.#hasMissedConfirmation = false;
     if (isProvisional) {
       const path = `${request.path}&provisional=true`;
-      const answer = await this.#client.request({ ...request, path }, policy, [400, 404]);
+      const answer = await this.#request({ ...request, path }, policy, [400, 404]);
       if (answer.status !== 400) return answer;
       this.#plainUntil = now() + UNSUPPORTED_TIME;
     }
-    return await this.#client.request(request, policy, [404]);
+    return await this.#request(request, policy, [404]);
+  }
+
+  /**
+   * Sends a receive. If that is canceled or times out, the jobs that still arrive are returned.
+   * @param {import("./request.js").Request} request
+   * @param {import("./client.js").Policy} policy
+   * @param {number[]} expected
+   */
+  async #request(request, policy, expected) {
+    /** @type {Unclaimed<Answer>} */
+    const unclaimed = new Unclaimed(
+      this.#client,
+      ([answer], _, limits) => refundJobs(this.#client, answer?.json, limits),
+    );
+    try {
+      const answer = await this.#client.request(request, { ...policy, unclaimed }, expected);
+      unclaimed.claim();
+      return answer;
+    } catch (error) {
+      const returned = unclaimed.giveBack();
+      // The program may exit as soon as the worker has stopped.
+      if (policy.signal?.aborted) await returned;
+      throw error;
+    }
   }
 
   /**
@@ -190,14 +215,19 @@ export class Worker {
    */
   async #acknowledgeAndFetch(acks, max) {
     const receive = toOperation(this.#receiveRequest(max)) ?? [];
-    const operations = acks.map(({ operation }) => operation).concat(receive);
-    const policy = { timeout: this.#timeout, until: this.#requests.signal };
+    const { operations, resolve } = this.#packer.pack(acks);
+    /** @type {Unclaimed<Answer[]>} */
+    const unclaimed = new Unclaimed(
+      this.#client,
+      ([late], _, limits) => refundJobs(this.#client, late?.[operations.length]?.json, limits),
+    );
+    const policy = { timeout: this.#timeout, until: this.#requests.signal, unclaimed };
     /** @type {(Answer | undefined)[]} */
-    const answers = await tryBulk(this.#client, operations, policy).catch(() => []);
-    for (const [index, { resolve }] of acks.entries()) {
-      resolve([200, ...STALE].includes(answers[index]?.status ?? 0));
-    }
-    const answer = answers[acks.length];
+    const answers = await tryBulk(this.#client, operations.concat(receive), policy).catch(() => []);
+    resolve(answers);
+    const answer = answers[operations.length];
+    if (answer) unclaimed.claim();
+    else unclaimed.giveBack();
     return answer?.status === 200 || answer?.status === 404 ? answer : undefined;
   }
 
@@ -209,13 +239,14 @@ export class Worker {
   /**
    * Returns true if the acknowledgment was answered together with a receive.
    * @param {import("./request.js").Request} request
+   * @param {string | undefined} receipt
    * @returns {Promise<boolean>}
    */
-  #hold(request) {
+  #hold(request, receipt) {
     return new Promise((resolve) => {
       const operation = this.#held && toOperation(request);
       if (!operation) return resolve(false);
-      this.#held?.push({ operation, resolve });
+      this.#held?.push({ operation, receipt, resolve });
       this.#jobEnded.notify();
     });
   }
@@ -276,7 +307,7 @@ export class Worker {
       const result = await this.#handle(delivery, lease);
       // A handler that was told to stop may return with half of its work done.
       if (!delivery.isCommitted && (lease.lost || lease.signal.aborted)) throw lease.signal.reason;
-      settle = () => delivery.acknowledge(result, (request) => this.#hold(request));
+      settle = () => delivery.acknowledge(result, (...ack) => this.#hold(...ack));
     } catch (error) {
       const isStopped = this.#handlers.signal.aborted || this.#client.closing.aborted;
       const delay = isStopped ? 0 : delivery.isCommitted ? undefined : postponement(error);

@@ -9,6 +9,7 @@ import re
 import subprocess
 import threading
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -79,7 +80,7 @@ def run(file: str, name: str, cluster: Cluster, directory: Path) -> None:
 
 
 SHARED = cases("arguments.js", "bulks.js", "calls.js", "chat.js", "leases.js", "rooms.js")
-SHARED += cases("inbox.js", "streams.js")
+SHARED += cases("canceling.js", "inbox.js", "loads.js", "refusals.js", "streams.js")
 
 
 @pytest.mark.parametrize(("file", "name"), SHARED)
@@ -91,6 +92,27 @@ def test_with_shared_nodes(file: str, name: str, cluster: Cluster, tmp_path: Pat
 def test_with_own_nodes(file: str, name: str, tmp_path: Path) -> None:
     with Cluster(tmp_path / "cluster", ACCESS="closed", HISTORY_COUNT="5") as cluster:
         run(file, name, cluster, tmp_path)
+
+
+def test_the_recipe_of_the_readme_runs_on_one_of_three_hosts(cluster: Cluster, name: str) -> None:
+    library = ROOT / "clients/javascript"
+    section = (library / "README.md").read_text().partition("## Run this on one host only")[2]
+    program, output = re.findall(r"```\w+\n(.*?)```", section, re.DOTALL)[:2]
+    program = program.replace("parley-client", (library / "index.js").as_uri())
+    command = [os.environ.get("NODE", "node"), "--input-type=module", "--eval"]
+    command.append(program.replace('"nightly"', json.dumps(name)))
+
+    def host(_: int) -> str:
+        return subprocess.check_output(command, env=cluster.environment, text=True, timeout=90)
+
+    try:
+        # The last host starts after the work is done, as one with a slow clock would.
+        with ThreadPoolExecutor() as pool:
+            printed = [*pool.map(host, range(2)), host(2)]
+    finally:
+        fence = cluster.call("GET", f"/lock/{name}")["fence"]
+        cluster.request("DELETE", f"/lock/{name}?token={fence}")
+    assert sorted(printed) == ["", "", output]
 
 
 def test_a_page_on_plain_http_uses_every_service(closed_cluster: Cluster) -> None:

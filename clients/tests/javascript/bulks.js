@@ -10,6 +10,7 @@ import {
 
 const other = connect();
 const stats = () => other.call("queue.stats", name);
+const [ack, acks, receive] = ["ack", "acks", "receive"].map((it) => `/queue/${name}/${it}`);
 const numbers = (/** @type {number} */ length) => Array.from({ length }, (_, n) => n);
 
 /**
@@ -200,9 +201,91 @@ export async function aWorkerAcknowledgesInTheRequestThatFetches() {
   await until(async () => (await stats()).waiting_consumers === 1);
   stop.abort();
   await working;
-  const [ack, receive] = [`/queue/${name}/ack`, `/queue/${name}/receive`];
-  const bulk = [ack, ack, ack, ack, receive];
+  const bulk = [acks, receive];
   assert.deepEqual([seen, (await stats()).in_flight], [[[receive], bulk, bulk, [receive]], 0]);
+}
+
+export async function aJobWithAResultKeepsItsOwnAcknowledgment() {
+  const { url, seen } = await spy();
+  const stop = new AbortController();
+  const ids = await other.sendMany(name, numbers(4).map((n) => ({ n })), { keep: 600 });
+  let mayEnd = () => {};
+  const together = new Promise((resolve) => mayEnd = () => resolve(undefined));
+  const working = connect(url).work(name, async ({ id, data }) => {
+    // Its outcome is "stale", which needs no second request.
+    if (data.n === 0) await other.cancel(name, id).then(mayEnd);
+    await together;
+    return data.n === 1 ? "result" : undefined;
+  }, { concurrency: 4, signal: stop.signal });
+  await until(async () => (await stats()).waiting_consumers === 1);
+  stop.abort();
+  await working;
+  assert.deepEqual(seen, [[receive], [ack, acks, receive], [receive]]);
+  const jobs = await Promise.all(ids.slice(1).map((id) => other.job(name, id)));
+  assert.deepEqual(
+    [jobs.map((job) => [job?.state, job?.result]), logged],
+    [[["done", "result"], ...Array(2).fill(["done", null])], []],
+  );
+}
+
+export async function aLoneJobKeepsItsOwnAcknowledgment() {
+  const { url, seen } = await spy();
+  const stop = new AbortController();
+  await other.send(name, {});
+  const working = connect(url).work(name, () => {}, { signal: stop.signal });
+  await until(async () => (await stats()).waiting_consumers === 1);
+  stop.abort();
+  await working;
+  assert.deepEqual(seen, [[receive], [ack, receive], [receive]]);
+}
+
+export async function aRefusedListOfReceiptsIsNotTriedAgainForAMinute() {
+  const other = connect(undefined, { timeout: 600 });
+  for (const refusal of [400, 403, 404, 405, 503, "the whole bulk"]) {
+    const { url, seen } = await spy(async (operations = [], response) => {
+      if (operations[0]?.path !== acks) return false;
+      if (refusal === "the whole bulk") {
+        reply(response, 400);
+      } else {
+        const body = await other.call("queue.receive", name, { max: 2, visibility: 600 });
+        const responses = [{ status: refusal, body: { title: "No" } }, { status: 200, body }];
+        reply(response, 200, { responses });
+      }
+      return true;
+    });
+    const stop = new AbortController();
+    await other.sendMany(name, numbers(12).map((n) => ({ n })), { attempts: 1 });
+    // The clock stands still, except that a minute passes before the last jobs.
+    let [time, runs] = [performance.now(), 0];
+    performance.now = () => time;
+    const lists = () => seen.flat().filter((path) => path === acks).length;
+    /** @type {number[]} */
+    const counts = [];
+    const working = connect(url).work(name, () => {
+      if (++runs !== 8) return;
+      counts.push(lists());
+      time += 61_000;
+    }, { concurrency: 2, lease: 600, timeout: 600, signal: stop.signal });
+    await until(async () => runs === 12 && (await other.call("queue.stats", name)).in_flight === 0);
+    stop.abort();
+    await working;
+    Reflect.deleteProperty(performance, "now");
+    const { depth } = await stats();
+    assert.deepEqual([refusal, counts, lists(), depth, logged], [refusal, [1], 2, 0, []]);
+  }
+}
+
+export async function aListWhoseResponseIsLostIsRepeatedSingly() {
+  const stop = new AbortController();
+  await other.sendMany(name, [{}, {}]);
+  await control("lose", '"outcomes"');
+  let runs = 0;
+  const options = { concurrency: 2, signal: stop.signal };
+  const working = connect(proxy).work(name, () => void runs++, options);
+  await until(async () => (await stats()).waiting_consumers === 1);
+  stop.abort();
+  await working;
+  assert.deepEqual([await control("lost"), runs, (await stats()).in_flight, logged], [1, 2, 0, []]);
 }
 
 export async function aWaitingReceiveDoesNotDelayAnAcknowledgment() {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  aborted, connect, fails, mockNode, logged, name, control, proxy, reply, until,
+  aborted, connect, fails, mockNode, logged, name, control, proxy, reply, rewritingProxy, until,
 } from "./tools.js";
 
 const other = connect();
@@ -30,6 +30,25 @@ export async function aGrantInFlightIsReleasedWhenTheCallIsCancelled() {
   stop.abort();
   await fails(acquiring, "AbortError");
   assert.equal((await state()).status, "available");
+}
+
+export async function aGrantThatArrivesAfterItsCallHasFailedIsReleased() {
+  const stop = new AbortController();
+  let [later, hasFailed] = [{ fence: 0 }, false];
+  const url = await rewritingProxy(async (bytes) => {
+    if (!bytes.includes("lock acquired")) return bytes;
+    // A later reader hides the fence from a lookup.
+    later = await other.call("lock.acquire", name, { lockType: "shared", ttl: 600 });
+    stop.abort();
+    await until(() => hasFailed);
+    await other.call("lock.renew", name, { token: bytes.match(/"fence":(\d+)/)?.[1], ttl: 600 });
+    return bytes;
+  });
+  const options = { shared: true, signal: stop.signal };
+  await fails(connect(url).lock(name, () => {}, options), "AbortError");
+  hasFailed = true;
+  await until(async () => (await state()).owner_count === 1);
+  await other.call("lock.release", name, { token: later.fence });
 }
 
 export async function aLockExcludesOthersAndIsRenewed() {

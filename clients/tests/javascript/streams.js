@@ -6,7 +6,7 @@ import { createReadStream } from "node:fs";
 import { readdir, writeFile } from "node:fs/promises";
 import process from "node:process";
 import { PassThrough, Readable } from "node:stream";
-import { connect, fails, name, control, proxy } from "./tools.js";
+import { connect, control, fails, mockNode, name, proxy, reply, until } from "./tools.js";
 
 const bytes = new Uint8Array(randomBytes(150_000));
 const pieceSize = 32_768;
@@ -66,6 +66,25 @@ export async function anInvalidStreamLeavesNoImage() {
     const { images, uploads } = await parley.call("image.list", { unfinished });
     assert.ok(!JSON.stringify(images ?? uploads).includes(name));
   }
+}
+
+export async function aCanceledUploadIsNotDeletedWhileItsLastPieceMayCompleteIt() {
+  const stop = new AbortController();
+  /** @type {string[]} */
+  const events = [];
+  const { url } = await mockNode((request, response) => {
+    if (request.url === "/health") return reply(response, 200);
+    events.push(request.method);
+    const progress = { "Upload-Offset": 32_768, "Upload-Length": 32_769 };
+    const headers = { "Tus-Resumable": "1.0.0", Location: "/images/a", ...progress };
+    if (request.method !== "PATCH") return response.writeHead(201, headers).end();
+    request.resume().on("end", () => stop.abort());
+    response.on("close", () => events.push("closed"));
+  });
+  const options = { pieceSize: 32_768, signal: stop.signal };
+  await fails(connect(url).upload(new Uint8Array(32_769), options), "AbortError");
+  await until(() => events.includes("DELETE") && events.includes("closed"));
+  assert.deepEqual(events, ["POST", "PATCH", "closed", "HEAD", "DELETE"]);
 }
 
 export async function aSignalEndsTheWaitForAStream() {

@@ -1,0 +1,66 @@
+// Turns a worker's acknowledgments into the operations of a bulk. Those without a result share one
+// operation, which costs the leader far less.
+
+import { STALE } from "./lease.js";
+import { toOperation } from "./many.js";
+import { build } from "./request.js";
+import { now } from "./time.js";
+
+/**
+ * @typedef {import("./client.js").Answer} Answer
+ *
+ * @typedef {object} HeldAck An acknowledgment that waits for the next receive.
+ * @property {import("./bulk.js").Encoded} operation
+ * @property {string | undefined} receipt Set if the operation carries nothing else.
+ * @property {(isAnswered: boolean) => void} resolve If false, it is sent again by itself.
+ */
+
+/** For this many seconds after a list has failed, each job gets its own operation. */
+const UNSUPPORTED_TIME = 60;
+const OUTCOMES = ["acknowledged", "stale"];
+
+export class AckPacker {
+  #queue;
+  #singleUntil = 0;
+
+  /** @param {string} queue */
+  constructor(queue) {
+    this.#queue = queue;
+  }
+
+  /**
+   * Returns the operations, and a function that resolves all of `acks` from their answers.
+   * @param {HeldAck[]} acks At most 100.
+   */
+  pack(acks) {
+    const plain = now() < this.#singleUntil ? [] : acks.filter(({ receipt }) => receipt);
+    const body = { receipts: plain.map(({ receipt }) => receipt) };
+    const list = plain.length > 1 && toOperation(build("queue.ackMany", this.#queue, { body }));
+    const single = list ? acks.filter(({ receipt }) => !receipt) : acks;
+    return {
+      operations: single.map(({ operation }) => operation).concat(list || []),
+      /** @param {(Answer | undefined)[]} answers */
+      resolve: (answers) => {
+        for (const [index, { resolve }] of single.entries()) {
+          resolve([200, ...STALE].includes(answers[index]?.status ?? 0));
+        }
+        if (list) this.#resolveList(plain, answers[single.length]);
+      },
+    };
+  }
+
+  /**
+   * Older nodes, older clusters and proxies each refuse a list in their own way, some of them
+   * together with its bulk. So every failure counts as a refusal.
+   * @param {HeldAck[]} acks
+   * @param {Answer | undefined} answer
+   */
+  #resolveList(acks, answer) {
+    const outcomes = answer?.status === 200 ? answer.json?.outcomes : undefined;
+    const isAnswered = outcomes?.length === acks.length;
+    if (!isAnswered) this.#singleUntil = now() + UNSUPPORTED_TIME;
+    for (const [index, { resolve }] of acks.entries()) {
+      resolve(isAnswered && OUTCOMES.includes(outcomes[index]));
+    }
+  }
+}
