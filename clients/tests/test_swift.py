@@ -5,8 +5,10 @@ import contextlib
 import hmac
 import json
 import os
+import re
 import socket
 import subprocess
+import textwrap
 import threading
 import time
 from collections.abc import Callable
@@ -16,10 +18,12 @@ from typing import Any
 import pytest
 
 from cluster import NODES, PROGRAMS, ROOT, Cluster, Proxy
-from gateway import Gateway, overtake_first_job, page, problem
+from gateway import Gateway, Request, overtake_first_job, page, problem
 from ports import free_ports
 
 pytestmark = pytest.mark.long
+
+PROBLEM = "application/problem+json"
 
 
 @pytest.fixture
@@ -82,11 +86,163 @@ def run_scenario(
         *["endDuringRenewal", "termination", "closing", "lostJobLease", "sharedOutage", "streams"],
         *["messageChanges", "privateRooms", "sharedSocket", "bulks"],
         *["lostEdit", "unusualData", "fullSocket"],
-        *["moderation", "roomChanges", "liveInbox"],
+        *["moderation", "roomChanges", "liveInbox", "oneHost"],
     ],
 )
 def test_scenario(program: Path, cluster: Cluster, scenario: str) -> None:
     run_scenario(program, scenario, cluster)
+
+
+def test_the_recipe_for_one_host_is_the_tested_one() -> None:
+    readme = (ROOT / "clients/swift/README.md").read_text()
+    [recipe] = re.findall(r"```swift\n(do \{.*?)```", readme, re.DOTALL)
+    assert textwrap.indent(recipe, "    ") in (ROOT / "clients/tests/swift/Recipes.swift").read_text()
+
+
+def test_overlapping_loads_share_one_outcome(
+    program: Path, cluster: Cluster, gateway: Gateway
+) -> None:
+    run_scenario(
+        program,
+        "sharedLoads",
+        cluster,
+        gateway=lambda: gateway.url,
+        reads=lambda key: sum(each.method == "GET" for each in gateway.seen(f"/cache/{key}")),
+    )
+
+
+def work_with_lists(program: Path, cluster: Cluster, gateway: Gateway, name: str) -> list[str]:
+    """Runs jobs until a list of receipts was sent, and then some more. Returns the library's log."""
+    log: list[str] = []
+    run_scenario(
+        program,
+        "ackLists",
+        cluster,
+        gateway=lambda: gateway.url,
+        queue=lambda: name,
+        lists=lambda: len(gateway.seen("/acks")),
+        log=log.append,
+    )
+    return log
+
+
+def receipts(request: Request) -> list[str]:
+    body = json.loads(request.body)
+    return list(body.get("receipts") or [body["receipt"]])
+
+
+def test_a_worker_acknowledges_jobs_in_lists(
+    program: Path, cluster: Cluster, gateway: Gateway, name: str
+) -> None:
+    assert work_with_lists(program, cluster, gateway, name) == []
+    assert all(2 <= len(receipts(each)) <= 100 for each in gateway.seen("/acks"))
+    sent = [it for each in gateway.seen("/acks") + gateway.seen("/ack") for it in receipts(each)]
+    assert len(set(sent)) == cluster.call("GET", f"/queue/{name}/stats")["completed_total"]
+
+
+def test_a_stale_receipt_in_a_list_concerns_only_its_job(
+    program: Path, cluster: Cluster, gateway: Gateway, name: str
+) -> None:
+    stale: list[str] = []
+
+    def acknowledge_one(request: Request) -> None:
+        for each in request.operations:
+            if each.path.endswith("/acks"):
+                stale.append(receipt := receipts(each)[1])
+                cluster.call("POST", f"/queue/{name}/ack", {"receipt": receipt})
+
+    gateway.intercept = acknowledge_one
+    log = work_with_lists(program, cluster, gateway, name)
+    assert sorted(line.split()[1] for line in log) == sorted(it.split("-")[0] for it in stale)
+
+
+@pytest.mark.parametrize("status", [400, 403, 404, 405, 503])
+def test_a_refused_list_is_replaced_by_single_acknowledgments(
+    program: Path, cluster: Cluster, gateway: Gateway, name: str, status: int
+) -> None:
+    refusals: list[float] = []
+
+    def refuse_lists(request: Request) -> bytes | None:
+        if b"/acks" not in request.body.replace(b"\\/", b"/"):
+            return None
+        refusals.append(time.monotonic())
+        responses = []
+        for each in json.loads(request.body)["operations"]:
+            code, body = (
+                (status, {"title": "Refused"})
+                if each["path"].endswith("/acks")
+                else cluster.request(each["method"], each["path"], each.get("body"))
+            )
+            responses.append({"status": code, "body": body})
+        return page(200, json.dumps({"responses": responses}), "application/json")
+
+    gateway.intercept = refuse_lists
+    assert work_with_lists(program, cluster, gateway, name) == []
+    refused = {receipt for each in gateway.seen("/acks") for receipt in receipts(each)}
+    assert refused <= {receipts(each)[0] for each in gateway.seen("/ack")}
+    # Only the bulks that left before the first refusal arrived can have a list.
+    assert len(refused) <= 32 or refusals[-1] - refusals[0] >= 60
+
+
+def test_a_lost_response_to_a_list_is_no_failure(
+    program: Path, cluster: Cluster, gateway: Gateway, name: str
+) -> None:
+    losses = [page(502)]
+
+    def apply_only_lists(request: Request) -> bytes | None:
+        lists = [each for each in request.operations if each.path.endswith("/acks")]
+        if not lists or not losses:
+            return None
+        for each in lists:
+            cluster.call("POST", each.path, json.loads(each.body))
+        return losses.pop()
+
+    gateway.intercept = apply_only_lists
+    assert (work_with_lists(program, cluster, gateway, name), losses) == ([], [])
+
+
+def test_a_handler_waits_for_room_if_the_field_says_so(
+    program: Path, cluster: Cluster, gateway: Gateway
+) -> None:
+    refusals: dict[str, dict[str, object]] = {
+        "/cache/s-new": {"limit": "unheard_of", "no_room": True},
+        "/cache/s-old": {"limit": "state"},
+        "/cache/s-final": {"limit": "state", "no_room": False},
+    }
+
+    def refuse_once(request: Request) -> bytes | None:
+        fields = refusals.pop(request.path, None)
+        return page(507, json.dumps({"title": "No", **fields}), PROBLEM) if fields else None
+
+    gateway.intercept = refuse_once
+    run_scenario(program, "roomByField", cluster, gateway=lambda: gateway.url)
+    assert not refusals
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"token_expired_at": "2999-01-01T00:00:00.000+00:00"},
+        {"token_valid_from": "2001-01-01T00:00:00.000+00:00"},
+        {"detail": "the token expired at 2999-01-01T00:00:00.000+00:00; here it is later"},
+    ],
+    ids=["expired", "not yet valid", "older node"],
+)
+def test_a_wrong_clock_is_recognized_by_the_fields(
+    program: Path, cluster: Cluster, fields: dict[str, str]
+) -> None:
+    """The first request and the first WebSocket are refused, at whichever node they arrive."""
+    refusal = {"title": "No", "detail": "Nein.", **fields}
+    data = {"error_code": "UNAUTHENTICATED", "error": refusal["detail"], **fields}
+    event = json.dumps({"type": "authenticate_error", "data": data}).encode()
+    length = bytes([len(event)]) if len(event) < 126 else bytes([126]) + len(event).to_bytes(2)
+    responses, frames = [page(401, json.dumps(refusal), PROBLEM)], [b"\x81" + length + event]
+    with Gateway(cluster.url(1)) as one, Gateway(cluster.url(1)) as two:
+        for gateway in (one, two):
+            gateway.intercept = lambda _: responses.pop() if responses else None
+            gateway.rewrite = lambda it: frames.pop() if frames and b'"authenticated"' in it else it
+        run_scenario(program, "clockByField", cluster, gateways=lambda: f"{one.url},{two.url}")
+    assert (responses, frames) == ([], [])
 
 
 def test_a_file_is_uploaded_in_pieces(program: Path, cluster: Cluster, tmp_path: Path) -> None:

@@ -71,3 +71,31 @@ func overtakenJob() async throws {
     }
     expectEqual(try await parley.sendMany("s-overtaken", jobs).count, 2)
 }
+
+/// Runs jobs until the gateway has seen a list of receipts, and then as many again. The tenth job
+/// of each round has a result, which a list cannot carry.
+func ackLists() async throws {
+    let (queue, log) = (control("queue").string!, Collector<String>())
+    let (parley, direct) = (Parley(control("gateway").string!, log: { log.add($0) }), Parley())
+    let deliveries = Collector<Int>()
+    func round() async throws {
+        let ids = try await direct.sendMany(queue, (0..<100).map { ["n": $0] }, keep: 60)
+        try await until { try await direct.isEmpty(queue) }
+        expectEqual(try await direct.job(queue, ids[9])?.result, 9)
+    }
+    let worker = Task {
+        try await parley.work(queue, concurrency: 16, lease: 600) { job -> Int? in
+            deliveries.add(job.deliveries)
+            return job.data["n"] == 9 ? 9 : nil
+        }
+    }
+    try await until {
+        try await round()
+        return control("lists").int! > 0
+    }
+    for _ in 0..<2 { try await round() }
+    worker.cancel()
+    try await worker.value
+    expectEqual(Set(deliveries.all), [1])
+    for line in log.all { control("log", .string(line)) }
+}

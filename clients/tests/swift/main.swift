@@ -17,7 +17,9 @@ let scenarios: [String: @Sendable () async throws -> Void] = [
     "lostEdit": lostEdit, "unusualData": unusualData, "fullSocket": fullSocket,
     "watcherAtOlderNode": watcherAtOlderNode, "moderation": moderation, "roomChanges": roomChanges,
     "liveInbox": liveInbox, "inboxLoads": inboxLoads,
-    "inboxFailover": inboxFailover,
+    "inboxFailover": inboxFailover, "interrupted": interrupted, "sharedLoads": sharedLoads,
+    "ackLists": ackLists, "oneHost": oneHost, "roomByField": roomByField,
+    "clockByField": clockByField,
 ]
 if CommandLine.arguments[1] == "driver" {
     try await drive(options: CommandLine.arguments[2])

@@ -39,6 +39,22 @@ extension Parley.Answer {
     /// the route.
     var isUnknown: Bool { status == 404 && problem.title != "No such resource" }
 
+    /// Freeing memory or disk space lifts the limit that has refused the request.
+    var hasNoRoom: Bool {
+        let json = json
+        return json["no_room"].bool ?? OlderNodes.meansNoRoom(limit: json["limit"].string)
+    }
+
+    var tokenTime: TokenTime? {
+        let json = json
+        return TokenTime(
+            expiredAt: json["token_expired_at"].string, validFrom: json["token_valid_from"].string,
+            detail: problem.detail)
+    }
+
+    /// The ID in the response that begins an upload.
+    var imageID: String? { headers["location"]?.split(separator: "/").last.map(String.init) }
+
     /// A retry may succeed.
     var isTemporary: Bool {
         if isForeign { return true }

@@ -78,28 +78,52 @@ extension Parley {
 
         /// Returns the value. On a miss, calls `loader` and stores its result for `ttl`.
         ///
-        /// Only one loader runs per key at a time; other callers of this client wait for it. If
-        /// another client has set the key meanwhile, its value is kept and returned.
+        /// Calls of this client that overlap share one run of a loader, and its value or error. If
+        /// the call that runs it is canceled, another runs its own. If another client has set the
+        /// key meanwhile, its value is kept and returned.
         public func load<Value: Codable>(
             _ key: String, ttl: Double? = nil, loader: () async throws -> Value
         ) async throws -> Value {
+            let call = await LoadCall(key, of: cluster)
+            defer { spawn { call.end() } }
             if let value = try await get(key, as: Value.self) { return value }
-            let queue = try await LoadQueue.acquire(key, of: cluster)
-            defer { spawn { queue.release() } }
-            // Another loader may have finished while we were queued.
             do {
-                if let value = try await get(key, as: Value.self) { return value }
-            } catch let error as ParleyError where error.kind == .unavailable {
-                await queue.failWaiters(with: error)
+                var entry = try await call.wait()
+                // An earlier load may have ended since the first read.
+                if entry == nil { entry = try await call.share { try await encodedEntry(key) } }
+                if let entry { return try Stored<Value>.value(in: entry) }
+                let value = try await loader()
+                let own = try JSON.encode(["data": value])
+                let kept = try await call.share { try await add(own, as: key, ttl: ttl) } ?? own
+                return kept == own ? value : try Stored<Value>.value(in: kept)
+            } catch  where !Task.isCancelled {
+                await call.fail(with: error)
                 throw error
             }
-            let value = try await loader()
+        }
+
+        private func encodedEntry(_ key: String) async throws -> Data? {
+            let answer = try await cluster.perform(Request("cache.get", key)).checked(allowing: 404)
+            return answer.status == 404 ? nil : answer.bytes
+        }
+
+        /// Stores an entry unless the key has one, and returns the entry that it then has.
+        private func add(_ entry: Data, as key: String, ttl: Double?) async throws -> Data {
             // No Idempotency-Key is needed: if a retry is refused, the read finds the first write.
             var request = try Request("cache.set", key, ["ttl": ttl, "If-None-Match": "*"])
-            try request.setBody(["data": value])
+            try request.setBody(entry)
             let answer = try await cluster.perform(request).checked(allowing: 412)
-            return answer.status == 412 ? try await get(key, as: Value.self) ?? value : value
+            return answer.status == 412 ? try await encodedEntry(key) ?? entry : entry
         }
+    }
+}
+
+/// The part of an entry that a write and a read have in common.
+private struct Stored<Value: Decodable>: Decodable {
+    let data: Value
+
+    static func value(in entry: Data) throws -> Value {
+        try JSONDecoder().decode(Self.self, from: entry).data
     }
 }
 

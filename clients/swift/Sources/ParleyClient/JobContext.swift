@@ -4,11 +4,6 @@
 @Loop
 final class JobContext {
     private static let header = "Parley-Job"
-    /// The limits that draining a backlog can lift.
-    private static let roomLimits = [
-        "job_memory", "job_disk", "state", "state_share", "disk", "disk_headroom",
-        "pending_growth", "compaction",
-    ]
 
     private let lease: Lease
     private let receipt: Receipt
@@ -51,7 +46,7 @@ final class JobContext {
     func needsRoom(_ answer: Parley.Answer) -> Bool {
         // Even a handler that has lost its job gets the usual retries after a 503.
         (answer.status == 507 || answer.status == 503 && !lease.isLost) && !isReleased
-            && Self.roomLimits.contains(answer.json["limit"].string ?? "")
+            && answer.hasNoRoom
     }
 
     /// Names the job in a request that was refused. False if that changes nothing.

@@ -31,7 +31,7 @@ extension Parley {
     ///   - wait: how long to wait for other holders before throwing `locked`.
     ///   - shared: hold it together with other shared holders.
     ///   - keep: afterwards, hold the lock for this long instead of releasing it, even if `body`
-    ///     throws. This keeps a host whose clock is behind from running the same job again.
+    ///     throws. With `wait: 0`, this keeps a host that starts later from running the job again.
     @discardableResult
     public func lock<Value: Sendable>(
         _ name: String, ttl: Double = 30, wait: Double = .infinity, shared: Bool = false,
@@ -62,6 +62,7 @@ private final class Locker {
     private let owner: String
     /// The grant whose confirmation is unanswered, and may have been applied.
     private var fenceInDoubt: Int?
+    private let late = LateResponses()
 
     nonisolated init(cluster: Cluster, name: String, ttl: Double, isShared: Bool) {
         (self.cluster, self.name, self.ttl, self.isShared) = (cluster, name, ttl, isShared)
@@ -71,13 +72,27 @@ private final class Locker {
     func run<Value: Sendable>(
         wait: Double, keep: Double?, _ body: @escaping @Sendable (Parley.Lock) async throws -> Value
     ) async throws -> Value {
-        let lock: Parley.Lock
-        do {
-            lock = try await acquire(until: now() + wait)
-        } catch let error where error is CancellationError || fenceInDoubt != nil {
-            _ = await spawn { try await self.abandon() }.result
-            throw error
+        try await cluster.cleanups.protect {
+            let lock: Parley.Lock
+            do {
+                lock = try await acquire(until: now() + wait)
+            } catch  where fenceInDoubt != nil || !late.isEmpty {
+                let cleanup = cluster.cleanups.start { try await self.abandon() }
+                if error is CancellationError || fenceInDoubt != nil { _ = await cleanup.result }
+                throw error
+            }
+            // An attempt that has timed out may have got a second hold of a shared lock.
+            if !late.isEmpty {
+                cluster.cleanups.start { try await self.releaseLateGrants(except: lock.fence) }
+            }
+            return try await hold(lock, keep: keep, body)
         }
+    }
+
+    private func hold<Value: Sendable>(
+        _ lock: Parley.Lock, keep: Double?,
+        _ body: @escaping @Sendable (Parley.Lock) async throws -> Value
+    ) async throws -> Value {
         let holder = Task { try await body(lock) }
         lock.lease.startRenewing { holder.cancel() }
         let result = await withTaskCancellationHandler {
@@ -136,7 +151,7 @@ private final class Locker {
             "wait": min(Request.maxWait, max(0, seconds)),
         ]
         var request = try Request("lock.acquire", name, parameters)
-        request.isRetryable = false
+        (request.isRetryable, request.late) = (false, late)
         request.timeout = cluster.timeout + min(0, seconds)
         return request
     }
@@ -146,8 +161,13 @@ private final class Locker {
         from inDoubtError: ParleyError, until deadline: Double
     ) async throws -> Parley.Lock? {
         do {
-            let seconds = min(cluster.timeout, deadline - now())
-            guard let fence = try await fenceIfHeld(within: seconds) else { return nil }
+            var fence = fenceInDoubt
+            if fence == nil {
+                var request = try Request("lock.get", name)
+                request.timeout = min(cluster.timeout, deadline - now())
+                fence = try await ownFence(in: cluster.perform(request))
+            }
+            guard let fence else { return nil }
             return try await confirm(fence, grantedAfter: -.infinity)
         } catch is ParleyError {
             throw inDoubtError
@@ -156,18 +176,22 @@ private final class Locker {
 
     /// Cleans up after a caller that stopped waiting, perhaps just as the lock was granted.
     private func abandon() async throws {
-        guard let fence = try await fenceIfHeld(within: 2) else { return }
-        var request = try Request("lock.release", name, ["token": fence])
-        (request.keepsLease, request.timeout) = (true, 2)
-        _ = try await cluster.perform(request)
+        if let fenceInDoubt { await cluster.giveBack([.lock(name, fence: fenceInDoubt)]) }
+        try await releaseLateGrants(except: fenceInDoubt)
+        guard late.isInDoubt,
+            let fence = try await ownFence(in: cluster.performCleanup(Request("lock.get", name)))
+        else { return }
+        await cluster.giveBack([.lock(name, fence: fence)])
+    }
+
+    private func releaseLateGrants(except held: Int?) async throws {
+        let fences = try await late.successes().compactMap { $0.json["fence"].int }
+        await cluster.giveBack(Set(fences.filter { $0 != held }.map { .lock(name, fence: $0) }))
     }
 
     /// The node only reports the last holder's fence. An earlier shared hold of ours expires.
-    private func fenceIfHeld(within seconds: Double) async throws -> Int? {
-        if let fenceInDoubt { return fenceInDoubt }
-        var request = try Request("lock.get", name)
-        request.timeout = seconds
-        let state = try await cluster.perform(request).checked().json
+    private func ownFence(in answer: Parley.Answer) throws -> Int? {
+        let state = try answer.checked().json
         return state["owners"].array?.last?.string == owner ? state["fence"].int : nil
     }
 

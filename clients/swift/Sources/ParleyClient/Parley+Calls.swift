@@ -10,6 +10,7 @@ extension Parley {
         /// The operation as JSON. The body stays as it was encoded, so numbers keep their digits.
         let text: Data
         let isShareable: Bool
+        let grantKind: Grant.Kind?
 
         init(_ request: Request) throws {
             let headers = request.headers.filter { $0.key != "Content-Type" }
@@ -20,6 +21,7 @@ extension Parley {
             let body = request.body.map { Data(#","body":"#.utf8) + $0 } ?? Data()
             text = try JSON.encode(head).dropLast() + body + Data("}".utf8)
             isShareable = request.isShareable
+            grantKind = request.grantKinds.first ?? nil
         }
     }
 
@@ -78,6 +80,7 @@ extension Request {
         try self.init("batch")
         try setBody(operations: operations)
         mayShare = mayShare && operations.allSatisfy(\.isShareable)
+        grantKinds = operations.map(\.grantKind)
         addKey()
     }
 

@@ -86,7 +86,8 @@ public struct Parley: Sendable {
         ProcessInfo.processInfo.environment[name].flatMap { $0.isEmpty ? nil : $0 }
     }
 
-    /// Closes all connections immediately, without waiting for any node.
+    /// Closes all connections. It first gives calls that were canceled or have timed out up to five
+    /// seconds to give back their locks, jobs and uploads. It waits for nothing else.
     ///
     /// In-flight requests throw, rooms and workers end, and the holders of locks and jobs are
     /// cancelled. Their leases are left to expire.

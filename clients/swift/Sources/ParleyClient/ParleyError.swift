@@ -36,6 +36,8 @@ public struct ParleyError: Error, Sendable, CustomStringConvertible, LocalizedEr
     public internal(set) var results: [Result<String, any Error>?] = []
     /// The node can still serve the other rooms of its connection.
     var concernsOneRoom = false
+    /// Set if a WebSocket has refused the token as expired or not yet valid.
+    var tokenTime: TokenTime?
 
     init(
         _ detail: String, kind: Kind = .other, status: Int? = nil, node: String? = nil,

@@ -26,10 +26,14 @@ struct Receipt: Sendable {
 
     func ack(result: Output = .nothing) throws -> Request {
         switch result {
-        case .nothing: try request("queue.ack", [:], [:])
+        case .nothing:
+            var ack = try request("queue.ack", [:], [:])
+            ack.plainAck = (queue, text)
+            return ack
         case .json(let json):
-            try request("queue.ack", [:], ["result": json, "require_result": JSON.encode(true)])
-        case .dropped: try request("queue.ack", [:], ["result_dropped": JSON.encode(true)])
+            let fields = ["result": json, "require_result": try JSON.encode(true)]
+            return try request("queue.ack", [:], fields)
+        case .dropped: return try request("queue.ack", [:], ["result_dropped": JSON.encode(true)])
         }
     }
 

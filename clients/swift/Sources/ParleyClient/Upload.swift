@@ -7,9 +7,10 @@ struct Upload {
 
     private let parley: Parley
     private let total: Int
-    private let request: Request
+    private var request: Request
     private let isForUser: Bool
     private var pace: Pace
+    private let remains: UploadRemains
 
     private var cluster: Cluster { parley.cluster }
 
@@ -25,12 +26,32 @@ struct Upload {
         let metadata = pairs.isEmpty ? nil : pairs.joined(separator: ",")
         request = try Request(
             "image.begin", nil, ["Upload-Length": total, "Upload-Metadata": metadata])
+        remains = UploadRemains(parley.cluster)
+        request.late = remains.late
         pace = Pace(timeout: parley.cluster.timeout, fixedSize: fixedSize)
         (self.parley, self.total, isForUser) = (parley, total, user != nil)
     }
 
     /// Returns the image ID. With `readsAhead`, it reads a piece while the previous one is sent.
     mutating func run(
+        readsAhead: Bool, progress: (Int, Int) -> Void, read: (Range<Int>) async throws -> Data
+    ) async throws -> String {
+        let remains = remains
+        return try await cluster.cleanups.protect {
+            do {
+                let id = try await transfer(readsAhead: readsAhead, progress: progress, read: read)
+                await remains.remove(except: id)
+                return id
+            } catch {
+                let cleanup = await remains.remove(except: nil)
+                // During an outage, waiting would only prolong the timeout.
+                if (error as? ParleyError)?.isTemporary != true { _ = await cleanup?.result }
+                throw error
+            }
+        }
+    }
+
+    private mutating func transfer(
         readsAhead: Bool, progress: (Int, Int) -> Void, read: (Range<Int>) async throws -> Data
     ) async throws -> String {
         if total > 0 { progress(0, total) }
@@ -40,15 +61,8 @@ struct Upload {
         var ahead: (range: Range<Int>, piece: Data?)?
         while done < total {
             let (range, readAt) = (nextRange(from: done), now())
-            let piece: Data
-            do {
-                let known = ahead?.range == range ? ahead?.piece : nil
-                piece = if let known { known } else { try await read(range) }
-            } catch {
-                // The unfinished upload would count against the quota for a day.
-                try? await parley.deleteImage(id)
-                throw error
-            }
+            let known = ahead?.range == range ? ahead?.piece : nil
+            let piece = if let known { known } else { try await read(range) }
             // Time spent reading the source does not count toward the timeout.
             deadline += now() - readAt
             let (upload, limit) = (self, deadline)
@@ -89,20 +103,22 @@ struct Upload {
         var created: Parley.Answer?
         if triesKey {
             created = try await beginWithKey(total > 0 ? read(nextRange(from: 0)) : Data())
+            await remains.onKeyAnswered()
         }
-        // After a lost response, this starts another upload. The cluster removes the unused one.
+        // After a lost response, this starts another upload. The unused one expires.
         let answer = if let created { created } else { try await cluster.perform(request) }
         try answer.checked()
         // Only now is it certain that the key was the reason.
         if triesKey, created == nil {
             await cluster.onUploadKeyRefused(until: now() + Self.keylessSeconds)
         }
-        let id = String(try answer.required(answer.headers["location"]?.split(separator: "/").last))
+        let id = try answer.required(answer.imageID)
+        await remains.onCreated(id)
         // An older node makes the caller the owner, so erasing the user would miss the image.
         guard isForUser, answer.headers["parley-owner"] == nil else {
             return (id, answer.uploadOffset ?? 0)
         }
-        try? await parley.deleteImage(id)
+        _ = await spawn { [parley] in try await parley.deleteImage(id) }.result
         throw ParleyError(
             "This node is too old for uploads for a user: update the cluster.", status: 501,
             node: answer.node)
@@ -112,12 +128,13 @@ struct Upload {
     @Loop
     private mutating func beginWithKey(_ piece: Data) async throws -> Parley.Answer? {
         let (slot, deadline) = (IdempotencySlot.take(), now() + cluster.timeout)
-        defer { slot.release() }
         // Only a complete image is visible, and has a job.
         let isWhole = piece.count == total
         var keyed = request
         keyed.headers["Idempotency-Key"] = slot.key
         keyed.isExpected = { $0.refusesKey && !(isWhole && $0.isRetryInDoubt) }
+        // Repeating the request for an empty image could create it.
+        remains.onBegin(total > 0 ? keyed : nil, slot: slot)
         if !piece.isEmpty {
             var withBytes = keyed
             // This leaves time for a retry.
@@ -149,7 +166,7 @@ struct Upload {
         _ piece: Data, at offset: Int, to id: String, until deadline: Double
     ) async throws -> (offset: Int, failure: ParleyError?, pace: Pace) {
         var request = try Request("image.append", id, ["Upload-Offset": offset])
-        request.timeout = deadline - now()
+        (request.timeout, request.late) = (deadline - now(), remains.late)
         var pace = pace
         var answer: Parley.Answer
         var failure: ParleyError?

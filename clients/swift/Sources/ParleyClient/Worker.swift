@@ -78,10 +78,12 @@ final class Worker<Value: Decodable & Sendable> {
             if let failure { throw failure }
             if !receiver.isCancelled, !cluster.isClosed { try result.get() }
         }
-        try await withTaskCancellationHandler {
-            try await shutdown.value
-        } onCancel: {
-            receiver.cancel()
+        try await cluster.cleanups.protect {
+            try await withTaskCancellationHandler {
+                try await shutdown.value
+            } onCancel: {
+                receiver.cancel()
+            }
         }
     }
 
@@ -106,10 +108,10 @@ final class Worker<Value: Decodable & Sendable> {
             ]
             // Safe to retry: messages whose response was lost return to the queue.
             var request = try Request("queue.receive", queue, parameters)
-            // Unless it waits, it is never canceled, so it can travel with the acknowledgments.
+            // It can travel with the acknowledgments: jobs that arrive too late are given back.
             request.mayShare = true
             do {
-                let answer = try await waits ? cluster.perform(request) : performToEnd(request)
+                let answer = try await cluster.perform(request)
                 hasConnected = true
                 if isProvisional, answer.status == 400 {
                     plainUntil = now() + unsupportedSeconds
@@ -136,20 +138,6 @@ final class Worker<Value: Decodable & Sendable> {
     /// Unanswered acknowledgements do not occupy handlers, but their number is bounded too.
     private var freeCount: Int {
         concurrency - jobs.count + min(settlingCount, concurrency)
-    }
-
-    /// Leaving a shared request would not return its jobs to the queue, so a worker that stops
-    /// waits briefly for them, and requeues them itself.
-    private func performToEnd(_ request: Request) async throws -> Parley.Answer {
-        let task = spawn { [cluster] in try await cluster.perform(request) }
-        return try await withTaskCancellationHandler {
-            try await task.value
-        } onCancel: { [cluster] in
-            spawn {
-                try await cluster.sleep(until: now() + 2)
-                task.cancel()
-            }
-        }
     }
 
     private func start(deliveriesOf answer: Parley.Answer) {

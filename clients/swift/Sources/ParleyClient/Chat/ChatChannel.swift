@@ -69,10 +69,10 @@ final class ChatChannel {
                 retry.status =
                     (error as? ParleyError)?.status ?? (error as? ConnectionError)?.status
                 var cause = temporaryCause(of: error)
-                if let node, let detail = (error as? ParleyError)?.detail,
-                    cluster.hasWrongClock(node, detail)
+                if let node, let refusal = error as? ParleyError,
+                    cluster.hasWrongClock(node, refusal.tokenTime)
                 {
-                    cause = detail
+                    cause = refusal.detail
                 }
                 let keepsLink = retry.status == 429 || channel?.keepsLink(after: error) == true
                 if retry.status == 401 || cause != nil && !keepsLink { channel?.closeLink() }

@@ -40,6 +40,8 @@ struct ChatEvent: Decodable {
         var cause: String?
         var limit: JSON?
         var expiresIn: Double?
+        var tokenExpiredAt: String?
+        var tokenValidFrom: String?
         var errorCode: String?
         var error: String?
         var message: String?
@@ -98,6 +100,8 @@ struct ChatEvent: Decodable {
         var error = ParleyError(
             detail, kind: kind, status: status, node: node.address.url, reason: data.cause)
         error.concernsOneRoom = data.errorCode == "ADMIN_NODE_UNAVAILABLE"
+        error.tokenTime = TokenTime(
+            expiredAt: data.tokenExpiredAt, validFrom: data.tokenValidFrom, detail: detail)
         return error
     }
 }

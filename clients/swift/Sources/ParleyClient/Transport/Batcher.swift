@@ -14,6 +14,8 @@ final class Batcher {
         var flight: Flight?
         /// A success without an answer means that the caller sends the request itself.
         var outcome: Result<Parley.Answer?, any Error>?
+        /// Its caller waits no longer.
+        var hasLeft = false
 
         init(_ request: Request, token: String) { (self.request, self.token) = (request, token) }
     }
@@ -46,15 +48,21 @@ final class Batcher {
         let limit = min(deadline, start + request.attemptTimeout)
         queue.append(attempt)
         scheduleFlush()
-        defer { leave(attempt) }
-        try await attempt.changed.wait(until: min(limit, start + Self.maxDelay)) {
-            attempt.outcome != nil
-        }
-        while now() < limit, attempt.outcome == nil, attempt.flight == nil { sendNext() }
-        try await attempt.changed.wait(until: limit) { attempt.outcome != nil }
-        guard let outcome = attempt.outcome else {
-            throw Node.NoResponseError(
-                cause: "timed out", wasSent: attempt.flight != nil, aliveUntil: start)
+        let outcome: Result<Parley.Answer?, any Error>
+        do {
+            try await attempt.changed.wait(until: min(limit, start + Self.maxDelay)) {
+                attempt.outcome != nil
+            }
+            while now() < limit, attempt.outcome == nil, attempt.flight == nil { sendNext() }
+            try await attempt.changed.wait(until: limit) { attempt.outcome != nil }
+            guard let known = attempt.outcome else {
+                throw Node.NoResponseError(
+                    cause: "timed out", wasSent: attempt.flight != nil, aliveUntil: start)
+            }
+            outcome = known
+        } catch {
+            abandon(attempt)
+            throw error
         }
         if let answer = try outcome.get() { return answer }
         inFlight += 1
@@ -62,8 +70,20 @@ final class Batcher {
         return try await alone()
     }
 
-    /// A bulk is abandoned when nobody waits for it any more.
+    /// The bulk goes on without the caller, so the node would not revoke what it grants.
+    private func abandon(_ attempt: Attempt) {
+        guard let late = attempt.request.late, attempt.flight != nil else { return leave(attempt) }
+        late.add { [self] deadline in
+            defer { leave(attempt) }
+            try await attempt.changed.wait(until: deadline) { attempt.outcome != nil }
+            guard let outcome = attempt.outcome else { throw ConnectionError("timed out") }
+            return try outcome.get()
+        }
+    }
+
+    /// A bulk is canceled when nobody waits for it any more.
     private func leave(_ attempt: Attempt) {
+        attempt.hasLeft = true
         guard attempt.outcome == nil else { return }
         guard let flight = attempt.flight else { return queue.removeAll { $0 === attempt } }
         flight.waiters -= 1
@@ -99,31 +119,53 @@ final class Batcher {
         flight.task = spawn { [self, node] in
             defer { didLand() }
             do {
-                let answers = try await exchange(attempts.map(\.request), token: token, with: node)
-                for (index, attempt) in attempts.enumerated() {
-                    finish(attempt, .success(answers?[index]))
-                }
+                try await exchange(attempts, token: token, with: node)
             } catch {
                 for attempt in attempts { finish(attempt, .failure(error)) }
             }
         }
     }
 
-    /// Returns nil if the node refuses the bulk.
-    private func exchange(
-        _ requests: [Request], token: String, with node: Node
-    ) async throws -> [Parley.Answer]? {
+    /// Sends the attempts as one bulk. Unless it throws, each is finished or has been sent again.
+    private func exchange(_ attempts: [Attempt], token: String, with node: Node) async throws {
+        let operations: [[Attempt]] =
+            node.acceptsAckLists
+            ? AckList.operations(of: attempts.map(\.request)).map { $0.map { attempts[$0] } }
+            : attempts.map { [$0] }
+        let requests = try operations.map {
+            try $0.count == 1 ? $0[0].request : AckList.request($0.map(\.request))
+        }
         let bulk = try Bulk.request(requests)
         // The attempts have their own deadlines, and the last one to give up cancels this.
-        let answer = try await node.send(
+        let whole = try await node.send(
             bulk.bytes(for: node.address, token: token), to: ("POST", bulk.route.path),
-            until: .infinity, operationCount: requests.count)
-        guard !node.refusesBulk(answer) else { return nil }
-        guard let answers = Bulk.responses(in: answer, count: requests.count) else {
-            throw Node.NoResponseError(
-                cause: "the response is malformed", wasSent: true, aliveUntil: now())
+            until: .infinity, operationCount: attempts.count)
+        if node.refusesBulk(whole) { return attempts.forEach { finish($0, .success(nil)) } }
+        let malformed = Node.NoResponseError(
+            cause: "the response is malformed", wasSent: true, aliveUntil: now())
+        guard let answers = Bulk.responses(in: whole, count: requests.count) else {
+            throw malformed
         }
-        return answers
+        let isServed = whole.status == 200 && !whole.isForeign
+        for (operation, answer) in zip(operations, answers) {
+            if operation.count == 1 || !isServed {
+                for attempt in operation { finish(attempt, .success(answer)) }
+            } else if AckList.isRefused(answer) {
+                node.onAckListRefused()
+                sendAgain(operation)
+            } else if let each = AckList.responses(in: answer, count: operation.count) {
+                for (attempt, answer) in zip(operation, each) { finish(attempt, .success(answer)) }
+            } else {
+                node.onAckListRefused()
+                for attempt in operation { finish(attempt, .failure(malformed)) }
+            }
+        }
+    }
+
+    private func sendAgain(_ attempts: [Attempt]) {
+        for attempt in attempts { attempt.flight = nil }
+        queue.insert(contentsOf: attempts.filter { !$0.hasLeft }, at: 0)
+        while !queue.isEmpty { sendNext() }
     }
 
     private func finish(_ attempt: Attempt, _ outcome: Result<Parley.Answer?, any Error>) {

@@ -10,6 +10,7 @@ final class Cluster {
     nonisolated let token: TokenSource
     nonisolated let isBatching: Bool
     nonisolated let log: @Sendable (String) -> Void
+    nonisolated let cleanups = Cleanups()
     private let nodes: Result<NodeList, any Error>
     private let semaphore = AsyncSemaphore(permits: maxConcurrentRequests)
     private let tokenExecutor = TokenExecutor()
@@ -22,7 +23,7 @@ final class Cluster {
     private(set) var isClosed = false
     private var loggedOnce: Set<String> = []
     /// The keys that `cache.load` is loading. `String` would treat two encodings of é as equal.
-    var loading: [Data: LoadQueue] = [:]
+    var loading: [Data: LoadCall.Group] = [:]
     /// Until this time, uploads begin without an idempotency key, and so without bytes.
     private(set) var refusesUploadKeysUntil = -Double.infinity
     /// The open WebSockets. There is more than one only if a room is open twice, or one is full.
@@ -45,7 +46,8 @@ final class Cluster {
         (self.token, self.timeout, self.isBatching, self.log) = (token, timeout, isBatching, log)
     }
 
-    func close() {
+    func close() async {
+        await cleanups.finish()
         isClosed = true
         tokenFetch?.task.cancel()
         try? nodes.get().close()
@@ -69,6 +71,7 @@ final class Cluster {
 
     /// Returns the first response that is not retryable. The caller checks its status.
     func perform(_ request: Request) async throws -> Parley.Answer {
+        if request.needsCleanup { return try await performGranting(request) }
         var retry = RetryState(self, until: now() + (request.timeout ?? timeout))
         retry.maxBackoff = min(request.keepsLease ? request.attemptTimeout / 2 : .infinity, timeout)
         if request.isInDoubt { retry.markInDoubt() }
@@ -134,12 +137,13 @@ final class Cluster {
                     mayRenewToken = false
                     continue
                 }
-                let isSkewed = answer.status == 401 && hasWrongClock(node, answer.problem.detail)
+                let isSkewed = answer.status == 401 && hasWrongClock(node, answer.tokenTime)
                 if isSkewed, !answer.isForeign { mayBeDone = false }
                 guard answer.isTemporary || isSkewed, request.job?.needsRoom(answer) != true else {
                     node.lastFailure = nil
                     return answer
                 }
+                if mayBeDone { request.late?.markInDoubt() }
                 (node.lastFailure, retry.status) = (answer.failureReason, answer.status)
                 retryAfter = answer.headers["retry-after"].flatMap { Double($0) } ?? 0
                 isRateLimited = answer.status == 429 && !answer.isForeign
@@ -165,7 +169,7 @@ final class Cluster {
                 request.bytes(for: node.address, token: token, waiting: wait),
                 to: (request.route.method, request.route.path), until: deadline,
                 attemptTimeout: request.attemptTimeout, wait: wait,
-                operationCount: request.operationCount)
+                operationCount: request.operationCount, late: request.late)
         }
         guard isBatching, request.isShareable, node.acceptsBulks else { return try await alone() }
         return try await (request.isRead ? node.reads : node.changes)
@@ -218,12 +222,8 @@ final class Cluster {
 
     /// True if the node calls a token expired or not yet valid, and this machine's clock disagrees.
     /// If all clocks seem wrong, ours is.
-    func hasWrongClock(_ node: Node, _ refusal: String) -> Bool {
-        guard let end = refusal.range(of: "; here it is ")?.lowerBound,
-            let time = refusal[..<end].split(separator: " ").last,
-            // Times in UTC sort as strings.
-            (time > Date().ISO8601Format()) == refusal.hasPrefix("the token expired")
-        else { return false }
+    func hasWrongClock(_ node: Node, _ refused: TokenTime?) -> Bool {
+        guard refused?.isAcceptedHere == true else { return false }
         node.isSkewed = true
         return (try? allNodes())?.contains { !$0.isSkewed } == true
     }

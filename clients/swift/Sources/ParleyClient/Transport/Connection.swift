@@ -37,6 +37,8 @@ final class Connection {
     /// Received bytes. Readers remove what they have consumed.
     var input: ArraySlice<UInt8> = []
     var bulkLoad = Bulk.Load()
+    /// While it is not nil, it gets a copy of all received bytes, so that a reader can start over.
+    var transcript: [UInt8]?
 
     func open(
         _ address: Address, ip: String?, caFile: String?, handshakeTimeout: Double,
@@ -86,6 +88,11 @@ final class Connection {
         changed.notify()
     }
 
+    /// Makes the node end a wait. A response that it has already sent can still be read.
+    func stopSending() {
+        if let stream { shutdown(stream.socket, Int32(SHUT_WR)) }
+    }
+
     /// False if the node has closed this idle connection, or has sent something.
     var isUsable: Bool { input.isEmpty && (try? readOnce()) == false }
 
@@ -123,6 +130,7 @@ final class Connection {
             throw ConnectionError(count == 0 ? Self.ended : "the connection broke")
         }
         input += Self.scratch[..<count]
+        transcript? += Self.scratch[..<count]
         return true
     }
 

@@ -35,6 +35,7 @@ final class Node {
     private(set) lazy var reads = Batcher(self)
     private(set) lazy var changes = Batcher(self)
     private var bulkRefusedAt = -Double.infinity
+    private var ackListRefusedAt = -Double.infinity
     /// The address of a removed machine or pod is silent, so a TCP handshake gets little time at
     /// first. That time doubles with each timeout, for slow networks.
     private var handshakeTimeout = Node.minHandshakeTimeout
@@ -51,6 +52,11 @@ final class Node {
 
     /// False for a minute after the node, or a proxy, has shown that it does not serve `/bulk`.
     var acceptsBulks: Bool { now() - bulkRefusedAt >= 60 }
+
+    /// False for a minute after it has refused a list of receipts.
+    var acceptsAckLists: Bool { now() - ackListRefusedAt >= 60 }
+
+    func onAckListRefused() { ackListRefusedAt = now() }
 
     /// True if the operations of the bulk that got this response must be sent singly.
     func refusesBulk(_ answer: Parley.Answer) -> Bool {
@@ -100,10 +106,11 @@ final class Node {
     ///   - attemptTimeout: seconds to connect, and again until the response starts.
     ///   - wait: seconds that the node may hold the request, added to `attemptTimeout` and
     ///     `deadline`.
+    ///   - late: takes over the socket instead, if the request was sent.
     func send(
         _ request: [UInt8], to route: (method: String, path: String), until deadline: Double,
         attemptTimeout: Double = .infinity, wait: Double = 0, isWatched: Bool = true,
-        operationCount: Int = 1
+        operationCount: Int = 1, late: LateResponses? = nil
     ) async throws -> Parley.Answer {
         let connection: Connection
         let start = now()
@@ -116,15 +123,14 @@ final class Node {
         if operationCount > 1 { connection.bulkLoad.add(operationCount) }
         let watch = isWatched ? spawn { try await self.watch(connection) } : nil
         defer { watch?.cancel() }
+        connection.transcript = late == nil ? nil : []
+        // A node that refuses a large body responds and closes before it has read all of it.
+        let wasWritten = (try? await connection.write(request, until: deadline)) != nil
         do {
-            // A node that refuses a large body responds and closes before it has read all of it.
-            let wasWritten = (try? await connection.write(request, until: deadline)) != nil
-            let limit = min(deadline, now() + attemptTimeout) + wait
-            var answer = try await connection.readHead(from: address.url, until: limit)
-            if route.method != "HEAD", answer.status != 101 {
-                answer.bytes = try await connection.readBody(after: answer, until: deadline + wait)
-            }
-            answer.isForeign = !answer.isFromNode(method: route.method, path: route.path)
+            let answer = try await readResponse(
+                on: connection, to: route, headUntil: min(deadline, now() + attemptTimeout) + wait,
+                bodyUntil: deadline + wait)
+            connection.transcript = nil
             if !answer.isForeign { lastResponseAt = now() }
             // A new connection may reach another instance of a proxy.
             let isLast =
@@ -133,11 +139,35 @@ final class Node {
             if isLast || !wasWritten { discard(connection) } else { keep(connection) }
             return answer
         } catch {
-            discard(connection)
+            if let late, wasWritten {
+                if wait > 0 { connection.stopSending() }
+                connection.input = exchange(&connection.transcript, with: nil)?[...] ?? []
+                late.add { [self] end in
+                    defer { discard(connection) }
+                    return try await readResponse(
+                        on: connection, to: route, headUntil: end, bodyUntil: end)
+                }
+            } else {
+                // A node begins an upload before it has the whole body.
+                late?.markInDoubt()
+                discard(connection)
+            }
             guard let cause = (error as? ConnectionError)?.cause else { throw error }
             let aliveUntil = cause == Self.silent ? max(start, lastResponseAt) : now()
             throw NoResponseError(cause: cause, wasSent: true, aliveUntil: aliveUntil)
         }
+    }
+
+    private func readResponse(
+        on connection: Connection, to route: (method: String, path: String), headUntil: Double,
+        bodyUntil: Double
+    ) async throws -> Parley.Answer {
+        var answer = try await connection.readHead(from: address.url, until: headUntil)
+        if route.method != "HEAD", answer.status != 101 {
+            answer.bytes = try await connection.readBody(after: answer, until: bodyUntil)
+        }
+        answer.isForeign = !answer.isFromNode(method: route.method, path: route.path)
+        return answer
     }
 
     private func idleOrNewConnection(

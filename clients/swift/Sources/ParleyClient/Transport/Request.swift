@@ -37,6 +37,12 @@ struct Request: Sendable {
     var hasOwnDedup = false
     /// True for a response that the caller handles, although it would otherwise be retried.
     var isExpected: (@Sendable (Parley.Answer) -> Bool)?
+    /// What each of its operations can be granted.
+    var grantKinds: [Grant.Kind?]
+    /// Gets the responses that arrive after an attempt was canceled or has timed out.
+    var late: LateResponses?
+    /// Set for an acknowledgment without a result, which a list of receipts can replace.
+    var plainAck: (queue: String, receipt: String)?
 
     /// The route table says where each parameter goes. Nil parameters are omitted.
     init(_ id: String, _ name: String? = nil, _ parameters: [String: Any?] = [:]) throws {
@@ -44,6 +50,7 @@ struct Request: Sendable {
         self.route = route
         isRead = (route.method == "GET" || route.method == "HEAD") && id != "queue.take"
         mayShare = route.isShareable
+        grantKinds = [Grant.Kind(operation: id, name: name)]
         var parameters = parameters
         if let placeholder = route.path.firstRange(of: #/\{\w+\}/#) {
             guard let name, !name.isEmpty else { throw ParleyError("\(id) needs a name.") }
@@ -74,6 +81,12 @@ struct Request: Sendable {
     func target(waiting seconds: Double) -> String {
         let query = query + (wait > 0 ? ["wait=\(Self.text(seconds))"] : [])
         return query.isEmpty ? path : path + "?" + query.joined(separator: "&")
+    }
+
+    /// It can be granted something that nobody else would give back. A caller with its own key can
+    /// ask for its grants again, so those stay.
+    var needsCleanup: Bool {
+        late == nil && grantKinds.contains { $0 != nil } && headers["Idempotency-Key"] == nil
     }
 
     var isShareable: Bool { mayShare && wait == 0 && body?.count ?? 0 <= 16 << 10 }

@@ -1,0 +1,71 @@
+// The calls of test_swift_interrupted.py.
+
+import Foundation
+import ParleyClient
+
+/// Returns true if the caller now has something that it must give back itself.
+private func perform(_ call: String, _ parley: Parley, _ name: String) async throws -> Bool {
+    let (hold, take): (Parley.Parameters, Parley.Parameters) = (["ttl": 600], ["visibility": 600])
+    let wait: Parley.Parameters = ["wait": 60]
+    switch call {
+    case "lock": try await parley.lock(name, wait: 0) { _ in }
+    case "shared lock": try await parley.lock(name, wait: 0, shared: true) { _ in }
+    case "long lock": try await parley.lock(name, ttl: 600, wait: 0, shared: true) { _ in }
+    case "waiting lock": try await parley.lock(name, ttl: 600, wait: 60) { _ in }
+    case "kept lock":
+        let ran = Collector<Bool>()
+        _ = try? await parley.lock(name, wait: 0, keep: 600) { _ in ran.add(true) }
+        return !ran.all.isEmpty
+    case "acquire":
+        try await parley.call("lock.acquire", name, parameters: hold)
+        return true
+    case "waiting acquire":
+        try await parley.call("lock.acquire", name, parameters: hold.merging(wait) { $1 })
+        return true
+    case "receive":
+        try await parley.call("queue.receive", name, parameters: ["visibility": 600, "max": 2])
+        return true
+    case "waiting receive":
+        try await parley.call("queue.take", name, parameters: take.merging(wait) { $1 })
+        return true
+    case "batch":
+        try await parley.batch([
+            parley.operation("cache.set", name, body: ["data": 1], parameters: ["ttl": 1]),
+            parley.operation("lock.acquire", name, parameters: hold),
+            parley.operation("queue.receive", name, parameters: take),
+        ])
+        return true
+    case "worker", "waiting worker": try await parley.work(name, lease: 600) { _ in }
+    case "upload": try await parley.upload(Data(count: 3), name: name, pieceSize: 1)
+    case "room": try await parley.room(name, user: "ann").join()
+    default: fatalError("unknown call \(call)")
+    }
+    return false
+}
+
+/// Makes one call after another, each until the proxy holds it up, and then abandons it.
+func interrupted() async throws {
+    while case let plan = control("next"), let call = plan["call"].string {
+        let timesOut = plan["times_out"] == true
+        let parley = Parley(plan["url"].string!, timeout: timesOut ? 0.3 : 30, log: { _ in })
+        // It keeps the WebSocket open, so that the other room must be left explicitly.
+        let anchor = parley.room("s-anchor", user: "ben")
+        if call == "room" { try await anchor.join() }
+        control("arm")
+        let ended = Collector<Bool>()
+        let task = Task {
+            defer { ended.add(true) }
+            return try await perform(call, parley, plan["name"].string!)
+        }
+        try await until { control("poll") == true || !ended.all.isEmpty }
+        if timesOut { _ = await task.result } else { task.cancel() }
+        control("release")
+        if call == "room" {
+            _ = await task.result
+            control("left")
+        }
+        await parley.close()
+        withExtendedLifetime(anchor) {}
+        control("check", .bool((try? await task.value) == true))
+    }
+}

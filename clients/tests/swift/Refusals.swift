@@ -1,0 +1,24 @@
+// Refusals that the library must recognize by their fields. A gateway sends them.
+
+import ParleyClient
+
+func roomByField() async throws {
+    let (parley, ends) = (Parley(control("gateway").string!, batching: false), Collector<Bool>())
+    try await parley.send("s-room", ["a": 1])
+    let worker = Task {
+        try await parley.work("s-room") { _ in
+            for key in ["s-new", "s-old", "s-final"] {
+                ends.add((try? await parley.cache.set(key, 1, ttl: 1)) != nil)
+            }
+        }
+    }
+    try await until { try await parley.isEmpty("s-room") }
+    worker.cancel()
+    expectEqual(ends.all, [true, true, false])
+}
+
+func clockByField() async throws {
+    let nodes = control("gateways").string!
+    expectEqual(try await Parley(nodes, token: "a").cache.get("s-clock"), nil)
+    _ = try await Parley(nodes, token: "a").rooms()
+}

@@ -1,0 +1,113 @@
+"""A call of the Swift library that is canceled or times out leaves nothing behind.
+
+Each call is repeated, and is held up one step later each time, until it gets through.
+"""
+
+import contextlib
+from pathlib import Path
+from typing import Any
+
+import pytest
+from interrupting import HoldingProxy, Resources
+from test_swift import run_scenario
+
+from cluster import Cluster, until
+
+pytestmark = pytest.mark.long
+
+#: The least number of requests and responses of each call.
+STEPS = {
+    "lock": 4,
+    "shared lock": 4,
+    "long lock": 6,
+    "waiting lock": 6,
+    "kept lock": 4,
+    "acquire": 2,
+    "waiting acquire": 2,
+    "receive": 2,
+    "waiting receive": 2,
+    "batch": 2,
+    "worker": 6,
+    "waiting worker": 8,
+    "upload": 6,
+    "room": 6,
+}
+TIMED = ["lock", "shared lock", "long lock", "acquire", "receive", "batch", "upload"]
+#: What a call holds once it has returned.
+RECEIVED = {
+    "kept lock": {"locks": 1},
+    "acquire": {"locks": 1},
+    "waiting acquire": {"locks": 1},
+    "receive": {"jobs": 2},
+    "waiting receive": {"jobs": 1},
+    "batch": {"locks": 1, "jobs": 1},
+}
+
+
+class Trial:
+    """Answers the commands of the scenario `interrupted`."""
+
+    proxy: HoldingProxy
+    resources: Resources
+
+    def __init__(self, cluster: Cluster, name: str, call: str, times_out: bool) -> None:
+        self.cluster, self.name, self.call, self.times_out = cluster, name, call, times_out
+        self.step = -1
+        self.stack = contextlib.ExitStack()
+
+    def next(self) -> dict[str, Any]:
+        self.stack.close()
+        self.step += 1
+        if self.step >= STEPS[self.call] and not self.proxy.has_held:
+            return {}
+        name = f"{self.name}-{self.step}"
+        self.resources = Resources(self.cluster, name, self.call)
+        self.stack.callback(self.resources.remove)
+        self.proxy = self.stack.enter_context(HoldingProxy(self.cluster.url(1), self.step))
+        return {"call": self.call, "name": name, "url": self.proxy.url, "times_out": self.times_out}
+
+    def poll(self) -> bool:
+        """True when it is time to abandon the call."""
+        if self.proxy.has_held:
+            if self.call in ("shared lock", "long lock"):
+                self.resources.add_reader()
+            return True
+        self.resources.serve_waiter()
+        queue = self.resources.queue
+        return "worker" in self.call and queue["completed_total"] > 0 < queue["waiting_consumers"]
+
+    def left(self) -> None:
+        def rooms() -> Any:
+            return self.cluster.call("GET", f"/rooms?name={self.resources.name}")["rooms"]
+
+        until(lambda: not any(room["member_count"] for room in rooms()), "the user to leave")
+        for room in rooms():
+            self.stack.callback(self.cluster.request, "DELETE", f"/rooms/{room['room_id']}")
+
+    def check(self, has_received: bool) -> None:
+        self.proxy.drain()
+        self.resources.expect(RECEIVED[self.call] if has_received else {}, f"step {self.step}")
+        if self.call == "upload" and self.step == STEPS["upload"] - 1 and not self.times_out:
+            assert self.resources.images, "a complete image must stay"
+
+
+@pytest.mark.parametrize(
+    ("call", "ending"),
+    [*((call, "canceled") for call in STEPS), *((call, "timed out") for call in TIMED)],
+)
+def test_an_abandoned_call_leaves_nothing_behind(
+    swift_scenarios: Path, cluster: Cluster, name: str, call: str, ending: str
+) -> None:
+    trial = Trial(cluster, name, call, ending == "timed out")
+    with trial.stack:
+        run_scenario(
+            swift_scenarios,
+            "interrupted",
+            cluster,
+            next=trial.next,
+            arm=lambda: trial.proxy.arm(),
+            poll=trial.poll,
+            release=lambda: trial.proxy.release(),
+            left=trial.left,
+            check=trial.check,
+        )
