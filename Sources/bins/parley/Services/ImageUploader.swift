@@ -69,22 +69,56 @@ struct ImageUploader {
             "Tus-Resumable": ImageEdge.version, "Upload-Length": "\(length)",
             "Upload-Metadata": metadata,
         ]
-        let created = try nodes.post(for: nodes.timeout) { _ in "/images" }
-        guard created.status.code == 201, let location = created.fields["location"] else {
-            return fail(created.detail)
-        }
-        let id = location.split(separator: "/").last.map(String.init) ?? ""
+        let interruption = Interruption()
+        defer { interruption.end() }
+        nodes.interruption = interruption
+        let created = try create(length)
+        guard let id = Self.id(in: created) else { return fail(created.detail) }
         // Do not use the location itself: a proxy may have added its own address and prefix.
-        let target = "/images/\(id)"
-        if let reason = try upload(file, length, to: target) {
-            // The partial upload would count toward IMAGE_QUOTA for a day.
-            nodes.headers = ["Tus-Resumable": ImageEdge.version]
-            _ = try? nodes.request("DELETE", target)
-            printResult(id, length, error: reason)
-            return 3
+        let result = Result { try upload(file, length, to: "/images/\(id)") }
+        let isComplete = if case .success(nil) = result { true } else { keepIfComplete(id, length) }
+        printResult(id, length, error: isComplete ? nil : try result.get())
+        return isComplete ? 0 : 3
+    }
+
+    private static func id(in created: HTTPResponse) -> String? {
+        guard created.status.code == 201 else { return nil }
+        return created.fields["location"]?.split(separator: "/").last.map(String.init)
+    }
+
+    /// Begins the upload. With a key, a lost response leaves no second upload behind.
+    private func create(_ length: Int) throws -> HTTPResponse {
+        let key = NodeClient.newKey()
+        func giveBack() {
+            // Repeating the request for an empty image could create it.
+            guard length > 0, let id = nodes.replay("/images", key: key).flatMap(Self.id)
+            else { return }
+            _ = keepIfComplete(id, length)
         }
-        printResult(id, length, error: nil)
-        return 0
+        var client = nodes
+        // Until an update from 1.2 is complete, a node refuses the key with 400 or 503.
+        client.retriesUnavailable = false
+        do {
+            let response = try client.post(for: .zero, key: key) { _ in "/images" }
+            if [502, 504].contains(response.status.code) { giveBack() }
+            guard [400, 503].contains(response.status.code) else { return response }
+        } catch HTTPClient.Failure.unknown(let reason) {
+            giveBack()
+            throw HTTPClient.Failure.unknown(reason)
+        }
+        return try nodes.post(for: nodes.timeout) { _ in "/images" }
+    }
+
+    /// Deletes an upload that has failed, which would count toward IMAGE_QUOTA for a day. Returns
+    /// true instead if its last part has arrived after all.
+    private func keepIfComplete(_ id: String, _ length: Int) -> Bool {
+        var client = nodes.forCleanup
+        client.headers = [:]
+        let state = try? client.request("HEAD", "/images/\(id)")
+        if state?.fields["upload-offset"] == "\(length)" { return true }
+        client.headers = ["Tus-Resumable": ImageEdge.version]
+        _ = try? client.request("DELETE", "/images/\(id)")
+        return false
     }
 
     /// Sends the file part by part. Returns an error message, or nil on success.

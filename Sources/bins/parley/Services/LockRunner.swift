@@ -13,7 +13,7 @@ import Glibc
 /// Only the clock decides when to stop the command. Anything that can block runs on its own thread:
 /// a node or DNS server may hang, and standard error may have no reader.
 struct LockRunner {
-    let nodes: NodeClient
+    private var nodes: NodeClient
     let path: String
     let lease: Interval
     /// How long the lock stays held after the command exits.
@@ -57,15 +57,16 @@ struct LockRunner {
         // A broken pipe on standard error must not kill this process: the command would keep
         // running.
         let hadDefaultSIGPIPE = signal(SIGPIPE, SIG_IGN) == nil
+        let interruption = Interruption()
+        defer { interruption.end() }
+        nodes.interruption = interruption
         let end = NodeClient.now + maxWait
         let isDirect = maxWait == .zero && lease <= Self.maxDirectLease
         var initialLease = isDirect ? lease : min(lease, Self.provisionalLease)
         for attempt in 1... {
             let requestedAt = NodeClient.now
             let wait = max(.zero, end - requestedAt)
-            let response = try nodes.post(for: wait, usesIdempotencyKey: wait == .zero) {
-                "\(path)?ttl=\(initialLease.inSeconds)&wait=\($0.inSeconds)\(query)"
-            }
+            let response = try acquire(for: initialLease, query: query, wait: wait)
             let isLast = attempt >= 3 && NodeClient.now >= end
             let reader = JSONReader()
             try? reader.parse(response.body)
@@ -76,11 +77,16 @@ struct LockRunner {
                 }
                 token = granted
                 let result = confirm(since: initialLease == lease ? requestedAt : nil)
-                if case .held = result, apply(result) {
-                    return superviseCommand(hadDefaultSIGPIPE: hadDefaultSIGPIPE)
+                if case .held = result, apply(result), !interruption.isPending {
+                    interruption.handOver()
+                    nodes.interruption = nil
+                    return superviseCommand(
+                        mask: interruption.originalMask, hadDefaultSIGPIPE: hadDefaultSIGPIPE)
                 }
-                // An unanswered confirmation may have been applied.
+                // An unanswered confirmation may have been applied. `keep` does not apply, because
+                // the command has not run.
                 release()
+                if interruption.isPending { interruption.end() }
                 guard case .lost = result, !isLast else { break }
             } else if isLast || reader.string("title") != "Stale token" {
                 return response.reportFailure()
@@ -91,6 +97,31 @@ struct LockRunner {
         }
         Output.error("parley: the lock was lost before the command could start")
         return Self.lockLostExitCode
+    }
+
+    /// Asks for the lock once. If the outcome stays unknown, releases what may have been granted.
+    private mutating func acquire(
+        for lease: Interval, query: String, wait: Interval
+    ) throws -> HTTPResponse {
+        let target = { [path] (wait: Interval) in
+            "\(path)?ttl=\(lease.inSeconds)&wait=\(wait.inSeconds)\(query)"
+        }
+        guard wait == .zero else { return try nodes.post(for: wait, target) }
+        let key = NodeClient.newKey()
+        func giveBack() {
+            guard let response = nodes.replay(target(.zero), key: key), response.status == .ok
+            else { return }
+            token = JSONObject(response.body).cell("token")
+            release()
+        }
+        do {
+            let response = try nodes.post(for: .zero, key: key, target)
+            if [502, 504].contains(response.status.code) { giveBack() }
+            return response
+        } catch HTTPClient.Failure.unknown(let reason) {
+            giveBack()
+            throw HTTPClient.Failure.unknown(reason)
+        }
     }
 
     /// Renews a new grant until at least half of the whole lease is known to remain.
@@ -105,21 +136,20 @@ struct LockRunner {
             case .lost: return result
             case .unknown: usleep(100_000)
             }
-            guard NodeClient.now < deadline else { return .unknown }
+            guard NodeClient.now < deadline, !nodes.isInterrupted else { return .unknown }
             result = renew()
         }
     }
 
     /// Runs the command while the lock is held, and forwards signals to it.
-    private mutating func superviseCommand(hadDefaultSIGPIPE: Bool) -> Int32 {
+    private mutating func superviseCommand(mask: sigset_t, hadDefaultSIGPIPE: Bool) -> Int32 {
         var signals = sigset_t()
         sigemptyset(&signals)
         for signal in [SIGCHLD, SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2] {
             sigaddset(&signals, signal)
         }
         signal(SIGCHLD, SIG_DFL)
-        var originalMask = sigset_t()
-        sigprocmask(SIG_BLOCK, &signals, &originalMask)
+        sigprocmask(SIG_BLOCK, &signals, nil)
         // With a controlling terminal the command stays in this process group, so that it can read
         // input and receives keyboard signals directly.
         let terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC)
@@ -127,7 +157,7 @@ struct LockRunner {
         let usesNewProcessGroup = terminal < 0
         inheritedChildren = descendants()
         adoptOrphans()
-        guard let child = spawn(mask: originalMask, usesNewProcessGroup, hadDefaultSIGPIPE) else {
+        guard let child = spawn(mask: mask, usesNewProcessGroup, hadDefaultSIGPIPE) else {
             release()
             return 127
         }
@@ -217,7 +247,9 @@ struct LockRunner {
     }
 
     private func release() {
-        _ = try? nodes.request("DELETE", "\(path)?token=\(token)")
+        var client = nodes.forCleanup
+        client.timeout = max(client.timeout, nodes.isInterrupted ? .zero : nodes.timeout)
+        _ = try? client.request("DELETE", "\(path)?token=\(token)")
     }
 
     // MARK: The child process

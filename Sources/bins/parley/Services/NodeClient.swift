@@ -11,6 +11,10 @@ struct NodeClient {
     var isJSON = false
     /// The version that a value must have; 0 if it must not exist.
     var version: Int?
+    /// Ends requests after a signal. They then throw `Interruption.Pending`, or fail as usual.
+    var interruption: Interruption?
+    /// If false, a node's 503 is returned instead of retried.
+    var retriesUnavailable = true
 
     static let usage = """
           --node ADDR      a node, such as 127.0.0.1:8001 or https://parley.example.org:8001,
@@ -116,7 +120,9 @@ struct NodeClient {
                         if method == "POST" || method == "DELETE" {
                             // The request is not safe to repeat, so send it only to a responsive
                             // node.
-                            try Self.checkHealth(of: node, within: remaining)
+                            try interruptible(isWait: true) {
+                                try Self.checkHealth(of: node, within: remaining)
+                            }
                             remaining = max(remaining, deadline - Self.now)
                         }
                         return try exchange(
@@ -170,6 +176,13 @@ struct NodeClient {
         }
     }
 
+    private func interruptible<Value>(
+        isWait: Bool, timeout: Interval? = nil, _ request: () throws -> Value
+    ) throws -> Value {
+        guard let interruption else { return try request() }
+        return try interruption.run(isWait: isWait, timeout: timeout, request)
+    }
+
     /// Sends the request to one node. Throws `unavailable` if it is safe to try another.
     private func exchange(
         with node: HTTPClient, _ method: String, _ path: String, _ body: [UInt8],
@@ -184,9 +197,18 @@ struct NodeClient {
         let start = Self.now
         let response: HTTPResponse
         var refusal: AccessRefusal?
+        // Without a key, only its response can tell what a POST was granted.
+        let mayLoseGrant =
+            interruption != nil && method == "POST" && headers["idempotency-key"] == nil
+        let limit = time + maxWait
         do {
-            response = try node.requestWithToken(
-                method, path, headers, body, within: time + maxWait)
+            response = try interruptible(
+                isWait: mayLoseGrant && maxWait > .zero, timeout: mayLoseGrant ? limit : nil
+            ) {
+                try node.requestWithToken(
+                    method, path, headers, body,
+                    within: mayLoseGrant ? limit + Interruption.responseTime : limit)
+            }
         } catch let error as AccessRefusal {
             (response, refusal) = (error.response, error)
         }
@@ -209,7 +231,7 @@ struct NodeClient {
                 isTimeout: isTimeout || response.status.code == 504)
         }
         if let refusal { throw refusal }
-        guard response.status != .serviceUnavailable else {
+        guard response.status != .serviceUnavailable || !retriesUnavailable else {
             throw HTTPClient.Failure.unavailable(response.detail)
         }
         return .answered(response)
@@ -218,15 +240,15 @@ struct NodeClient {
     /// Sends a POST that is safe to repeat, such as acquiring a lock. If a node fails before it
     /// responds, fails over with the remaining time.
     ///
-    /// - Parameter path: Builds the request target from the time that the node may still wait.
+    /// - Parameters:
+    ///   - key: An idempotency key. After a failure, `replay` finds out what was granted.
+    ///   - path: Builds the request target from the time that the node may still wait.
     func post(
-        for time: Interval, usesIdempotencyKey: Bool = false, _ path: (_ left: Interval) -> String
+        for time: Interval, key: String? = nil, _ path: (_ left: Interval) -> String
     ) throws -> HTTPResponse {
         var client = self
-        if usesIdempotencyKey {
-            client.headers.append(
-                "Idempotency-Key", String(UInt64.random(in: 0 ... .max), radix: 36))
-        }
+        if let key { client.headers.append("Idempotency-Key", key) }
+        let usesIdempotencyKey = key != nil
         let deadline = Self.now + (usesIdempotencyKey ? timeout : time)
         /// Why the outcome of an earlier attempt is unknown.
         var unknownReason: String?
@@ -260,12 +282,31 @@ struct NodeClient {
                 unknownReason = reason
             } catch HTTPClient.Failure.unavailable where unknownReason != nil {
                 throw HTTPClient.Failure.unknown(unknownReason ?? "")
+            } catch is Interruption.Pending where unknownReason != nil {
+                throw HTTPClient.Failure.unknown(unknownReason ?? "")
             }
             if let unknownReason, remaining == .zero {
                 throw HTTPClient.Failure.unknown(unknownReason)
             }
             usleep(200_000)
         }
+    }
+
+    /// Repeats a POST whose outcome is unknown, to give back what it was granted. If the first one
+    /// is still on its way, the key keeps it from being granted anything afterward.
+    func replay(_ path: String, key: String) -> HTTPResponse? {
+        var client = forCleanup
+        client.headers.append("Idempotency-Key", key)
+        return try? client.request("POST", path)
+    }
+
+    private static let slot = String(UInt64.random(in: 0 ... .max), radix: 36)
+    private nonisolated(unsafe) static var keyCount = 0
+
+    /// The cluster remembers only the latest of these keys, however many files a process uploads.
+    static func newKey() -> String {
+        keyCount += 1
+        return "parley-slot/\(slot)/\(keyCount)"
     }
 
     static var now: Instant {

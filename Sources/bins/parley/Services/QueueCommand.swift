@@ -91,12 +91,7 @@ enum QueueCommand {
         case ("send", 3...):
             throw UsageError(
                 "'\(positional[2])' is an unexpected argument: put quotes around the JSON")
-        case ("receive", 1):
-            let response = try nodes.post(for: maxWait) {
-                let wait = "wait=\($0.inSeconds)"
-                return "\(path)/receive?\((query + [wait]).joined(separator: "&"))"
-            }
-            return try nodes.show(response) { _ in lines(JSONObject(response.body)) }
+        case ("receive", 1): return try receive(nodes, path, query, maxWait: maxWait)
         case ("ack", 2), ("nack", 2), ("extend", 2):
             return try sendReceipt(positional[1], action, nodes, path, query, &report, refunds)
         case ("purge", 1):
@@ -107,6 +102,38 @@ enum QueueCommand {
         default:
             throw UsageError(
                 "queue expects an action, such as send or receive, and a queue name")
+        }
+    }
+
+    /// Prints the jobs that it receives. After a signal, it returns them to the queue instead.
+    private static func receive(
+        _ nodes: NodeClient, _ path: String, _ query: [String], maxWait: Interval
+    ) throws -> Int32 {
+        let interruption = Interruption()
+        defer { interruption.end() }
+        var nodes = nodes
+        nodes.interruption = interruption
+        let response = try nodes.post(for: maxWait) {
+            let wait = "wait=\($0.inSeconds)"
+            return "\(path)/receive?\((query + [wait]).joined(separator: "&"))"
+        }
+        let answer = JSONObject(response.body)
+        if interruption.isPending {
+            let deliveries = answer.has("messages") ? answer.objects("messages") : [answer]
+            for receipt in deliveries.compactMap({ $0.string("receipt") }) {
+                giveBack(receipt, nodes.forCleanup, path)
+            }
+            interruption.end()
+        }
+        return try nodes.show(response) { _ in lines(answer) }
+    }
+
+    private static func giveBack(_ receipt: String, _ nodes: NodeClient, _ path: String) {
+        let body = JSONWriter.object { $0.field("receipt", receipt) }
+        let response = try? nodes.request("POST", "\(path)/nack?delay=0&refund=true", body)
+        // Older nodes may refuse the parameter.
+        if response?.status.code == 400 {
+            _ = try? nodes.request("POST", "\(path)/nack?delay=0", body)
         }
     }
 
