@@ -14,7 +14,7 @@ import pytest
 from interrupting import HoldingProxy, Resources
 from test_command import parley, running
 
-from cluster import PROGRAMS, Cluster, until
+from cluster import PROGRAMS, Cluster, Proxy, until
 from gateway import Gateway, problem
 
 pytestmark = pytest.mark.long
@@ -96,13 +96,31 @@ def test_after_a_signal_a_lost_response_is_asked_for_again(run: Run, call: str) 
     assert run(call, GRANT, end)
 
 
-@pytest.mark.parametrize("call", ["lock", "long lock", "receive", "upload"])
+@pytest.mark.parametrize("call", ["receive", "upload"])
 def test_a_timeout_around_the_grant_leaves_nothing_behind(run: Run, call: str) -> None:
     def end(process: subprocess.Popen[str], proxy: HoldingProxy) -> None:
         until(lambda: proxy.has_given_up or process.poll() is not None, "the timeout")
         proxy.release()
 
     assert run(call, GRANT, end, "--timeout=1s")
+
+
+def test_a_lock_is_released_if_no_time_is_left_to_retry(cluster: Cluster, name: str) -> None:
+    resources = Resources(cluster, name, "lock")
+    with Proxy(cluster.url(1)) as proxy:
+        # The response to the first attempt, and to the retry that follows the timeout.
+        for _ in range(2):
+            proxy.lose(b"lock acquired")
+
+        def has_lost_the_grant() -> bool:
+            """On a busy machine, the command may time out before that."""
+            with running(proxy.url, "lock", "run", name, "--timeout=1ms", "true") as process:
+                assert process.wait() == 3
+            return proxy.lost > 0
+
+        until(has_lost_the_grant, "the grant")
+    resources.expect({}, "after the timeout")
+    resources.remove()
 
 
 @pytest.mark.parametrize("call", ["waiting lock", "waiting receive"])
@@ -126,7 +144,9 @@ def test_a_signal_ends_a_wait_and_an_ignored_one_does_not(
 def test_an_upload_does_without_a_key_that_is_refused(
     cluster: Cluster, gateway: Gateway, name: str, status: int
 ) -> None:
-    gateway.intercept = lambda it: problem(status, "No") if "idempotency-key" in it.headers else None
+    gateway.intercept = lambda it: (
+        problem(status, "No") if "idempotency-key" in it.headers else None
+    )
     parley(gateway.url, "images", "send-image", "-", "--name", name, given="GIF89a")
     resources = Resources(cluster, name, "upload")
     assert (len(resources.images), resources.held()) == (1, {})

@@ -96,7 +96,9 @@ def test_scenario(program: Path, cluster: Cluster, scenario: str) -> None:
 def test_the_recipe_for_one_host_is_the_tested_one() -> None:
     readme = (ROOT / "clients/swift/README.md").read_text()
     [recipe] = re.findall(r"```swift\n(do \{.*?)```", readme, re.DOTALL)
-    assert textwrap.indent(recipe, "    ") in (ROOT / "clients/tests/swift/Recipes.swift").read_text()
+    assert (
+        textwrap.indent(recipe, "    ") in (ROOT / "clients/tests/swift/Recipes.swift").read_text()
+    )
 
 
 def test_overlapping_loads_share_one_outcome(
@@ -112,7 +114,7 @@ def test_overlapping_loads_share_one_outcome(
 
 
 def work_with_lists(program: Path, cluster: Cluster, gateway: Gateway, name: str) -> list[str]:
-    """Runs jobs until a list of receipts was sent, and then some more. Returns the library's log."""
+    """Runs jobs until a list of receipts was sent, and then some more. Returns the log."""
     log: list[str] = []
     run_scenario(
         program,

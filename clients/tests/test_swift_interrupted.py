@@ -12,6 +12,7 @@ from interrupting import HoldingProxy, Resources
 from test_swift import run_scenario
 
 from cluster import Cluster, until
+from gateway import Gateway, problem
 
 pytestmark = pytest.mark.long
 
@@ -111,3 +112,14 @@ def test_an_abandoned_call_leaves_nothing_behind(
             left=trial.left,
             check=trial.check,
         )
+
+
+def test_a_release_that_times_out_is_completed(
+    swift_scenarios: Path, cluster: Cluster, gateway: Gateway
+) -> None:
+    def refuse(is_refusing: bool) -> None:
+        gateway.intercept = lambda _: problem(503, "Unavailable") if is_refusing else None
+
+    run_scenario(
+        swift_scenarios, "lateRelease", cluster, gateway=lambda: gateway.url, refuse=refuse
+    )

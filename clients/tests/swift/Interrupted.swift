@@ -69,3 +69,12 @@ func interrupted() async throws {
         control("check", .bool((try? await task.value) == true))
     }
 }
+
+/// The gateway refuses the release until the call has given up on it.
+func lateRelease() async throws {
+    let parley = Parley(control("gateway").string!, timeout: 2)
+    try await parley.lock("s-late-release", ttl: 600) { _ in control("refuse", true) }
+    control("refuse", false)
+    await parley.close()
+    expectEqual(try await Parley().state(ofLock: "s-late-release")["status"], "available")
+}

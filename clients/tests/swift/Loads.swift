@@ -16,7 +16,7 @@ func sharedLoads() async throws {
     ) -> [Task<Int, any Error>] {
         (0..<12).map { number in
             Task {
-                try await cache.load(key, ttl: 0.001) {
+                try await cache.load(key, ttl: 60) {
                     try await until { control("reads", .string(key)).int! >= 13 }
                     runs.add(number)
                     return try await loader(number)
@@ -31,13 +31,13 @@ func sharedLoads() async throws {
             expectEqual([error.run], failures.all)
         }
     }
-    expectEqual(try await cache.load("s-load-fails", ttl: 0.001) { 7 }, 7)
+    expectEqual(try await cache.load("s-load-fails", ttl: 60) { 7 }, 7)
 
-    // The value expires before the others could read it.
     let successes = Collector<Int>()
-    for call in overlapping("s-load-expires", successes, { $0 }) {
+    for call in overlapping("s-load-works", successes, { $0 }) {
         expectEqual([try await call.value], successes.all)
     }
+    expectEqual(control("reads", "s-load-works"), 13)
 
     // One call that waits is canceled, and then the one that loads.
     let runs = Collector<Int>()

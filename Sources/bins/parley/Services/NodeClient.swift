@@ -295,9 +295,7 @@ struct NodeClient {
     /// Repeats a POST whose outcome is unknown, to give back what it was granted. If the first one
     /// is still on its way, the key keeps it from being granted anything afterward.
     func replay(_ path: String, key: String) -> HTTPResponse? {
-        var client = forCleanup
-        client.headers.append("Idempotency-Key", key)
-        return try? client.request("POST", path)
+        try? forCleanup.post(for: .zero, key: key) { _ in path }
     }
 
     private static let slot = String(UInt64.random(in: 0 ... .max), radix: 36)

@@ -219,9 +219,14 @@ private final class Locker {
                 throw lease.lossError
             }
         } else {
-            // The work is done. If the release reaches no node, the lease expires.
+            // The work is done. If no node can be reached at all, the lease expires.
             let request = try Request("lock.release", name, ["token": lock.fence])
             let answer = try? await lease.send(request, within: min(remaining, cluster.timeout))
+            if answer == nil {
+                cluster.cleanups.start { [cluster] in
+                    await cluster.giveBack([.lock(lock.name, fence: lock.fence)])
+                }
+            }
             if let answer, [404, 409].contains(answer.status), !answer.isRetryInDoubt {
                 throw lease.lossError
             }

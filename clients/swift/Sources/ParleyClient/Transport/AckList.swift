@@ -1,4 +1,4 @@
-/// The format of `queue.ackMany`, which stands for the plain acknowledgments of one queue in a bulk.
+/// The format of `queue.ackMany`, which replaces a bulk's plain acknowledgments for one queue.
 enum AckList {
     private static let maxReceipts = 100
 
