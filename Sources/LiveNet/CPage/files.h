@@ -83,11 +83,17 @@ END
 BEGIN("/clients/console/topology.js")
 #embed "../../../clients/console/topology.js"
 END
+BEGIN("/clients/javascript/acks.js")
+#embed "../../../clients/javascript/acks.js"
+END
 BEGIN("/clients/javascript/arguments.js")
 #embed "../../../clients/javascript/arguments.js"
 END
 BEGIN("/clients/javascript/batcher.js")
 #embed "../../../clients/javascript/batcher.js"
+END
+BEGIN("/clients/javascript/before-1-3.js")
+#embed "../../../clients/javascript/before-1-3.js"
 END
 BEGIN("/clients/javascript/browser.js")
 #embed "../../../clients/javascript/browser.js"
@@ -122,6 +128,9 @@ END
 BEGIN("/clients/javascript/feed.js")
 #embed "../../../clients/javascript/feed.js"
 END
+BEGIN("/clients/javascript/grants.js")
+#embed "../../../clients/javascript/grants.js"
+END
 BEGIN("/clients/javascript/headroom.js")
 #embed "../../../clients/javascript/headroom.js"
 END
@@ -139,6 +148,9 @@ BEGIN("/clients/javascript/jobs.js")
 END
 BEGIN("/clients/javascript/lease.js")
 #embed "../../../clients/javascript/lease.js"
+END
+BEGIN("/clients/javascript/loads.js")
+#embed "../../../clients/javascript/loads.js"
 END
 BEGIN("/clients/javascript/lock.js")
 #embed "../../../clients/javascript/lock.js"
@@ -199,6 +211,9 @@ BEGIN("/clients/javascript/time.js")
 END
 BEGIN("/clients/javascript/token.js")
 #embed "../../../clients/javascript/token.js"
+END
+BEGIN("/clients/javascript/unclaimed.js")
+#embed "../../../clients/javascript/unclaimed.js"
 END
 BEGIN("/clients/javascript/values.js")
 #embed "../../../clients/javascript/values.js"
