@@ -1,6 +1,7 @@
 """HTTP/1.1 to one node, over keep-alive connections."""
 
 import asyncio
+import functools
 import math
 import os
 import socket
@@ -96,7 +97,7 @@ class IdleConnections:
 class Exchange:
     """A request that is on its way. It owns its connection until the response has arrived."""
 
-    __slots__ = ("_answer", "_connection", "node", "request", "sent_at", "token")
+    __slots__ = ("_connection", "answer", "node", "request", "sent_at", "token")
 
     def __init__(self, node: "Node", connection: Connection, request: Request, token: str) -> None:
         self.node = node
@@ -104,36 +105,59 @@ class Exchange:
         self.token = token
         self.sent_at = time.monotonic()
         self._connection = connection
-        self._answer: Answer | None = None
-        cost = request.operation_count / _OPERATIONS_PER_SECOND
-        connection.refilled_at = max(connection.refilled_at, self.sent_at) + cost
+        self.answer: Answer | None = None
         try:
+            if request.exchanges is not None:
+                request.exchanges.append(self)
             connection.send(node.message(request, token), request.method == "HEAD")
         except BaseException:
             connection.close()
             raise
+        cost = request.operation_count / _OPERATIONS_PER_SECOND
+        connection.refilled_at = max(connection.refilled_at, self.sent_at) + cost
 
     def wait_until(self, deadline: float) -> Answer | None:
         """Blocks the thread. After None, either `wait` or `abandon` must follow."""
         return self._finish() if self._connection.wait_until(deadline) else None
 
-    async def wait(self) -> Answer:
-        if self._answer:
-            return self._answer
-        await self._connection.wait()
-        return self._finish()
+    async def wait(self, done: asyncio.Future[None]) -> Answer | None:
+        """None if `done` is completed first. Then another wait or `abandon` must follow."""
+        if self.answer:
+            return self.answer
+        return self._finish() if await self._connection.wait(done) else None
 
     def abandon(self) -> None:
-        if not self._answer:
+        """Closes the connection, unless the response may be needed to give back a grant."""
+        request = self.request
+        if request.exchanges is None or not self._connection.awaits_response:
+            self.close()
+        elif not self.answer and (request.waits_until or 0) > self.sent_at:
+            # The node ends the wait. What it has already written can still be read.
+            self._connection.stop_sending()
+
+    async def late_answer(self) -> Answer | None:
+        """After `abandon`. None if the connection fails."""
+        try:
+            if self.answer or self._connection.awaits_response:
+                return await self.wait(asyncio.get_running_loop().create_future())
+        except OSError:
+            pass
+        finally:
+            self.close()
+        return None
+
+    def close(self) -> None:
+        if not self.answer:
             self._connection.close()
 
     def _finish(self) -> Answer:
         node = self.node
         status, headers, body, _ = self._connection.take_response()
-        media_type = headers.get("content-type", "").partition(";")[0].strip().lower()
-        answer = self._answer = Answer(node.name, status, headers, media_type, body, self.sent_at)
+        media_type = _media_type(headers.get("content-type", ""))
+        answer = self.answer = Answer(node.name, status, headers, media_type, body, self.sent_at)
         node.idle.put(node, self._connection)
         if answer.is_from_node(self.request):
+            answer.is_genuine = True
             node.last_response_at = time.monotonic()
         return answer
 
@@ -152,7 +176,7 @@ class Node:
         self.last_response_at = 0.0
         #: The /health request in flight, shared by all waiting requests.
         self.probe: asyncio.Task[bool] | None = None
-        self.refuses_bulks_until = 0.0
+        self.refuses_bulks_until = self.refuses_receipt_lists_until = 0.0
         self._connect_seconds = _MIN_CONNECT_SECONDS
         self.idle = idle
         self.name = str(address)
@@ -174,12 +198,14 @@ class Node:
     async def exchange(
         self, request: Request, token: str, limit: asyncio.Timeout, begun: Exchange | None = None
     ) -> Answer:
-        """Sends one request, bounded by `limit`. Cancelling closes the connection."""
+        """Sends one request, bounded by `limit`. Cancelling abandons it."""
         try:
             async with limit:
                 begun = begun or self.begin(request, token)
                 begun = begun or Exchange(self, await self._connect(), request, token)
-                return await begun.wait()
+                answer = await begun.wait(asyncio.get_running_loop().create_future())
+                assert answer
+                return answer
         except BaseException as error:
             if begun:
                 begun.abandon()
@@ -227,6 +253,11 @@ class Node:
         for name, value in request.headers.items():
             head += f"{name}: {value}\r\n"
         return f"{head}\r\n".encode() + body
+
+
+@functools.lru_cache(maxsize=16)
+def _media_type(content_type: str) -> str:
+    return content_type.partition(";")[0].strip().lower()
 
 
 def _is_connected(opened: socket.socket) -> bool:

@@ -7,7 +7,8 @@ from typing import Any
 from .._arguments import log
 from .._deliveries import Delivery
 from .._errors import Full, ParleyError, Postpone
-from .._requests import build_request
+from .._grants import Grants
+from .._requests import Answer, build_request
 from ._consumers import Consumer, Received
 from ._errors import OUTAGES, translated
 from ._held import Crash, Held, Rejection
@@ -81,14 +82,29 @@ class Channel(RoutingChannel):
 
     @translated
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Any:
-        cluster, name = self._cluster, self._prompt.prefix + self._aliases.get(queue, queue)
+        name = self._prompt.prefix + self._aliases.get(queue, queue)
         request = build_request("queue.receive", name, visibility=self._options.lease)
-        if (answer := self._namespace.request(request)).is_error(404):
-            return None
-        delivery = Delivery(cluster, name, answer.json(), self._options.lease)
+        with Grants(self._cluster) as grants:
+            grants.watch(request)
+            if (answer := self._namespace.request(request)).is_error(404):
+                return None
+            try:
+                held = self._hold(name, answer)
+            except (KeyError, TypeError, ValueError):
+                # It is not a message. If it were given back, it would block the queue.
+                grants.close()
+                raise
+        return self._accept(held, no_ack)
+
+    def _hold(self, queue: str, answer: Answer) -> Held:
+        delivery = Delivery(self._cluster, queue, answer.json(), self._options.lease)
         message = parse_job(delivery.data, delivery.receipt["receipt"], delivery.count > 1)
-        cluster.run(delivery.lease.start, answer.sent_at)
-        return self._accept(Held(delivery, message), no_ack)
+        try:
+            self._cluster.run(delivery.lease.start, answer.sent_at)
+        except BaseException:
+            self._cluster.call_soon(delivery.lease.end)
+            raise
+        return Held(delivery, message)
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
         tags = list(self._unsettled) if multiple else [delivery_tag]
