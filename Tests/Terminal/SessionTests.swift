@@ -195,25 +195,10 @@ struct SessionTests {
         let removal = ChatReply.memberLeft(
             room: tea.id, user: "ann", memberCount: 0, reason: .removed,
             at: WallTime(milliseconds: 0))
-        #expect(run.receive(removal) == [.notify(.refused(room: "tea", .forbidden))])
-        #expect(run.session.room == nil)
-    }
-
-    @Test("a mute and a ban are named, and a banned user does not rejoin")
-    func restrictions() {
-        var run = SessionRun()
-        run.joinTea()
-        let mute = ChatReply.restrictionChanged(room: tea.id, user: "ann", .muted)
-        #expect(run.receive(mute) == [.notify(.muted(true))])
-        let ban = ChatReply.memberLeft(
-            room: tea.id, user: "ann", memberCount: 0, reason: .banned,
-            at: WallTime(milliseconds: 0))
-        #expect(run.receive(ban) == [.notify(.refused(room: "tea", .banned))])
-        var reach = Reach()
-        reach.isBanned = true
-        _ = run.step(.enter(name: "tea", creates: true))
+        let reason = "The room is private and does not list the user"
         #expect(
-            run.receive(.globalRoomsList([], reach)) == [.notify(.refused(room: "tea", .banned))])
+            run.receive(removal) == [.notify(.refused(room: "tea", .forbidden, reason: reason))])
+        #expect(run.session.room == nil)
     }
 
     @Test("reconnecting to an empty room requests all messages, not the last hundred")

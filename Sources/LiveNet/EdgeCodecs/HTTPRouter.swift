@@ -231,7 +231,7 @@ public enum HTTPRouter {
             throw HTTPProblem(
                 .notFound, "No such resource",
                 ServiceRoutes.hint(request.method, target)
-                    ?? "No route matches this path. GET /openapi.yaml lists the routes.")
+                    ?? "No route matches this path. \(HTTPAdvice.listRoutes.rawValue).")
         }
         return .respond(options(allowed, request.method, target))
     }

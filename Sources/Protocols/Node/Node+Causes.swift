@@ -43,7 +43,8 @@ extension Node {
             if case .service(let message, _) = request,
                 (message.batch?.commands.first ?? message).service == Members.number
             {
-                return "The node to remove or replace is unknown; GET /members lists all nodes"
+                return
+                    "The node to remove or replace is unknown; \(HTTPAdvice.listMembers.rawValue)"
             }
             if let use = RoomUse(request) { return use.fault(tokenUser: access?.user) }
             guard case .service(let message, _) = request else { return nil }

@@ -57,7 +57,7 @@ extension Node {
             .lastCopy,
             text: "\(leaver) is down, and may have the only good copy of: \(data). Start it, and "
                 + "remove it then. If it is lost for good, accept the loss with parley cluster "
-                + "remove \(leaver) --accept-loss, or with ?accept_loss=true.")
+                + "remove \(leaver) --accept-loss\(HTTPAdvice.acceptLoss.rawValue).")
     }
 }
 

@@ -16,8 +16,8 @@ private func bundledLibraries() -> String {
 public struct Program: Sendable {
     /// A subcommand and its help text.
     public struct Command: Sendable {
-        let name: String
-        let usage: String
+        public let name: String
+        public let usage: String
         let takesRawArguments: Bool
         let run: @Sendable (inout Arguments) throws -> Int32
 
@@ -38,7 +38,7 @@ public struct Program: Sendable {
 
     private let name: String
     private let overview: String
-    private let commands: [Command]
+    public let commands: [Command]
 
     /// - Parameter overview: The text that `--help` prints when no command is given.
     public init(_ name: String, _ overview: String, _ commands: [Command]) {

@@ -151,6 +151,7 @@ struct AccessRefusal: Error, CustomStringConvertible {
         case (401, nil): description = Self.noToken
         case (401, let token?):
             description = "the node refuses the token from \(token.source): \(response.detail)"
+        case (403, _?) where response.refusesUser: description = response.detail
         case (403, let token?):
             description = "the token from \(token.source) does not allow this: \(response.detail)"
         default: return nil

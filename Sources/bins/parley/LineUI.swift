@@ -98,7 +98,7 @@ final class LineUI {
                 printNotice("stopped before line \(next.number) of the input")
             }
             stop(hasLostLines ? 1 : 0)
-        case .refused(_, let error):
+        case .refused(_, let error, _):
             let hint =
                 error == .roomNotFound && !options.chat.createsRoom ? "; --create creates it" : ""
             printNotice(event.text + hint)

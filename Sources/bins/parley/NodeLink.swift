@@ -179,10 +179,12 @@ final class NodeLink: WebSocketClientHandler {
         else { return }
         do {
             let message = try ChatJSON.message(parsing: text, with: reader)
+            let cause = ChatJSON.cause(of: message, in: reader)
             if reader.string("data", "error_code") == "UNAUTHENTICATED" {
-                onUnauthenticated(refusal ?? AccessRefusal.noToken)
+                // A token that was accepted has since expired or been revoked.
+                onUnauthenticated(refusal ?? cause?.text ?? AccessRefusal.noToken)
             } else {
-                onInput(.received(message))
+                onInput(.received(message, cause: cause))
             }
         } catch {
             switch error {

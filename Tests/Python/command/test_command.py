@@ -301,7 +301,7 @@ def test_roles_a_closed_room_and_an_inbox(cluster: Cluster, name: str) -> None:
     room("add", busy, "b/en", "--role", "reader")
     room("add", busy, "cat")
     assert "poster" in room("add", busy, "cat", "--role", "owner", code=1)[0]
-    assert room("users", busy) == ["USER ROLE", "ann editor", "b/en reader", "cat editor"]
+    assert room("users", busy) == ["USER ROLE TOKENS", "ann editor", "b/en reader", "cat editor"]
     assert (publish("b/en"), publish("cat", "two\nlines")) == (403, 201)
     room("remove", busy, "cat")
     room("close", busy)

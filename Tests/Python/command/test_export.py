@@ -3,6 +3,7 @@
 import json
 import os
 import pty
+import re
 import sqlite3
 import subprocess
 from collections.abc import Iterator
@@ -15,8 +16,9 @@ from documents import blocks
 from test_attachments import begin, create_room, send
 from test_behaviors import first
 from test_command import running
+from test_inbox import socket
 
-from cluster import PROGRAMS, Cluster
+from cluster import PROGRAMS, Cluster, chat_request, until
 from gateway import Gateway, Request, page, problem
 from parley import Parley
 
@@ -298,7 +300,7 @@ def test_erasing_writes_only_where_needed(closed: Cluster, name: str) -> None:
     namesakes = begin(closed, token_of(closed, name, "app"))[1]
     closed.call("DELETE", f"/rooms/{left}/users/{name}")
     closed.call("POST", f"/rooms/{listed}/close")
-    counts = "203 messages, 2 images, 1 membership, 0 subscriptions and 0 read positions"
+    counts = "203 messages, 2 images, 1 membership, 0 subscriptions, 0 read positions and 0"
 
     def erase(*words: str, code: int = 0) -> tuple[str, list[str]]:
         with Gateway(closed.url(1)) as gateway:
@@ -343,7 +345,8 @@ def test_subscriptions_and_read_positions_are_exported_and_erased(
         return [lines(tmp_path, it) for it in ["subscriptions", "read_positions", "restrictions"]]
 
     own = {"username": name}
-    ban = {**own, "room_id": banned, "restriction": "banned"}
+    since = closed.call("GET", f"/rooms/{banned}/restrictions")["restrictions"][-1]["restricted_at"]
+    ban = {**own, "room_id": banned, "restriction": "banned", "restricted_at": since}
     positions = [{**own, "room_id": room, "read_sequence_number": 1} for room in (read, private)]
     assert export("--user", f"web/{name}") == [[{**own, "room_id": subscribed}], positions, [ban]]
     assert len(lines(tmp_path, "rooms")) == 4
@@ -352,7 +355,7 @@ def test_subscriptions_and_read_positions_are_exported_and_erased(
 
     token = closed.token(*(f"--write={kind}*:" for kind in ["moderate", "image", "node"]))
     output = run(closed, "erase", f"web/{name}", "--yes", token=token)
-    assert "1 image, 1 membership, 1 subscription and 1 read position." in output
+    assert "1 image, 1 membership, 1 subscription, 1 read position and" in output
     assert "banned in 1 room" in output
     assert "Images that a backend uploaded" in output
     assert export("--user", f"web/{name}") == [[], [], [ban]]
@@ -364,6 +367,36 @@ def test_subscriptions_and_read_positions_are_exported_and_erased(
         assert "read positions are missing" in run(closed, "export", tmp_path, nodes=gateway.url)
         output = run(closed, "erase", f"web/{name}", "--yes", nodes=gateway.url)
         assert "with read positions in public rooms" in output
+
+
+def test_an_erased_user_is_no_longer_present(closed: Cluster, name: str) -> None:
+    muted, plain = (create_room(closed, f"{name}/{n}") for n in range(2))
+    for user, moderator in [(name, "test"), ("ben", name)]:
+        token = closed.token("--user", moderator, "--write", "*")
+        run(closed, "room", "mute", muted, user, token=token)
+
+    def members() -> list[list[str]]:
+        return [closed.call("GET", f"/rooms/{room}/members")["members"] for room in (muted, plain)]
+
+    def restrictions() -> list[Any]:
+        return [closed.call("GET", f"/rooms/{it}/restrictions") for it in (muted, plain)]
+
+    before = restrictions()
+    with socket(closed, 1) as backend:
+        for room, user in [(muted, name), (plain, name), (plain, "ben")]:
+            chat_request(backend, "join_room", "join_room_success", room_id=room, username=user)
+        assert "2 presences" in run(closed, "erase", f"web/{name}", "--dry-run")
+        with Gateway(closed.url(1)) as gateway:
+            gateway.rewrite = lambda it: re.sub(rb'(?<="cluster_version":)\d\d', b"23", it)
+            output = run(closed, "erase", f"web/{name}", "--yes", nodes=gateway.url)
+        assert all(it in output for it in ["0 presences", "presence in 2 rooms", "too old"])
+        assert members() == [[name], ["ben", name]]
+
+        counts = json.loads(run(closed, "erase", f"web/{name}", "--yes", "--json").split("\n")[-2])
+        assert members() == [[], ["ben"]]
+    expected = {"presences": 2, "remaining_presences": 0, "named_in_restricted_by": 1}
+    assert counts.items() >= expected.items()
+    until(lambda: restrictions() == before, "the end of the bans")
 
 
 def test_an_exported_file_has_the_extension_of_its_content(

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import signal
 import socket
 import ssl
@@ -16,6 +17,15 @@ from cluster import NODES, PROGRAMS, until
 from ports import DEFAULT_PORTS, free_offset
 
 pytestmark = pytest.mark.long
+
+#: Users rely on these reaching the nodes, even those that name a path or another server.
+ALWAYS_PASSED = """
+    ACCESS_ISSUERS CLEANUP_INTERVAL CLIENT_MEMORY DRAIN_TIME ENCRYPTION_KEY FEDERATION_ID
+    FEDERATION_PEERS HISTORY_AGE HISTORY_BYTES HISTORY_COUNT IMAGE_CACHE_LIFETIME IMAGE_QUOTA
+    INACTIVITY_TIMEOUT LOG_FORMAT LOG_LEVEL MEMBER_LIMIT RAFT_ELECTION_MS RAFT_HEARTBEAT_MS
+    RATE_BURST RATE_LIMIT RECORD RECORD_LIMIT REDIS_HOST REDIS_PASSWORD REDIS_PORT REDIS_USER
+    ROOM_LIMIT STATE_LIMIT
+"""
 
 
 class Project:
@@ -75,6 +85,22 @@ def test_nodes_start_restart_and_keep_their_data(project: Project) -> None:
 
     os.kill(project.pids()[0], signal.SIGSTOP)
     assert "node1 did not stop in time" in project.parley("down --timeout 200ms")
+
+
+def test_nodes_get_their_settings_but_none_of_other_programs(project: Project) -> None:
+    passed = set(project.parley("up --help").partition("--help):")[2].split())
+    assert passed >= set(ALWAYS_PASSED.split())
+    usage = subprocess.check_output([PROGRAMS / "parley-node", "--help"], text=True)
+    locations = re.findall(r"-\S+ \S*(?:address|port|path|directory|file|\.json).*\[(\w+)\]", usage)
+    assert {"BIND", "PORT", "DATA_DIR", "PEERS"} <= set(locations)
+    assert passed & {*locations, "CLUSTER_KEY"} <= set(ALWAYS_PASSED.split())
+
+    foreign = {"PORT": "1", "CLUSTER_KEY": "5a" * 32, "THREADS": "many"}
+    said = project.parley(project.up, 0, USER_RATE_LIMIT="7", ACCESS="open", **foreign)
+    assert "Not passed on to the nodes: CLUSTER_KEY PORT THREADS\n" in said
+    variables = Path(f"/proc/{project.pids()[0]}/environ").read_text().split("\0")
+    assert "USER_RATE_LIMIT=7" in variables
+    assert not {f"{name}={value}" for name, value in foreign.items()} & set(variables)
 
 
 def test_nodes_start_on_a_full_disk(tmp_path: Path) -> None:

@@ -87,13 +87,14 @@ def test_the_command_restricts_and_the_terminal_says_so(backend: Cluster, name: 
     chat = ["chat", "--node", backend.url(1), "--user", "ben", "--room", name]
     for action, word in [("mute", "muted"), ("ban", "banned")]:
         parley(backend, "room", action, room, "ben").check_returncode()
-        assert parley(backend, "room", "restrictions", room).stdout.split()[-1] == word
+        assert word in parley(backend, "room", "restrictions", room).stdout.split()
         refused = parley(ben, *chat)
         assert refused.returncode == 1 and word in refused.stdout + refused.stderr
     for action in ["unrestrict", "subscribe"]:
         parley(backend, "room", action, room, "ben").check_returncode()
     parley(ben, *chat).check_returncode()
-    assert parley(backend, "room", "subscribers", room).stdout.split()[3:5] == ["ben", "1"]
+    _, row = parley(backend, "room", "subscribers", room).stdout.splitlines()
+    assert row.split() == ["ben", "1"]
     parley(ben, "room", "unsubscribe", room, "ben").check_returncode()
 
 

@@ -58,6 +58,19 @@ extension ChatJSON {
         throw .unknownType(String(type.prefix(maximumEcho)))
     }
 
+    /// The node's explanation of the refusal that `message(parsing:with:)` has just returned; nil
+    /// for other messages. It is often more specific than the error's own.
+    package static func cause(of message: ServerMessage, in reader: JSONReader) -> FailureCause? {
+        var error = message.reportedError
+        if case .chat(.globalRoomsList(_, let reach)) = message, reach.isBanned { error = .banned }
+        guard let error else { return nil }
+        let reply = ReplyObject(reader: reader)
+        let text: String? = reply["error"] ?? reply["message"] ?? reply["reason"]
+        var cause = FailureCause(text ?? "\(error.explanation)", name: error.cause)
+        cause.restriction = reply.restrictionDetails
+        return cause
+    }
+
     /// The error in a server's message. An unknown code maps to `outcomeUnknown`.
     static func error(_ reader: JSONReader) -> RequestError {
         guard let code = reader.string("data", "error_code") else { return .invalidRequest }

@@ -59,6 +59,11 @@ struct ReplyObject {
     private var restriction: Restriction? {
         Restriction.allCases.first { $0.name == text("restriction") }
     }
+    var restrictionDetails: RestrictionDetails? {
+        try? RestrictionDetails(
+            at: time("restricted_at"), until: try? time("restricted_until"),
+            reason: text("restriction_reason"))
+    }
     private var unreadableCount: UInt64 {
         let unread: UInt64 = self["unread_count"] ?? 0
         let badge: UInt64 = self["badge_count"] ?? unread
@@ -196,9 +201,7 @@ struct ReplyObject {
         summary.details?.role = role ?? .editor
         summary.details?.isSubscribed = flag("subscribed")
         summary.details?.restriction = restriction
-        summary.details?.restrictionDetails = try? RestrictionDetails(
-            at: time("restricted_at"), until: try? time("restricted_until"),
-            reason: text("restriction_reason"))
+        summary.details?.restrictionDetails = restrictionDetails
         summary.details?.unreadableCount = unreadableCount
         return summary
     }

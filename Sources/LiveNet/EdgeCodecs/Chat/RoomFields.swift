@@ -8,8 +8,7 @@ enum RoomFields {
     ) {
         text throws(HTTPProblem) in
         if let id = UniqueID(text) { return id }
-        throw HTTPProblem(.roomNotFound).explained(
-            by: "This is not the ID of a room. GET /rooms?name= finds a room by name.")
+        throw HTTPProblem(.roomNotFound).explained(by: "\(HTTPAdvice.findRoom.rawValue).")
     }
     static let newUser = Field(required: "user", name, "The name of the user.")
     static let actingUser = Field(

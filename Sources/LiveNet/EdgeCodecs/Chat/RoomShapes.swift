@@ -45,13 +45,16 @@ enum RoomShapes {
     }
     static let settings = Shape<RoomDetails> {
         $0.flag("closed", "Present while the room is closed.") { $0.isClosed }
+        $0.include(userInRoom) { $0 }
+        $0.data { $0.data }
+    }
+    static let userInRoom = Shape<RoomDetails> {
         $0.optional("role", "The role of the acting user, unless it is `editor`.") {
             $0.role == .editor ? nil : $0.role
         }
         $0.flag("subscribed", "Present if the acting user is a subscriber.") { $0.isSubscribed }
         $0.optional("restriction", "Present if the acting user is restricted.") { $0.restriction }
         $0.include(optional: restrictionDetails) { $0.restrictionDetails }
-        $0.data { $0.data }
     }
     private static let inboxEntry = Shape<InboxEntry> {
         let order = "In an inbox: the rooms are in descending order of this ASCII string."
@@ -105,7 +108,7 @@ enum RoomShapes {
         $0.sequence("last_sequence_number", last) { $0.lastSequence }
         $0.include(unread) { ($0.readSequence, $0.lastSequence, $0.unreadableCount) }
     }
-    private static let unread = Shape<(read: UInt64, last: UInt64, unreadable: UInt64)> {
+    static let unread = Shape<(read: UInt64, last: UInt64, unreadable: UInt64)> {
         $0.member("read_sequence_number", "The last message that the user has read.") {
             History.numberInEpoch(of: $0.read)
         }
@@ -179,7 +182,7 @@ enum RoomShapes {
         $0.optional("restricted_by", "The moderator who imposed it.") { $0.imposedBy }
         $0.include(optional: restrictionDetails) { $0.details }
     }
-    private static let records = Shape<[RestrictionRecord]> {
+    static let records = Shape<[RestrictionRecord]> {
         $0.include(record) { $0[0] }
         $0.when({ $0.count > 1 }) {
             $0.custom("followed_by", record.schema("The mute that remains when this ban ends.")) {
@@ -246,7 +249,7 @@ extension UserRole: SchemaValue {
     public static var schema: Schema { RoomFields.roleType.schema }
     public func appendJSON(to json: inout [UInt8]) { name.appendJSON(to: &json) }
 
-    var name: String {
+    package var name: String {
         switch self {
         case .editor: "editor"
         case .poster: "poster"

@@ -204,7 +204,7 @@ public enum LockEdge: ServiceEdge {
         case .held(let view)?:
             let problem = HTTPProblem(
                 HTTPStatus(423), "Locked",
-                "\(name) is held by others. Add ?wait= with a number of seconds to wait for it.")
+                "\(name) is held by others. \(HTTPAdvice.waitForLock.rawValue).")
             return problem.response(with: claims, view)
         case .deadlock(let owners)?:
             let problem = HTTPProblem(

@@ -71,7 +71,7 @@ public enum MemberEdge: ServiceEdge {
         case .unknown?:
             return HTTPProblem(
                 .notFound, "No such node",
-                "\(answer.key) is unknown, or was permanently removed: GET /members lists all nodes."
+                "\(answer.key) is unknown, or was permanently removed: \(HTTPAdvice.listMembers.rawValue)."
             ).response
         case .refused?:
             return HTTPProblem(.conflict, "Another directory", "\(answer.key) is another node.")

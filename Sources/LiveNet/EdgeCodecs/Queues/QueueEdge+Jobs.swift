@@ -78,7 +78,7 @@ extension QueueEdge {
 
 extension JobState {
     /// The name in requests and responses.
-    var name: String {
+    package var name: String {
         switch self {
         case .ready: "ready"
         case .delayed: "delayed"

@@ -66,9 +66,14 @@ final class DataClient {
     func users(of room: JSONObject, _ body: (String, String) throws -> Void) throws -> Bool {
         guard room.cell("private") == "true" else { return true }
         return try pages(of: room.roomPath + "/users") { page in
-            let roles = page.object("roles")
-            for name in page.values("users") { try body(name, roles?.string(name) ?? "editor") }
+            for (name, role) in page.usersWithRoles { try body(name, role) }
         }
+    }
+
+    /// Calls `body` for each user who has joined a room and is online, unless the room is deleted.
+    func members(of room: JSONObject, _ body: (String) -> Void) throws {
+        guard room.cell("member_count") != "0" else { return }
+        _ = try pages(of: room.roomPath + "/members") { $0.values("members").forEach(body) }
     }
 
     /// Calls `body` for each entry of one of a room's rosters, unless the room is deleted.
@@ -138,6 +143,12 @@ final class DataClient {
         guard let answer = try request("POST", path, ["Content-Type": "application/json"], body)
         else { throw DataError("POST \(path): not found") }
         return JSONObject(answer)
+    }
+
+    /// Bans a user from a room, unless the room is deleted.
+    func ban(_ user: String, from room: JSONObject, _ terms: RestrictionTerms) throws {
+        let path = "\(room.roomPath)/restrictions/\(pathSegment(user))\(terms.query(for: .banned))"
+        _ = try request("PUT", path, ["Content-Type": "application/json"], terms.body)
     }
 
     /// Deletes in bulks. What is already gone counts as deleted.

@@ -6,9 +6,9 @@ enum EraseCommand {
         usage: parley erase ISSUER/USER [--issuer URL] [--dry-run | --yes]
 
         Revokes a user, such as web/ann, removes their messages, images, memberships, subscriptions and
-        read positions for good, and says what remains. It reads every room, and touches no job or
-        value. It first shows what it has found, and asks for confirmation. After an interruption,
-        repeat the command.
+        read positions for good, and says what remains. If the user is present in a public room, a ban
+        of one second ends that. It reads every room, and touches no job or value. It first shows what
+        it has found, and asks for confirmation. After an interruption, repeat the command.
 
           --issuer URL   the part of ISSUER/USER that is the issuer, if that is a URL with a path
           --dry-run      only show what would be removed
@@ -100,8 +100,10 @@ enum EraseCommand {
         as the creator of \(Progress.count(eraser.created, "room")),
           in changed_by of \(Progress.count(eraser.changed, "message")), \
         \(eraser.keepsPositions ? "with read positions in public rooms, " : "")\
-        and as muted or banned in \(Progress.count(eraser.restricted, "room")).
-        - What others wrote about the user. Rooms' names, descriptions and data, even if they name the user.
+        as muted or banned in \(Progress.count(eraser.restricted, "room")),
+          and in restricted_by of \(Progress.count(eraser.imposed, "restriction")).\(presence(of: eraser))
+        - What others wrote about the user, also in the reasons of mutes and bans. Rooms' names,
+          descriptions and data, even if they name the user.
         - Images that a backend uploaded for the user under its own name, without parley-user, and those
           uploaded without a token. parley images list shows each image's owner, room and time.
         - All jobs, schedules, sources and values.
@@ -112,6 +114,21 @@ enum EraseCommand {
         """
     }
 
+    /// An item of the list of what remains, after a line break; empty if there is none.
+    private static func presence(of eraser: Eraser) -> String {
+        guard eraser.remainingPresences > 0 else { return "" }
+        let reason =
+            eraser.keepsPresences
+            ? "The cluster is too old to end that; update it, and repeat the command."
+            : "A moderator cannot be removed from a private room that does not list them."
+        return """
+
+            - The user's presence in \(Progress.count(eraser.remainingPresences, "room")), \
+            until the connections that have joined are closed.
+              \(reason)
+            """
+    }
+
     private static func json(of eraser: Eraser) -> String {
         let bytes = JSONWriter.object {
             $0.field("messages", eraser.messages)
@@ -119,7 +136,10 @@ enum EraseCommand {
             $0.field("memberships", eraser.memberships)
             $0.field("subscriptions", eraser.subscriptions)
             $0.field("read_positions", eraser.positions)
+            $0.field("presences", eraser.presences)
+            $0.field("remaining_presences", eraser.remainingPresences)
             $0.field("named_in_restrictions", eraser.restricted)
+            $0.field("named_in_restricted_by", eraser.imposed)
             $0.field("named_as_author", eraser.authored)
             $0.field("named_as_creator", eraser.created)
             $0.field("named_in_changed_by", eraser.changed)

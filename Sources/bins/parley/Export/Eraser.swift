@@ -5,6 +5,8 @@ final class Eraser {
     private let isDryRun: Bool
     private var progress = Progress()
     private var roomsRead = 0
+    /// Ends the user's memberships. It lifts no other restriction, because it has an end.
+    private static let briefBan = RestrictionTerms(duration: .seconds(1), reason: "erased")
 
     // What is removed.
     private(set) var messages = 0
@@ -13,6 +15,9 @@ final class Eraser {
     private(set) var subscriptions = 0
     /// In public rooms. In a private room, the position is part of the membership.
     private(set) var positions = 0
+    /// The public rooms that a connection has joined in the user's name. The revocation does not end
+    /// a backend's connection, or one with another issuer's token.
+    private(set) var presences = 0
 
     // What remains.
     /// The user's messages, including those that were deleted before.
@@ -22,6 +27,13 @@ final class Eraser {
     private(set) var created = 0
     /// The rooms in which the user is muted or banned.
     private(set) var restricted = 0
+    /// The mutes and bans that the user has imposed as a moderator.
+    private(set) var imposed = 0
+    /// The rooms of which the user stays a member: public ones if `keepsPresences`, and private ones
+    /// that the user has joined as a moderator, without being on their lists.
+    private(set) var remainingPresences = 0
+    /// The cluster is too old for a ban with an end.
+    private(set) var keepsPresences = false
     /// The cluster is too old to remove read positions from public rooms.
     private(set) var keepsPositions = false
     /// An owner of images that has the same name at another issuer, which suggests a typo.
@@ -32,21 +44,27 @@ final class Eraser {
     }
 
     var isUnknown: Bool {
-        [authored, changed, created, restricted, images, memberships, subscriptions, positions]
+        let names = [authored, changed, created, restricted, imposed, remainingPresences]
+        return (names + [images, memberships, subscriptions, positions, presences])
             .allSatisfy { $0 == 0 }
     }
 
     var summary: String {
         "\(Progress.count(messages, "message")), \(Progress.count(images, "image")), "
             + "\(Progress.count(memberships, "membership")), "
-            + "\(Progress.count(subscriptions, "subscription")) and "
-            + Progress.count(positions, "read position")
+            + "\(Progress.count(subscriptions, "subscription")), "
+            + "\(Progress.count(positions, "read position")) and "
+            + "\(Progress.count(presences, "presence")) in public rooms"
     }
 
     func run() throws {
-        // The token of a dry run may lack the permission to ask.
-        if !isDryRun, let version = try cluster.get("/cluster")?.cell("cluster_version") {
-            keepsPositions = UInt32(version)?.supports(.subscriptions) != true
+        do {
+            if let version = try cluster.get("/cluster")?.cell("cluster_version") {
+                keepsPositions = UInt32(version)?.supports(.subscriptions) != true
+                keepsPresences = UInt32(version)?.supports(.restrictionRecords) != true
+            }
+        } catch is AccessRefusal where isDryRun {
+            // The token of a dry run may lack the permission to ask.
         }
         try cluster.forEach("rooms", of: "/rooms", erase(in:))
         if cluster.lacksRosters { keepsPositions = true }
@@ -73,6 +91,8 @@ final class Eraser {
             memberships += 1
         }
         if room.cell("private") != "true", !keepsPositions { try unsubscribe(from: room) }
+        // Leaving the list has ended the membership.
+        if !isListed { try expel(from: room) }
         _ = try cluster.history(of: room) { page in
             let own = page.filter { user.matches($0.string("username")) }
             let paths = own.filter { $0.cell("deleted") != "true" }
@@ -95,12 +115,27 @@ final class Eraser {
             }
             return found
         }
-        restricted += try count(.restricted)
+        try cluster.forEach(.restricted, of: room) { entry in
+            if user.matches(entry.string("username")) { restricted += 1 }
+            imposed += entry.restrictions.count { user.matches($0.string("restricted_by")) }
+        }
         let (subscription, position) = try (count(.subscribers), count(.readers))
         guard subscription + position > 0 else { return }
         try delete(["\(room.roomPath)/subscribers/\(pathSegment(user.name))"])
         subscriptions += subscription
         positions += position
+    }
+
+    private func expel(from room: JSONObject) throws {
+        var isMember = false
+        try cluster.members(of: room) { isMember = isMember || user.matches($0) }
+        guard isMember else { return }
+        guard room.cell("private") != "true", !keepsPresences else {
+            remainingPresences += 1
+            return
+        }
+        if !isDryRun { try cluster.ban(user.name, from: room, Self.briefBan) }
+        presences += 1
     }
 
     private func delete(_ paths: [String]) throws {

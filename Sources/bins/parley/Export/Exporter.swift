@@ -18,14 +18,11 @@ final class Exporter {
     /// The rooms and images that were deleted between their listing and their copying.
     private(set) var vanished = 0
 
-    /// A room's fields that describe the caller, not the room.
-    private static let callerFields = [
-        "role", "read_sequence_number", "unread_count", "badge_count", "subscribed", "restriction",
-    ]
     /// The other fields of a room may have been written by others after the user has left.
     private static let fieldsForUser = ["room_id", "room_name", "private", "closed"]
-    /// In the order in which a job passes through them, so that one that moves on is not missed.
-    private static let jobStates = ["delayed", "ready", "active", "dead", "done"]
+    private static let jobStates = JobState.allCases.compactMap { state in
+        state.stage.map { (stage: $0, name: state.name) }
+    }.sorted { $0.stage < $1.stage }.map(\.name)
 
     init(_ selection: Selection, from cluster: DataClient, to directory: ExportDirectory) throws {
         (self.selection, self.cluster, self.directory) = (selection, cluster, directory)
@@ -115,7 +112,7 @@ final class Exporter {
             let fields = Self.fieldsForUser + (isCreator ? ["creator_id"] : [])
             return try rooms.addLine(room.line(keeping: fields.contains))
         }
-        try rooms.addLine(room.line { !Self.callerFields.contains($0) })
+        try rooms.addLine(room.line { !DeclaredNames.userInRoom.contains($0) })
         if case .rooms = selection { try cluster.images(of: room, add(image:)) }
     }
 
@@ -135,14 +132,19 @@ final class Exporter {
         func copy(_ roster: Roster, _ fields: [String], to table: ExportFile) throws {
             try cluster.forEach(roster, of: room) { entry in
                 guard user?.matches(entry.string("username")) ?? true else { return }
+                let id = ("room_id", room.cell("room_id"))
                 try table.addLine(
-                    entry.line(setting: ("room_id", room.cell("room_id")), keeping: fields.contains)
-                )
+                    entry.line(setting: id, alsoIn: "followed_by", keeping: fields.contains))
             }
         }
         try copy(.readers, ["username", "read_sequence_number"], to: positions)
         try copy(.subscribers, ["username"], to: subscriptions)
-        try copy(.restricted, ["username", "restriction"], to: restrictions)
+        // Only moderators may know who has imposed a restriction.
+        let fields =
+            user == nil
+            ? DeclaredNames.restriction
+            : ["restriction", "followed_by"] + DeclaredNames.restrictionDetails
+        try copy(.restricted, ["username"] + fields, to: restrictions)
     }
 
     private func addMessages(of room: JSONObject, only user: UserName?) throws -> Bool {
@@ -197,6 +199,21 @@ final class Exporter {
     }
 }
 
+extension JobState {
+    /// The order in which a job passes through the states, so that one that moves on is not missed.
+    /// Nil for a state that has no list.
+    fileprivate var stage: Int? {
+        switch self {
+        case .delayed: 0
+        case .ready: 1
+        case .active: 2
+        case .dead: 3
+        case .done: 4
+        case .canceled: nil
+        }
+    }
+}
+
 extension ImageName {
     /// These do not overrule a name: a `.docx` is a ZIP archive, and a text file may begin with `BM`.
     private static let weakSignatures: [(offset: Int, text: String, fileExtension: String)] = [
@@ -218,14 +235,17 @@ extension ImageName {
 
 extension JSONObject {
     /// The object on one line. Its values stay as the node has written them.
+    ///
+    /// - Parameter nested: A member whose own members are filtered too.
     fileprivate func line(
-        setting member: (name: String, value: String)? = nil,
+        setting member: (name: String, value: String)? = nil, alsoIn nested: String? = nil,
         keeping isKept: (String) -> Bool = { _ in true }
     ) -> [UInt8] {
         JSONWriter.object { writer in
             for name in names where name != member?.name && isKept(name) {
                 writer.key(name)
-                writer.raw(Array((compactJSON(name) ?? "null").utf8))
+                let filtered = name == nested ? object(name)?.line(keeping: isKept) : nil
+                writer.raw(filtered ?? Array((compactJSON(name) ?? "null").utf8))
             }
             if let member {
                 writer.key(member.name)

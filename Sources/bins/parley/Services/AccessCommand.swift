@@ -5,7 +5,7 @@ enum AccessCommand {
     static let usage = """
         usage: parley access key NAME
                parley access token --user NAME [--write ENTRY] [--read ENTRY] --for TIME [--issuer NAME]
-                                   [--read-only] [--no-send] [--max-upload-size SIZE]
+                                   [--read-only] [--no-send] [--no-create] [--max-upload-size SIZE]
                parley access show [TOKEN]
                parley access revoke NAME [--issued-before-now]
                parley access allow NAME
@@ -24,6 +24,7 @@ enum AccessCommand {
           --read-only      also forbid what any user may do otherwise: writing in private rooms
                            that list the user, marking messages as read, and signaling other users
           --no-send        forbid only sending and editing messages
+          --no-create      forbid only creating and deleting rooms
           --max-upload-size SIZE   the largest image that it may upload: 500K, 10M
           --for TIME       how long it is valid: 45m, 12h, 30d
           --issuer NAME    the backend whose key signs it (default parley)
@@ -174,6 +175,7 @@ enum AccessCommand {
             }
             if let size = access.maxUploadSize { Output.line("  uploads of up to \(size) bytes") }
             if access.forbidsSending { Output.line("  no sending or editing of messages") }
+            if access.forbidsCreating { Output.line("  no creating or deleting of rooms") }
             if access.isReadOnly {
                 Output.line("  read-only")
             } else if let user = access.user {
@@ -196,6 +198,7 @@ enum AccessCommand {
         private var write: [Scope] = []
         private var isReadOnly = false
         private var forbidsSending = false
+        private var forbidsCreating = false
         private var maxUploadSize: Int?
         private var lifetime: Interval?
 
@@ -211,6 +214,7 @@ enum AccessCommand {
                 write.append(try Self.scope(arguments.value(of: argument), of: argument))
             case "--read-only": isReadOnly = true
             case "--no-send": forbidsSending = true
+            case "--no-create": forbidsCreating = true
             case "--max-upload-size":
                 let text = try arguments.value(of: argument)
                 guard let size = Int(size: text), size >= 0 else {
@@ -240,8 +244,8 @@ enum AccessCommand {
             let expiry = WallTime(milliseconds: WallTime.now.milliseconds + lifetime.milliseconds)
             return AccessKeys.token(
                 issuer: issuer, user: user, read: read, write: write, isReadOnly: isReadOnly,
-                forbidsSending: forbidsSending, maxUploadSize: maxUploadSize, issued: .now,
-                expires: expiry, cluster: key)
+                forbidsSending: forbidsSending, forbidsCreating: forbidsCreating,
+                maxUploadSize: maxUploadSize, issued: .now, expires: expiry, cluster: key)
         }
 
         /// Parses a scope strictly, because nodes silently ignore invalid ones.

@@ -42,9 +42,9 @@ enum LockCommand {
         let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
             switch argument {
             case "--": command = arguments.takeRemaining()
-            case "--ttl": lease = try arguments.duration(of: argument)
-            case "--wait": wait = try arguments.duration(of: argument, upTo: .seconds(3_600))
-            case "--keep": keep = try arguments.duration(of: argument, upTo: .seconds(86_400))
+            case "--ttl": lease = try arguments.duration(of: argument, upTo: Locks.maxLease)
+            case "--wait": wait = try arguments.duration(of: argument, upTo: Locks.maxWait)
+            case "--keep": keep = try arguments.duration(of: argument, upTo: Locks.maxLease)
             case "--owner": query += "&owner=" + pathSegment(try arguments.value(of: argument))
             case "--shared": query += "&lock_type=shared"
             case _ where argument.hasPrefix("-"): return false

@@ -84,11 +84,11 @@ struct JobOptions {
         let name = String(option.dropFirst(2).map { $0 == "-" ? "_" : $0 })
         switch option {
         case "--priority", "--attempts":
-            let range = option == "--priority" ? 0...9 : 1...1_000
+            let range = option == "--priority" ? Queues.priorities : Queues.attempts
             try fields.add(name, json: "\(arguments.number(of: option, in: range))")
         case "--backoff", "--time-limit", "--keep":
-            fields.add(
-                name, seconds: try arguments.duration(of: option, upTo: .seconds(30 * 86_400)))
+            let maximum = option == "--keep" ? Queues.maxKeep : Queues.maxDelay
+            fields.add(name, seconds: try arguments.duration(of: option, upTo: maximum))
         case "--group": fields.add(name, text: try arguments.value(of: option))
         default: return false
         }

@@ -40,8 +40,9 @@ enum ScheduleCommand {
             case ("set", "--pause"), ("set", "--resume"):
                 query.add("paused", text: "\(argument == "--pause")")
             case ("set", "--every"):
-                let interval = try arguments.duration(of: argument, upTo: .seconds(366 * 86_400))
-                job.fields.add("every", seconds: interval)
+                let maximum = ScheduleTiming.intervals.upperBound
+                job.fields.add(
+                    "every", seconds: try arguments.duration(of: argument, upTo: maximum))
             case (_, "--"): positional += arguments.takeRemaining()
             case ("set", _) where argument.hasPrefix("--"):
                 return try job.parse(argument, &arguments)
@@ -78,13 +79,7 @@ enum ScheduleCommand {
                 ])
         case ("get", 2):
             let response = try nodes.request("GET", path)
-            return try nodes.show(response) { _ in
-                JSONObject(response.body).lines([
-                    "id", "data", "cron", "timezone", "every", "missed", "priority", "attempts",
-                    "backoff", "time_limit", "group", "keep", "next_run", "last_run", "last_job",
-                    "runs", "skipped", "creator", "start_at", "end_at", "overlap", "paused",
-                    "suspended",
-                ])
+            return try nodes.show(response) { _ in JSONObject(response.body).lines(except: "queue")
             }
         case ("delete", 2): return try nodes.show("DELETE", path) { _ in "" }
         default:

@@ -1,3 +1,5 @@
+import TerminalClient
+
 /// `parley source`: manages the sources that turn room events into jobs.
 enum SourceCommand {
     static let usage = """
@@ -13,13 +15,20 @@ enum SourceCommand {
         delete   delete a source; the jobs that it has sent stay
 
           --rooms PREFIX      the rooms whose names begin with this; '' for all
-          --events LIST       some of message,edited,deleted,users,room_created,room_deleted (the default)
-                              and room_updated,room_closed,room_reopened,attachment,image
+          --events LIST       the events that get a job, separated by commas. By default:
+        \(kinds(RoomChange.Kind.defaults.contains))
+                              Only if you name them:
+        \(kinds { !RoomChange.Kind.defaults.contains($0) })
           --limit N           skip events while the queue has this many jobs (default 1000000)
         \(JobOptions.usageWithoutGroup)
 
         \(NodeClient.usage)
         """
+
+    private static func kinds(_ isIncluded: (RoomChange.Kind) -> Bool) -> String {
+        let names = RoomChange.Kind.allCases.filter(isIncluded).map(\.name)
+        return TextLayout.paragraph(names.joined(separator: ", "), indent: 24)
+    }
 
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         let action = arguments.next() ?? ""
@@ -54,12 +63,7 @@ enum SourceCommand {
             return try nodes.list(sources, header, of: "sources", row)
         case ("get", 2):
             let response = try nodes.request("GET", source)
-            return try nodes.show(response) { _ in
-                JSONObject(response.body).lines([
-                    "id", "rooms", "events", "priority", "attempts", "backoff", "time_limit",
-                    "keep", "limit", "jobs", "skipped", "gaps", "creator", "suspended",
-                    "cluster_full",
-                ])
+            return try nodes.show(response) { _ in JSONObject(response.body).lines(except: "queue")
             }
         case ("delete", 2): return try nodes.show("DELETE", source) { _ in "" }
         default:

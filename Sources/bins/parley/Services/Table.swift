@@ -99,6 +99,15 @@ extension JSONObject {
         string(name) ?? compactJSON(name).flatMap { $0 == "null" ? nil : $0 } ?? ""
     }
 
+    /// The users on a page of a private room's list, with their roles.
+    var usersWithRoles: [(name: String, role: String)] {
+        let roles = object("roles")
+        return values("users").map { ($0, roles?.string($0) ?? UserRole.editor.name) }
+    }
+
+    /// One line for each other member that has a value.
+    func lines(except omitted: String) -> String { lines(names.filter { $0 != omitted }) }
+
     /// One line for each of these members that has a value.
     func lines(_ names: [String]) -> String {
         let width = names.map(\.count).max() ?? 0

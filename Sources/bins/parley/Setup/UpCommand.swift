@@ -1,4 +1,5 @@
 import Glibc
+import TerminalClient
 
 /// `parley up`: starts three nodes on the loopback interface.
 struct UpCommand {
@@ -16,17 +17,10 @@ struct UpCommand {
           --timeout TIME    how long to wait for the nodes. Default: UP_SECONDS, or 60s
 
         The nodes take only these settings from the environment (see parley-node --help):
-        \(passedSettings)
+        \(TextLayout.paragraph(passedSettings.sorted().joined(separator: " "), indent: 2))
         """
 
-    /// Variables that the user has set for other programs, such as PORT, must not reach the nodes.
-    private static let passedSettings = """
-          ACCESS_ISSUERS CLEANUP_INTERVAL CLIENT_MEMORY DRAIN_TIME ENCRYPTION_KEY FEDERATION_ID
-          FEDERATION_PEERS HISTORY_AGE HISTORY_BYTES HISTORY_COUNT IMAGE_CACHE_LIFETIME IMAGE_QUOTA
-          INACTIVITY_TIMEOUT LOG_FORMAT LOG_LEVEL MEMBER_LIMIT RAFT_ELECTION_MS RAFT_HEARTBEAT_MS
-          RATE_BURST RATE_LIMIT RECORD RECORD_LIMIT REDIS_HOST REDIS_PASSWORD REDIS_PORT REDIS_USER
-          ROOM_LIMIT STATE_LIMIT
-        """
+    private static let passedSettings = Setting.all.filter(\.isPassedByUp).map(\.variable)
 
     /// A node's port is this number plus its own.
     private enum Port: Int, CaseIterable {
@@ -84,6 +78,11 @@ struct UpCommand {
         try waitUntilReady(Array(zip(nodes, processes)))
         writeExampleValues(key: try EncryptionKey(hex: key))
         if !started.isEmpty { notes.append("Started: \(started.joined(separator: " "))") }
+        // This command reads ACCESS itself.
+        let ignored = Set(Setting.environment.keys).subtracting(Self.passedSettings + ["ACCESS"])
+        if !started.isEmpty, !ignored.isEmpty {
+            notes.append("Not passed on to the nodes: \(ignored.sorted().joined(separator: " "))")
+        }
         Output.line(([notes.joined(separator: "\n")] + hints).joined(separator: "\n\n"))
         return 0
     }
@@ -178,8 +177,8 @@ struct UpCommand {
         if SetupFiles.exists("\(state)/unlimited") {
             for name in ["HISTORY_COUNT", "HISTORY_BYTES", "ROOM_LIMIT"] { variables[name] = "0" }
         }
-        let passed = "\(Self.passedSettings) PATH HOME USER LANG TZ LD_LIBRARY_PATH"
-            .split(whereSeparator: \.isWhitespace).map(String.init)
+        let passed =
+            Self.passedSettings + ["PATH", "HOME", "USER", "LANG", "TZ", "LD_LIBRARY_PATH"]
         let inherited = Subprocess.environment.filter {
             passed.contains($0.key) || $0.key.hasPrefix("LC_")
         }

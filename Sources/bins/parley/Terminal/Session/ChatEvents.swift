@@ -7,7 +7,8 @@ extension ChatSession {
         case opened
         /// The connection attempt failed, or the open connection was closed.
         case ended(reason: String)
-        case received(ServerMessage)
+        /// `cause` is the node's explanation, if the message is a refusal.
+        case received(ServerMessage, cause: FailureCause? = nil)
         /// The node sent a message that this client cannot decode.
         case unreadable(String)
         /// The token is missing or was rejected. Retrying would not help.
@@ -41,7 +42,7 @@ extension ChatSession {
         case notify(Notification)
     }
 
-    /// What a session reports to the user interface.
+    /// What a session reports to the user interface. A `reason` is in the node's own words.
     public enum Notification: Equatable, Sendable {
         case connected(WebSocketURL)
         /// The connection was lost or could not be opened. `next` is tried after `wait`.
@@ -51,11 +52,11 @@ extension ChatSession {
         /// The session has ended normally.
         case finished
         /// The request failed temporarily and will be retried automatically.
-        case waiting(RequestError)
+        case waiting(RequestError, reason: String? = nil)
         /// The room cannot be entered, or no longer exists. The user is in no room.
-        case refused(room: String, RequestError)
+        case refused(room: String, RequestError, reason: String? = nil)
         /// A request failed permanently.
-        case failed(RequestError)
+        case failed(RequestError, reason: String? = nil)
         /// The requested list of rooms.
         case rooms([RoomSummary])
         /// The user is in the room. `isRejoin` is true if they had been in it before, as after a
@@ -71,7 +72,7 @@ extension ChatSession {
         case memberJoined(String)
         case memberLeft(String, LeaveReason)
         /// The user is muted in the room, or no longer is.
-        case muted(Bool)
+        case muted(Bool, RestrictionDetails? = nil)
         /// The user has left the room and is in none.
         case left
         /// A room's deletion has started. `by` is the initiator, if that is another user.
@@ -83,7 +84,7 @@ extension ChatSession {
         /// The user's current room was deleted, so they are in none.
         case roomDeleted(String)
         /// A line was refused and will not be retried.
-        case notSent(String, RequestError)
+        case notSent(String, RequestError, reason: String? = nil)
         /// The node sent a message that this client cannot decode.
         case unreadable(String)
     }
@@ -92,9 +93,15 @@ extension ChatSession {
 extension ChatSession.Notification {
     /// The message for the user; empty for notifications that the interface renders itself.
     public var text: String {
-        switch self {
-        case .waiting(let error), .failed(let error): "\(error.explanation)"
-        case .refused(let room, let error): "\(room): \(error.explanation)"
+        func explained(_ error: RequestError, _ reason: String?) -> String {
+            reason ?? "\(error.explanation)"
+        }
+        return switch self {
+        // The node's advice follows the semicolon, and the session is already following it.
+        case .waiting(let error, let reason):
+            "\(explained(error, reason).prefix { $0 != ";" }); trying again"
+        case .failed(let error, let reason): explained(error, reason)
+        case .refused(let room, let error, let reason): "\(room): \(explained(error, reason))"
         case .missed(let range):
             "messages \(History.numberInEpoch(of: range.lowerBound)) to "
                 + "\(History.numberInEpoch(of: range.upperBound)) are missing"
@@ -105,11 +112,13 @@ extension ChatSession.Notification {
         case .memberLeft(let user, .inactive): "\(user) left (inactive)"
         case .memberLeft(let user, .removed): "\(user) was removed"
         case .memberLeft(let user, .banned): "\(user) was banned"
-        case .muted(let isMuted): isMuted ? "you are muted in this room" : "you are no longer muted"
+        case .muted(true, let details): "you are muted in this room" + (details?.text ?? "")
+        case .muted(false, _): "you are no longer muted"
         case .deleted: "the room is deleted"
-        case .notDeleted(let error, let reason): "not deleted: \(reason ?? "\(error.explanation)")"
+        case .notDeleted(let error, let reason): "not deleted: \(explained(error, reason))"
         case .roomDeleted(let room): "\(room) was deleted"
-        case .notSent(let line, let error): "not sent: \(line.prefix(60)): \(error.explanation)"
+        case .notSent(let line, let error, let reason):
+            "not sent: \(line.prefix(60)): \(explained(error, reason))"
         case .unreadable(let what): what
         case .connected, .lost, .gaveUp, .finished, .rooms, .joined, .message, .left,
             .deletionBegun, .messageChanged:
@@ -119,9 +128,11 @@ extension ChatSession.Notification {
 }
 
 extension ChatMessage {
-    /// The content, with a mark if it was edited.
+    /// The content, with a mark if it was edited, or deleted by somebody else.
     public var displayText: String {
-        editedAt == nil
-            ? content : content + (changedBy.map { " (edited by \($0))" } ?? " (edited)")
+        let author = changedBy.map { "by \($0)" }
+        if isDeleted { return content + (author.map { " (\($0))" } ?? "") }
+        guard editedAt != nil else { return content }
+        return content + (author.map { " (edited \($0))" } ?? " (edited)")
     }
 }

@@ -125,15 +125,17 @@ extension ChatSession {
             guard room == target?.id || initiator == nil else { return }
             notify(.deletionBegun(by: initiator))
         case .deletionDone: notify(.deleted)
-        case .deletionFailed(_, _, let error, let reason):
-            notify(.notDeleted(error, reason: reason))
+        case .deletionFailed(_, _, let error, let text):
+            notify(.notDeleted(error, reason: reason ?? text))
         case .roomDeleted(let room, let name):
             guard room == target?.id else { return }
             resetRoom()
             notify(.roomDeleted(name))
         case .restrictionChanged(let room, _, let restriction):
-            if room == target?.id { notify(.muted(restriction != nil)) }
-        case .roomsList, .roomsPage, .answer, .watching, .unwatched, .watchEnded, .history,
+            if room == target?.id { onRestrictionChanged(restriction) }
+        case .history(let room, _), .requestFailed(.history(let room), _):
+            if room == target?.id, phase == .joining { onBanExplained(message.reportedError) }
+        case .roomsList, .roomsPage, .answer, .watching, .unwatched, .watchEnded,
             .changeDone, .readPosition, .signal, .listening, .stoppedListening, .requestFailed,
             .markedRead, .roomNotice, .inboxChanged, .watcherBanned:
             break
@@ -149,6 +151,8 @@ extension ChatSession {
         if let name = query.name {
             if phase == .finding, let target, target.name == name {
                 if reach.isBanned { onRefused(.banned) } else { onLookup(of: target, rooms) }
+            } else if phase == .inRoom, let room = rooms.first(where: { $0.id == target?.id }) {
+                onMuteExplained(room)
             }
         } else if let next = reach.next {
             listedRooms += rooms
@@ -181,7 +185,7 @@ extension ChatSession {
         } else {
             let name = target?.name ?? ""
             resetRoom()
-            notify(.refused(room: name, error.unlessDeleting))
+            notify(.refused(room: name, error.unlessDeleting, reason: reason))
         }
     }
 
@@ -196,7 +200,9 @@ extension ChatSession {
         self.target?.creates = false
         let before = reply.historyFrom - min(reply.historyFrom, 1)
         notify(.joined(reply, node: node, isRejoin: target.wasEntered))
-        if reply.room.details?.restriction != nil { notify(.muted(true)) }
+        if let details = reply.room.details, details.restriction != nil {
+            notify(.muted(true, details.restrictionDetails))
+        }
         if !target.wasEntered {
             self.target?.beforeFirstSeen = before
             self.target?.lastSeen = before
@@ -241,8 +247,10 @@ extension ChatSession {
             case .disconnected, .nodeUnreachable: return
             // The node removes idle users, but this one never asked to leave: rejoin.
             case .inactive: return enter()
-            case .removed: return onRefused(.unauthorized)
-            case .banned: return onRefused(.banned)
+            case .removed:
+                self.reason = "\(RequestError.unauthorized.roomExplanation)"
+                return onRefused(.unauthorized)
+            case .banned: return onBanned()
             case .requested: break
             }
         }
@@ -259,7 +267,7 @@ extension ChatSession {
             onTransient(error)
         } else {
             isListing = false
-            notify(.failed(error.unlessDeleting))
+            notify(.failed(error.unlessDeleting, reason: reason))
             closeIfFinished()
         }
     }
@@ -273,8 +281,41 @@ extension ChatSession {
             out.append(.abandon(reason: "the node cannot reach a leader"))
         } else {
             retryLater()
-            notify(.waiting(error))
+            notify(.waiting(error, reason: reason))
         }
+    }
+
+    // MARK: - Mutes and bans
+    //
+    // Their events have neither the end nor the reason, so the session asks for those with a read.
+
+    private mutating func onRestrictionChanged(_ restriction: Restriction?) {
+        guard restriction != .banned else { return }
+        notify(.muted(restriction == .muted))
+        if restriction == .muted, phase == .inRoom, roomQuery == nil, let target {
+            send(RoomQuery(name: target.name))
+        }
+    }
+
+    /// A node describes the user's restriction in a list only if the token names the user.
+    private mutating func onMuteExplained(_ room: RoomSummary) {
+        guard room.details?.restriction == .muted, let details = room.details?.restrictionDetails,
+            !details.text.isEmpty
+        else { return }
+        notify(.muted(true, details))
+    }
+
+    /// Any refusal explains the ban. A join would too, but must not succeed if the ban is brief.
+    private mutating func onBanned() {
+        guard let room = target?.id else { return }
+        phase = .joining
+        retryAt = nil
+        send(.getHistory(room: room, user: user, HistoryRange(limit: 1)))
+    }
+
+    private mutating func onBanExplained(_ error: RequestError?) {
+        if error != .banned { reason = nil }
+        onRefused(.banned)
     }
 
     // MARK: - Lines
@@ -285,11 +326,11 @@ extension ChatSession {
         if error.isTransient {
             onTransient(error)
         } else if error == .notMember {
-            enter()
+            if phase == .inRoom { enter() }
         } else if error == .roomNotFound {
             onRefused(error)
         } else {
-            notify(.notSent(line.text, error.unlessDeleting))
+            notify(.notSent(line.text, error.unlessDeleting, reason: reason))
             dropFirstLine()
         }
     }

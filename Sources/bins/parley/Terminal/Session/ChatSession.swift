@@ -111,6 +111,8 @@ public struct ChatSession: Equatable, Sendable {
     /// The time and the accumulated effects of the current step.
     private(set) var now = Instant.zero
     var out: [Effect] = []
+    /// The node's explanation, while a refusal is being handled.
+    var reason: String?
 
     /// Creates a session that waits for `connect`.
     ///
@@ -149,9 +151,11 @@ public struct ChatSession: Equatable, Sendable {
             connect()
         case .opened: onOpened()
         case .ended(let reason): onEnded(reason)
-        case .received(let message):
+        case .received(let message, let cause):
             guard link == .open else { return }
             lastReceivedAt = now
+            reason = cause.map { $0.text + ($0.restriction?.text ?? "") }
+            defer { reason = nil }
             onMessage(message)
         case .unreadable(let what): notify(.unreadable(what))
         case .noAccess(let reason):

@@ -52,6 +52,12 @@ public enum TextLayout {
         return lines
     }
 
+    /// Wraps a part of a help text, and indents all its lines.
+    public static func paragraph(_ text: String, indent: Int) -> String {
+        let margin = String(repeating: " ", count: indent)
+        return wrapped(margin + text, columns: 96, indent: indent).joined(separator: "\n")
+    }
+
     /// The longest prefix of whole characters that fits in `columns`.
     static func prefix(_ text: Substring, columns: Int) -> String {
         var width = 0

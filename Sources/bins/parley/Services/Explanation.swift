@@ -1,0 +1,59 @@
+import TerminalClient
+
+extension HTTPResponse {
+    /// The node's explanation of a refusal, for a user of this program.
+    ///
+    /// It shadows the library's property on purpose, so that no command prints advice for HTTP.
+    var detail: String {
+        guard let problem, var text = problem.string("detail") else {
+            return "HTTP status \(status.code)"
+        }
+        for advice in HTTPAdvice.allCases {
+            text = text.replacing(advice.rawValue, with: advice.replacement)
+        }
+        if status == .badRequest, let field = Self.unknownField(in: text) {
+            return "The node is too old to know \(field); update the cluster first."
+        }
+        return text + (RestrictionDetails(problem)?.text ?? "")
+    }
+
+    /// True if the user is banned, muted or revoked, which no other token would change.
+    var refusesUser: Bool { problem?.string("cause") != nil }
+
+    private var problem: JSONObject? {
+        (try? JSONReader(maximumBytes: 64 << 20).parse(body)) == nil ? nil : JSONObject(body)
+    }
+
+    /// This program sends only fields that its own version declares, so a node that refuses the name
+    /// of one is older.
+    private static func unknownField(in text: String) -> Substring? {
+        if let verb = text.firstRange(of: " knows no '") {
+            return text[verb.upperBound...].prefix { $0 != "'" }
+        }
+        return text.firstRange(of: "\" is not understood by ").map {
+            text[..<$0.lowerBound].dropFirst()
+        }
+    }
+}
+
+extension HTTPAdvice {
+    fileprivate var replacement: String {
+        switch self {
+        case .findRoom: "No room that you may see has this name or ID; parley room list lists them"
+        case .listMembers: "parley cluster status lists all nodes"
+        case .listRoutes: "The node may be older than this program"
+        case .waitForLock: "--wait sets how long to wait for it"
+        case .acceptLoss: ""
+        }
+    }
+}
+
+extension RestrictionDetails {
+    /// Nil if the object has none, as for a restriction that an older cluster has stored.
+    init?(_ object: JSONObject) {
+        guard let at = CivilTime.parse(object.cell("restricted_at")) else { return nil }
+        self.init(
+            at: at, until: CivilTime.parse(object.cell("restricted_until")),
+            reason: object.cell("restriction_reason"))
+    }
+}
