@@ -328,11 +328,12 @@ def test_attachments_are_listed_by_owner(closed_cluster: Cluster) -> None:
         return sorted(lines)
 
     room = create_room(cluster, "board", ["ann"])
-    images("send-image", "-", "--room", room, "--name", "a.gif", token=ann, given="GIF89a")
+    images("send-image", "-", "--room", "board", "--name", "a.gif", token=ann, given="GIF89a")
     images("send-image", "-", "--name", "b.gif", given="GIF89a")
     begin(cluster, ann, name="c.png", body=b"he")
     # None of these may upload a file without its room.
-    images("send-image", "-", "--room", "", given="GIF89a", code=2)
+    for unknown in ["", "nowhere"]:
+        images("send-image", "-", "--room", unknown, given="GIF89a", code=2)
     images("--room", room, given=f"send-image {__file__}\n", code=2)
     images(given=f"send-image {__file__} --room {room}\n", code=2)
 

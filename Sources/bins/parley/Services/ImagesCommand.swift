@@ -16,8 +16,8 @@ enum ImagesCommand {
           delete-image ID       delete an image from all nodes
 
           --name NAME           the name of the uploaded image (default: its file name)
-          --room ID             attach the uploaded images to a room: its readers may download them,
-                                and they are deleted with it
+          --room ROOM           attach the uploaded images to the room with this ID or name: its readers
+                                may download them, and they are deleted with it
           --owner ISSUER/USER   list only what this user uploaded; list then includes unfinished uploads
 
         Without a COMMAND, reads commands from a prompt, which also accepts help and quit. Quote
@@ -52,10 +52,7 @@ enum ImagesCommand {
         guard options.room == nil || command.first == "send-image" else {
             throw UsageError("--room applies only to send-image")
         }
-        if let room = options.room, UniqueID(room) == nil {
-            throw UsageError(
-                "--room expects the ID of a room, which parley room list shows, not '\(room)'")
-        }
+        guard options.room != "" else { throw UsageError("--room expects a room, not ''") }
         guard options.owner != "" else {
             throw UsageError("--owner expects ISSUER/USER, such as web/ann, not ''")
         }
@@ -163,9 +160,13 @@ enum ImagesCommand {
                 return "[Client] Current leader: \(title(name))"
             }
         case ("send-image", 1...):
+            let room = try options.room.map(nodes.roomID(of:))
+            if let room, UniqueID(room) == nil {
+                throw UsageError("--room: no room is named '\(room)'; parley room list lists them")
+            }
             var code: Int32 = 0
             for path in words.dropFirst().flatMap(expand) {
-                var uploader = ImageUploader(path, name: options.name, room: options.room, nodes)
+                var uploader = ImageUploader(path, name: options.name, room: room, nodes)
                 code = max(code, try uploader.send())
             }
             return code
