@@ -115,11 +115,17 @@ struct RestrictionRecords: Equatable, Sendable {
     private(set) var byUser = OrderedMap<TextKey, [RestrictionRecord]>()
     /// The ends of the restrictions in force.
     private(set) var ends = OrderedMap<Pair<ClusterTime, TextKey>, Nothing>()
+    private(set) var byteCount = 0
 
-    mutating func set(_ records: [RestrictionRecord], of user: TextKey) {
-        if let end = byUser[user]?.first?.end { ends[Pair(end, user)] = nil }
+    /// Returns by how many bytes the records have grown.
+    mutating func set(_ records: [RestrictionRecord], of user: TextKey) -> Int {
+        let old = byUser[user] ?? []
+        if let end = old.first?.end { ends[Pair(end, user)] = nil }
         byUser[user] = records.isEmpty ? nil : records
         if let end = records.first?.end { ends[Pair(end, user)] = Nothing() }
+        let growth = Self.byteCount(of: records, user) - Self.byteCount(of: old, user)
+        byteCount += growth
+        return growth
     }
 
     mutating func shrinkBlocks(to length: Int) {

@@ -125,6 +125,7 @@ extension Rooms {
             deletedLists.append((room.position, room.inboxUsers.makeIterator()))
         }
         restrictionCount -= room.restrictions.count
+        restrictionRecordBytes -= room.restrictionRecords?.value.byteCount ?? 0
         restrictionExpiry.cancel(id)
         countByOwner.add(-1, to: room.owner)
         keyExpiry.cancel(id)

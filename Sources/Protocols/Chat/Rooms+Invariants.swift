@@ -61,6 +61,7 @@ extension Rooms {
 
     private func checkRestrictions(_ check: inout Invariants) {
         var timers = 0
+        var bytes = 0
         for (id, room) in table {
             let end = room.firstRestrictionEnd?.first
             check(
@@ -70,12 +71,14 @@ extension Rooms {
             let ends = records.byUser.compactMap { user, own in own[0].end.map { Pair($0, user) } }
             check("the ends of restrictions are indexed", records.ends.map(\.key) == ends.sorted())
             for (user, own) in records.byUser {
+                bytes += RestrictionRecords.byteCount(of: own, user)
                 check(
                     "the strictest of a user's restrictions is in force",
                     RestrictionRecords.isValid(own) && room.restrictions[user] == own[0].restriction
                 )
             }
         }
+        check("the sizes of the restrictions' records add up", restrictionRecordBytes == bytes)
         check("a deleted room has no timer for restrictions", restrictionExpiry.count == timers)
     }
 

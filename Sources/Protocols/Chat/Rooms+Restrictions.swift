@@ -33,9 +33,15 @@ extension Room {
 }
 
 extension Rooms {
-    /// Up to this number, restrictions are admitted in a full cluster, even from the caller that has
-    /// filled it. They take at most about 30 MB.
-    package var hasManyRestrictions: Bool { restrictionCount >= 10_000 }
+    /// Up to these bounds, restrictions are admitted in a full cluster, even from the caller that has
+    /// filled it. They take at most a few megabytes.
+    package var hasManyRestrictions: Bool {
+        restrictionCount >= 10_000 || restrictionRecordBytes >= 3 << 20
+    }
+
+    package func restrictionDetails(of user: String?, in room: UniqueID) -> RestrictionDetails? {
+        table.read(room) { $0.restrictionDetails(of: user) } ?? nil
+    }
 
     package func restriction(of user: String?, in room: UniqueID) -> Restriction? {
         guard restrictionCount > 0 else { return nil }
@@ -115,18 +121,18 @@ extension Rooms {
     }
 
     mutating func setRecords(_ records: [RestrictionRecord], of user: TextKey, in id: UniqueID) {
+        var growth = 0
         let end = change(id) { room -> ClusterTime? in
-            let old = room.restrictionRecords?.value.byUser[user] ?? []
-            room.restrictionRecords.update(default: RestrictionRecords()) {
+            growth = room.restrictionRecords.update(default: RestrictionRecords()) {
                 $0.set(records, of: user)
             }
             if room.restrictionRecords?.value.byUser.isEmpty == true {
                 room.restrictionRecords = nil
             }
-            room.userBytes += RestrictionRecords.byteCount(of: records, user)
-            room.userBytes -= RestrictionRecords.byteCount(of: old, user)
+            room.userBytes += growth
             return room.firstRestrictionEnd?.first
         }
+        restrictionRecordBytes += growth
         if case let end?? = end {
             restrictionExpiry.schedule(id, at: end)
         } else {

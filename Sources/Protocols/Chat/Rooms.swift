@@ -28,6 +28,8 @@ public struct Rooms: Equatable, Sendable {
     var deletedLists: [(room: RoomPosition, users: OrderedMap<TextKey, Nothing>.Iterator)] = []
     /// The mutes and bans in all rooms.
     var restrictionCount = 0
+    /// The part of `byteCount` that their records take.
+    var restrictionRecordBytes = 0
     /// The rooms in which a restriction has an end, by the first one.
     var restrictionExpiry = TimerHeap<ClusterTime, UniqueID>()
     /// How often a message was edited or deleted, or a room was deleted, since cluster version 13.

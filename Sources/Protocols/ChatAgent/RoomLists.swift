@@ -122,6 +122,7 @@ extension ChatAgent {
         reach.isOld = request.isOutdated
         reach.next = page.next
         reach.isBanned = page.isBanned
+        reach.ban = page.ban
         if page.total > page.rooms.count { reach.total = page.total }
         return .globalRoomsList(page.rooms, reach)
     }

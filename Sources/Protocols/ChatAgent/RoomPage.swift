@@ -23,6 +23,7 @@ struct RoomPage {
     private(set) var cost = 0
     /// The user is banned from the room with the requested name.
     private(set) var isBanned = false
+    private(set) var ban: RestrictionDetails?
 
     /// Builds the page for a query. `foreign` holds the rooms of other clusters.
     init(
@@ -61,6 +62,9 @@ struct RoomPage {
             cost += 1
             if node.state.rooms.hides(position.second, from: user, filter.visibility) {
                 (total, isBanned) = (total - 1, query.name != nil)
+                if isBanned {
+                    ban = node.state.rooms.restrictionDetails(of: user, in: position.second)
+                }
                 return true
             }
             guard let room = node.state.summary(of: position.second, for: user),

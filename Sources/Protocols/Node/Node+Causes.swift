@@ -168,8 +168,7 @@ private struct RoomUse {
     func restriction(in state: ReplicatedState, tokenUser: String?) -> RestrictionDetails? {
         var name = user ?? tokenUser
         if case .subscribe(let subscriber)? = action { name = subscriber }
-        guard let id = UniqueID(key) else { return nil }
-        return state.rooms.table.read(id) { $0.restrictionDetails(of: name) } ?? nil
+        return UniqueID(key).flatMap { state.rooms.restrictionDetails(of: name, in: $0) }
     }
 
     func fault(tokenUser: String?) -> String? {

@@ -210,12 +210,14 @@ struct IdentityProviderTests {
         let key = try SigningKey("a", "EdDSA")
         let keys = try keys(
             of: "x", key,
-            #""rules": [{"read": "*", "read_only": true}, {"write": "room*:", "no_send": true}, "#
+            #""rules": [{"read": "*", "read_only": true}, {"write": "room*:", "no_send": true, "#
+                + #""no_create": true}, "#
                 + #"{"when": {"sub": "ann"}, "write": "room*:"}]"#)
         for user in ["ann", "ben"] {
             let access = try keys.access(
                 in: key.token(#""iss":"x","aud":"parley","sub":"\#(user)""#), at: .now)
             #expect(access.forbidsSending == (user == "ben") && !access.isReadOnly)
+            #expect(access.forbidsCreating == (user == "ben"))
             #expect(try Access(decoding: access.encoded()) == access)
         }
     }

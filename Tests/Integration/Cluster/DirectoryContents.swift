@@ -18,6 +18,7 @@ struct DirectoryContents {
     private var hasRoomUpdates: Bool { version >= 21 }
     private var hasBlockedJobs: Bool { version >= 22 }
     private var hasSubscribers: Bool { version >= 23 }
+    private var hasRestrictionRecords: Bool { version >= 28 }
 
     private static let lines = 60
 
@@ -154,6 +155,10 @@ struct DirectoryContents {
         try put(
             "POST", "-blocked/extend?visibility=86400",
             #"{"receipt": "\#(receipt)", "blocked": true}"#)
+        guard version >= 27 else { return }
+        try put("POST", "-listed", "{}")
+        let listed = try put("POST", "-listed/receive")["receipt"] as? String ?? ""
+        try put("POST", "-listed/acks", #"{"receipts": ["\#(listed)", "\#(listed)"]}"#)
     }
 
     /// Leaves an edited message with data, a deleted one, a read position and a list of users.
@@ -225,6 +230,10 @@ struct DirectoryContents {
         try put("PUT", "restrictions/ben?restriction=muted")
         try put("PUT", "restrictions/cat?restriction=banned")
         try put("DELETE", "subscribers/dan")
+        guard hasRestrictionRecords else { return }
+        try put("PUT", "restrictions/cat?restriction=muted")
+        try put(
+            "PUT", "restrictions/cat?restriction=banned&duration=300000000", #"{"reason": "é"}"#)
     }
 
     private func upload(
@@ -307,6 +316,9 @@ struct DirectoryContents {
             room["unread_count"] as? Int == 2 && room["badge_count"] as? Int == 1
             && subscribers.count == 1
             && restrictions.map { $0["restriction"] as? String } == ["muted", "banned"]
+            && (!hasRestrictionRecords
+                || restrictions[1]["restriction_reason"] as? String == "é"
+                    && restrictions[1]["followed_by"] != nil)
         return isComplete ? [] : ["\(name): \(room), \(subscribers), \(restrictions)"]
     }
 

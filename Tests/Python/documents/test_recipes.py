@@ -172,6 +172,9 @@ def test_no_message_gets_past_the_check(closed_cluster: Cluster, load: Load, adm
             with pytest.raises(ParleyError, match="403 from"):
                 attempt()
     page.amend("ann", room, 1, "I offer 12")
+    page.read_only_rooms.add(room)
+    with pytest.raises(ValueError, match="cannot post"):
+        page.post("ann", room, "I offer 13", "d")
     [message] = admin.chat.history(room).messages
     assert (message.content, message.changed_by) == ("I offer 12", None)
 

@@ -1,4 +1,4 @@
-"""Backends that act for users, the claim `no_send`, and the causes of refusals."""
+"""Backends that act for users, the claims `no_send` and `no_create`, and the causes of refusals."""
 
 import base64
 import contextlib
@@ -88,6 +88,59 @@ def test_no_send_forbids_only_messages(nodes: Cluster, backend: Caller, room: st
     with socket(caller(nodes, "ann")) as chat:
         chat.send(json.dumps({"type": "authenticate", "token": ann.nodes.access}))
         assert close_reason(chat).startswith("authenticate")
+
+
+def test_no_create_forbids_only_creating_and_deleting_rooms(nodes: Cluster, room: str) -> None:
+    own = caller(nodes, "ann").http(201, "POST /rooms", {"room_name": uuid.uuid4().hex})["room_id"]
+    ann = caller(nodes, "ann", "--no-create")
+    assert "no_create" in ann.http(403, "POST /rooms", {"room_name": "new"})["detail"]
+    assert "no_create" in ann.http(403, f"DELETE /rooms/{own}")["detail"]
+    assert "no_create" in ann.chat("create_room", room_name="new", creator_id="ann")
+    assert "no_create" in ann.chat("delete_room", room_id=own, username="ann")
+    ann.http(201, f"POST /rooms/{room}/messages", {"content": "x"})
+    ann.http(202, f"POST /rooms/{room}/signals", {"name": "typing"})
+    ann.http(200, f"DELETE /rooms/{room}/messages/1")
+
+
+def test_a_restricted_user_learns_why_but_not_by_whom(nodes: Cluster, room: str) -> None:
+    dan, path = caller(nodes, "dan"), f"/rooms/{room}"
+    name = dan.http(200, f"GET {path}")["room_name"]
+    moderator = caller(nodes, "mod-7", "--write", "moderate*:")
+    order = f"PUT {path}/restrictions/dan?restriction=%s&duration=600"
+    assert moderator.http(200, order % "muted", {"reason": "rude"})["restricted_by"] == "mod-7"
+    seen = [
+        dan.http(200, f"GET {path}"),
+        dan.http(403, f"POST {path}/messages", {"content": "x"}),
+    ]
+    moderator.http(200, order % "banned", {"reason": "rude"})
+    seen.append(dan.http(403, f"GET {path}"))
+    texts = [json.dumps(each) for each in seen] + [
+        dan.chat("join_room", room_id=room, username="dan"),
+        dan.chat("discover_rooms", name=name, username="dan"),
+    ]
+    for text in texts:
+        assert '"rude"' in text
+        assert "restricted_until" in text
+        assert "mod-7" not in text
+
+
+def test_lists_mark_the_users_whom_the_callers_issuer_has_revoked(nodes: Cluster) -> None:
+    shop = caller(nodes, "shop", "--write", "moderate*:", "--write", "user*:")
+    creation = {"room_name": uuid.uuid4().hex, "private": True, "users": ["fay", "gus"]}
+    path = "/rooms/" + shop.http(201, "POST /rooms", creation)["room_id"]
+
+    def marks(who: Caller) -> list[Any]:
+        return [
+            who.http(200, f"GET {path}/users").get("revoked"),
+            [each.get("revoked") for each in who.http(200, f"GET {path}/subscribers")["subscribers"]],
+            who.http(200, "GET /users/fay/badge").get("revoked"),
+        ]
+
+    nodes.call("POST", "/access/revoked/web%2Ffay")
+    assert marks(shop) == [["fay"], [True, None], True]
+    assert marks(Caller(nodes)) == [None, [None, None], None]
+    nodes.call("DELETE", "/access/revoked/web%2Ffay")
+    assert marks(shop) == [None, [None, None], None]
 
 
 def test_nothing_is_written_for_a_revoked_user(nodes: Cluster, backend: Caller, room: str) -> None:

@@ -126,6 +126,8 @@ def use_jobs(call: Caller) -> None:
     call("queue.ack", receipt=call("queue.receive")["receipt"], result=[1])
     call.each("queue.job queue.send queue.send queue.send")
     call("queue.ackToken", ack_token=call("queue.take")["ack_token"])
+    call("queue.ackMany", receipts=[call("queue.take")["receipt"], "1-1"])
+    call("queue.send")
     call("queue.receive", ack="auto")
     call("queue.receive", max=5)
     call("queue.cancel", id=call("queue.send")["id"])
@@ -161,7 +163,9 @@ def use_rooms(call: Caller) -> None:
     call("room.get", 404)
     call.path["room"] = call("room.create", creator_id="ann")["room_id"]
     call("room.restrict", restriction="muted")
-    call.each("room.subscribe room.subscribers room.restrictions user.inbox")
+    call.each("room.subscribe room.subscribers room.restrictions user.inbox user.badge")
+    call("room.restrict", restriction="banned", duration=600, reason="spam")
+    call("room.restrictions")
     call.each("room.unrestrict room.unsubscribe")
 
 

@@ -222,6 +222,7 @@ extension ChatJSON {
         list(rooms, of: reach.total, next: reach.next, &out)
         if reach.isOld { out.text(#","outdated":"#, true) }
         if reach.isBanned { out.text(#","cause":"#, RefusalCause.banned.rawValue) }
+        if let ban = reach.ban { RoomShapes.restrictionDetails.appendMembers(of: ban, to: &out) }
         out.text(#","nodes_queried":"#, queried)
         out.text(#","nodes_available":"#, available)
         out.text(#","nodes_unavailable":"#, unavailable)

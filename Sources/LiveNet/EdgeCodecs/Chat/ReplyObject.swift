@@ -249,6 +249,7 @@ struct ReplyObject {
             available: (try? names("nodes_available"))?.map { ClusterName($0) } ?? [],
             unavailable: (try? names("nodes_unavailable"))?.map { ClusterName($0) } ?? [])
         (reach.isOld, reach.next, reach.isBanned) = (flag("outdated"), self["next"], isBanned)
+        reach.ban = restrictionDetails
         return reach
     }
 }

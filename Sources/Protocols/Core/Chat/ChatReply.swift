@@ -205,6 +205,8 @@ public struct Reach: Equatable, Sendable {
     public var isOld = false
     /// The list lacks the room with the requested name, because the user is banned from it.
     public var isBanned = false
+    /// Of that ban.
+    public var ban: RestrictionDetails?
     /// The `after` of the next page, if more rooms follow.
     public var next: String?
 
