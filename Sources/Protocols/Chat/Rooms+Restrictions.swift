@@ -111,12 +111,15 @@ extension Rooms {
         of name: String, with records: [RestrictionRecord], in id: UniqueID, at: WallTime,
         _ entry: inout AppliedEntry
     ) {
+        let old = restrictionDetails(of: name, in: id)
         setRecords(records, of: TextKey(name), in: id)
-        if records.first?.restriction == restriction(of: name, in: id) {
-            // An inbox shows the details.
+        let new = records.first
+        if new?.restriction != restriction(of: name, in: id) {
+            restrict(name, to: new?.restriction, in: id, at: at, &entry)
+        } else if new?.details?.encoded() != old?.encoded() {
+            // Clients read the new details when they get this.
             notifyInbox(ofSubscriber: name, about: id, &entry)
-        } else {
-            restrict(name, to: records.first?.restriction, in: id, at: at, &entry)
+            entry.emit(.restricted(room: id, user: name, new?.restriction))
         }
     }
 

@@ -86,13 +86,15 @@ extension ChatAgent {
     /// Delivers the net changes within an installed snapshot.
     func notifyRestrictions(before old: ReplicatedState, _ node: inout AgentContext) {
         for id in fanOut.subscribedRooms {
-            guard let before = old.room(id)?.restrictions,
-                let after = node.state.room(id)?.restrictions, !before.isEmpty || !after.isEmpty
+            guard let before = old.room(id), let after = node.state.room(id),
+                !before.restrictions.isEmpty || !after.restrictions.isEmpty
             else { continue }
             for connection in fanOut.followers.connections(in: id) {
-                for user in fanOut.followers.users(of: connection, in: id)
-                where before[user] != after[user] {
-                    ChatReply.restrictionChanged(room: id, user: user.text, after[user])
+                for user in fanOut.followers.users(of: connection, in: id).map(\.text)
+                where before.restriction(of: user) != after.restriction(of: user)
+                    || before.restrictionDetails(of: user) != after.restrictionDetails(of: user)
+                {
+                    ChatReply.restrictionChanged(room: id, user: user, after.restriction(of: user))
                         .deliver(to: [connection], &node)
                 }
             }

@@ -193,8 +193,11 @@ package struct AccessFuzzer {
                 isLimited
                 ? [.rateLimited]
                 : isValid ? [.forbidden, .roomNotFound, .userRevoked] : [.unauthenticated]
-            // A batch that names an unknown image is validated before its permissions are known.
-            if isValid, case .service(let message, _) = request, message.batch != nil {
+            // A request that names an unknown image or room is validated before its permissions are
+            // known. A batch may be invalid, and so may a command for which nobody acts.
+            if isValid, case .service(let message, _) = request,
+                message.batch != nil || message.lacksUser && client.token?.user == nil
+            {
                 errors.append(.invalidRequest)
             }
             try require(errors.contains(error) || rival != nil && error != nil, subject)
@@ -292,5 +295,11 @@ package struct AccessFuzzer {
 
     func require(_ condition: Bool, _ message: @autoclosure () -> String) throws(Violation) {
         try AccessChecker.require(condition, "on a single \(mode) node, \(message())")
+    }
+}
+
+extension ServiceMessage {
+    fileprivate var lacksUser: Bool {
+        roomCommand.map { $0.needsUser && $0.requester.user == nil } ?? false
     }
 }

@@ -164,6 +164,7 @@ struct NoticeObserver: Sendable {
         }
         if let user = users[0], case let restriction = new.restriction(of: user),
             restriction != old.restriction(of: user)
+                || new.records(of: user).first?.details != old.records(of: user).first?.details
         {
             try require("restriction") {
                 $0 == .restrictionChanged(room: room, user: user, restriction)

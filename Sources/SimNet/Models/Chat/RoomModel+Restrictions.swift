@@ -59,11 +59,12 @@ extension RoomModel {
     private mutating func set(
         _ all: [RestrictionRecord], of name: String, in number: Int, _ at: WallTime
     ) {
-        let old = self[number].restriction(of: name)
+        let old = self[number].records(of: name).first
         self[number].restrictions[TextKey(name)] = all.isEmpty ? nil : all
-        guard case let new = self[number].restriction(of: name), new != old else { return }
-        notify(number, .restrictionChanged(room: records[number].id, user: name, new))
-        guard new == .banned else { return }
+        let new = self[number].records(of: name).first
+        guard new?.restriction != old?.restriction || new?.details != old?.details else { return }
+        notify(number, .restrictionChanged(room: records[number].id, user: name, new?.restriction))
+        guard new?.restriction == .banned, old?.restriction != .banned else { return }
         forget(name, in: number)
         announceBan(of: name, in: number, at)
         expel(name, from: number, at)
