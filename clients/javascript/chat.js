@@ -5,8 +5,9 @@ import { call } from "./call.js";
 import { ParleyError } from "./errors.js";
 import { LiveInbox } from "./inbox.js";
 import { pages, unlessUnknown } from "./jobs.js";
+import { badgeCounts } from "./many.js";
 import {
-  toChange, toHistoryPage, toMessage, toReadPosition, toRoomInfo, unsupported,
+  toChange, toHistoryPage, toMessage, toReadPosition, toRoomInfo, toSubscriber, unsupported,
 } from "./messages.js";
 import { build } from "./request.js";
 import { Signals } from "./signals.js";
@@ -20,7 +21,7 @@ import { Signals } from "./signals.js";
  * } MessageMethod
  * @typedef {"members" | "users" | "roles" | "addUser" | "removeUser"} UserMethod
  * @typedef {"subscribe" | "unsubscribe" | "subscribers" | "mute" | "ban" | "unrestrict" |
- *   "restrictions"} PublicRoomMethod
+ *   "restrictions" | "restrictedUsers"} PublicRoomMethod
  * @typedef {"signal" | "signalUser" | "signals"} SignalMethod
  */
 
@@ -71,6 +72,11 @@ function roomMethods(client) {
       const parameters = { prefix, listed: listed || undefined, limit, after };
       const page = await request(client, "user.inbox", user, parameters, options);
       return { rooms: page.rooms.map(toRoomInfo), next: page.next ?? undefined };
+    },
+
+    async badgeCounts(users, given) {
+      const options = client.check("chat.badgeCounts", given);
+      return await badgeCounts(client, users, options).catch(explain("user.badge"));
     },
 
     liveInbox: (user, options) => new LiveInbox(client, user, options),
@@ -137,30 +143,48 @@ function publicRoomMethods(client) {
   /**
    * @param {PublicRoomMethod} method
    * @param {string} id
-   * @param {{restriction?: import("./index.js").Restriction}} [query]
    * @returns {Chat["subscribe"]}
    */
-  const change = (method, id, query) => async (room, user, given) => {
-    await request(client, id, room, { user, ...query }, client.check(`chat.${method}`, given));
+  const change = (method, id) => async (room, user, given) => {
+    await request(client, id, room, { user }, client.check(`chat.${method}`, given));
   };
+
+  /**
+   * @param {"mute" | "ban"} method
+   * @param {import("./index.js").Restriction} restriction
+   * @returns {Chat["mute"]}
+   */
+  const restrict = (method, restriction) => async (room, user, given) => {
+    const { duration, reason, ...options } = client.check(`chat.${method}`, given);
+    const body = reason === undefined || reason === null ? undefined : { reason };
+    await request(client, "room.restrict", room, { user, restriction, duration, body }, options);
+  };
+
+  /**
+   * @param {PublicRoomMethod} method
+   * @param {"subscribers" | "restrictions"} kind
+   * @returns {Chat["subscribers"]}
+   */
+  const roster = (method, kind) =>
+    async function* (room, given) {
+      const options = client.check(`chat.${method}`, given);
+      try {
+        for await (const page of pages(client, `room.${kind}`, room, options)) {
+          yield* page[kind].map(toSubscriber);
+        }
+      } catch (error) {
+        explain(`room.${kind}`)(error);
+      }
+    };
 
   return {
     subscribe: change("subscribe", "room.subscribe"),
     unsubscribe: change("unsubscribe", "room.unsubscribe"),
-    mute: change("mute", "room.restrict", { restriction: "muted" }),
-    ban: change("ban", "room.restrict", { restriction: "banned" }),
+    subscribers: roster("subscribers", "subscribers"),
+    mute: restrict("mute", "muted"),
+    ban: restrict("ban", "banned"),
     unrestrict: change("unrestrict", "room.unrestrict"),
-
-    async *subscribers(room, given) {
-      const options = client.check("chat.subscribers", given);
-      try {
-        for await (const { subscribers } of pages(client, "room.subscribers", room, options)) {
-          for (const it of subscribers) yield { username: it.username, ...toReadPosition(it) };
-        }
-      } catch (error) {
-        explain("room.subscribers")(error);
-      }
-    },
+    restrictedUsers: roster("restrictedUsers", "restrictions"),
 
     async restrictions(room, given) {
       const options = client.check("chat.restrictions", given);
@@ -391,7 +415,8 @@ async function allPages(client, id, room, filter, options) {
 function explain(id) {
   return (error) => {
     if (!(error instanceof ParleyError)) throw error;
-    const lacksRoute = error.answer?.title === "No such resource" && !error.answer.error_code;
+    const lacksRoute = (error.answer?.title === "No such resource" && !error.answer.error_code) ||
+      error.detail.endsWith("cannot be part of a bulk.");
     throw lacksRoute ? unsupported(id, error.node) : error;
   };
 }

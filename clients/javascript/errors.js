@@ -15,7 +15,13 @@ export class ParleyError extends Error {
     this.status = status;
     this.node = node;
     this.answer = answer;
-    this.reason = (answer?.answer ?? answer)?.cause;
+    const problem = answer?.answer ?? answer;
+    this.reason = problem?.cause;
+    if (problem?.restricted_at) {
+      this.restrictedAt = problem.restricted_at;
+      this.restrictedUntil = problem.restricted_until;
+      this.restrictionReason = problem.restriction_reason;
+    }
   }
 }
 

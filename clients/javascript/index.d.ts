@@ -442,12 +442,14 @@ export interface Sources {
 
 export type ChangeKind =
   | "message" | "edited" | "deleted" | "users" | "room_created" | "room_deleted"
-  | "room_updated" | "room_closed" | "room_reopened" | "attachment" | "image";
+  | "room_updated" | "room_closed" | "room_reopened" | "attachment" | "image"
+  | "restricted" | "unrestricted";
 
 export interface SourceOptions extends CallOptions, Omit<JobOptions, "group"> {
   /**
-   * Default: all except "room_updated", "room_closed", "room_reopened", and the finished uploads
-   * "attachment" and "image". With "image", `rooms` must be empty.
+   * Default: all except "room_updated", "room_closed", "room_reopened", "restricted",
+   * "unrestricted", and the finished uploads "attachment" and "image". With "image", `rooms` must
+   * be empty.
    */
   events?: readonly ChangeKind[];
   /** While the queue holds this many jobs, events are skipped, and their rooms get a gap later. */
@@ -499,6 +501,15 @@ export interface RoomChange {
   roomDeleted: boolean;
   /** For "attachment" and "image": the upload that has finished, without `uploadedAt`. */
   image?: ImageInfo;
+  /**
+   * For "restricted" and "unrestricted": what was imposed or has ended. If it has ended by itself,
+   * `changedBy` is absent.
+   */
+  restriction?: Restriction;
+  /** The time of that change, and the restriction's end, in RFC 3339. */
+  at?: string;
+  until?: string;
+  reason?: string;
 }
 
 export interface WorkOptions extends CallOptions {
@@ -591,6 +602,10 @@ export interface Room extends AsyncIterable<Message> {
   readonly members: readonly string[];
   /** "muted" while the user is. A ban closes the room instead. */
   readonly restriction: Restriction | undefined;
+  /** As in `RestrictionInfo`. After a change, these are undefined until they have been read. */
+  readonly restrictedAt?: string;
+  readonly restrictedUntil?: string;
+  readonly restrictionReason?: string;
   /**
    * Why the room closed itself: the first join timed out, a node refused it permanently, or the
    * user was removed from a private room (status 403).
@@ -730,8 +745,19 @@ export interface ReadPosition {
   badgeCount?: number;
 }
 
+/** A subscriber or a restricted user of a public room. */
 export interface Subscriber extends ReadPosition {
   username: string;
+  /** True if all of the user's tokens from the caller's issuer are revoked. */
+  revoked?: boolean;
+  /** The restriction in force, as in `RestrictionInfo`. */
+  restriction?: Restriction;
+  restrictedBy?: string;
+  restrictedAt?: string;
+  restrictedUntil?: string;
+  restrictionReason?: string;
+  /** The mute that remains when this ban ends. */
+  followedBy?: RestrictionInfo;
 }
 
 /** Other clusters and older nodes report no position. Two of its fields also need a user. */
@@ -754,8 +780,11 @@ export interface RoomInfo extends Partial<ReadPosition> {
   lastReadableMessage?: Message;
   /** True if the acting user subscribes to this public room. */
   subscribed?: boolean;
-  /** That of the acting user, if any. */
+  /** That of the acting user, if any, as in `RestrictionInfo`. */
   restriction?: Restriction;
+  restrictedAt?: string;
+  restrictedUntil?: string;
+  restrictionReason?: string;
 }
 
 /** A reader cannot send, and a poster cannot edit or delete. */
@@ -763,6 +792,16 @@ export type Role = "reader" | "poster" | "editor";
 
 /** A muted user of a public room can only read, and a banned one cannot use it at all. */
 export type Restriction = "muted" | "banned";
+
+/** A mute or a ban, as a moderator sees it. Times are in RFC 3339. */
+export interface RestrictionInfo {
+  restriction: Restriction;
+  restrictedBy?: string;
+  restrictedAt?: string;
+  /** Absent if it stays until it is lifted. */
+  restrictedUntil?: string;
+  restrictionReason?: string;
+}
 
 export interface InboxOptions extends CallOptions {
   /** Only rooms whose names start with this. */
@@ -852,6 +891,11 @@ export interface Chat {
   rooms(options?: UserOptions): Promise<RoomInfo[]>;
   /** A page of the user's rooms, each with its last message and unread count. */
   inbox(user: string, options?: InboxOptions): Promise<Inbox>;
+  /** Each user's total `badgeCount` over the rooms of their live inbox. */
+  badgeCounts(
+    users: Iterable<string>,
+    options?: CallOptions & { prefix?: string },
+  ): Promise<Map<string, number>>;
   /** Returns at once, and loads in the background. */
   liveInbox(user: string, options?: LiveInboxOptions): LiveInbox;
   getRoom(room: string, options?: UserOptions): Promise<RoomInfo>;
@@ -875,14 +919,28 @@ export interface Chat {
   unsubscribe(room: string, user: string, options?: CallOptions): Promise<void>;
   /** For moderators. Pages are fetched while you iterate. */
   subscribers(room: string, options?: CallOptions): AsyncIterable<Subscriber>;
-  /** Lets a user only read a public room. It replaces a ban. */
-  mute(room: string, user: string, options?: CallOptions): Promise<void>;
-  /** Excludes a user from a public room at once, and ends their subscription. */
-  ban(room: string, user: string, options?: CallOptions): Promise<void>;
-  /** Lifts a mute or a ban. */
+  /**
+   * Lets a user only read a public room. The user can see `reason`. Without `duration`, it replaces
+   * the user's restrictions, even a ban. With one, it is added to them and ends after that many
+   * seconds, and the strictest applies.
+   */
+  mute(
+    room: string,
+    user: string,
+    options?: CallOptions & { duration?: number; reason?: string },
+  ): Promise<void>;
+  /** Excludes a user from a public room at once, and ends their subscription. See `mute`. */
+  ban(
+    room: string,
+    user: string,
+    options?: CallOptions & { duration?: number; reason?: string },
+  ): Promise<void>;
+  /** Lifts all mutes and bans of a user. */
   unrestrict(room: string, user: string, options?: CallOptions): Promise<void>;
   /** The muted and banned users. */
   restrictions(room: string, options?: CallOptions): Promise<Map<string, Restriction>>;
+  /** The same with the details, for moderators. Pages are fetched while you iterate. */
+  restrictedUsers(room: string, options?: CallOptions): AsyncIterable<Subscriber>;
 
   /**
    * Returns the message's sequence number. Repeating a user's `clientMessageId` within ten minutes
@@ -1021,6 +1079,10 @@ export class ParleyError extends Error {
   readonly answer: Json;
   /** "banned", "muted" or "revoked", if that is why the user was refused. */
   readonly reason?: string;
+  /** For a muted or banned user, as in `RestrictionInfo`. */
+  readonly restrictedAt?: string;
+  readonly restrictedUntil?: string;
+  readonly restrictionReason?: string;
   /** After `sendMany`, for each item: its ID, its error, or undefined if it was not sent. */
   readonly results: readonly (string | ParleyError | undefined)[] | undefined;
 }

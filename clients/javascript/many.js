@@ -1,4 +1,4 @@
-// Calls that send their own bulks: `sendMany`, `getMany` and a worker's acknowledgments.
+// Calls that send their own bulks: `sendMany`, `getMany`, `badgeCounts` and acknowledgments.
 
 import { findOption, kindOf, warnOnce } from "./arguments.js";
 import { countFitting, encodeBulk, encodeOperation, MAX_OPERATIONS } from "./bulk.js";
@@ -95,6 +95,43 @@ export async function getMany(client, keys, { signal, timeout }) {
     }
   }
   return found;
+}
+
+/**
+ * Each bulk has its own timeout, so that it does not limit the number of users.
+ * @param {Client} client
+ * @param {Iterable<string>} users
+ * @param {import("./index.js").CallOptions & {prefix?: string}} options
+ */
+export async function badgeCounts(client, users, { signal, timeout, prefix }) {
+  const reads = [...new Set(toArray("users", users))].map((user) => {
+    const request = build("user.badge", user, { prefix });
+    return { user, request, operation: toOperation(request), count: -1 };
+  });
+  /** @param {typeof reads} some */
+  const unserved = (some) => some.filter(({ count }) => count < 0);
+  for (let first = 0, limit = MAX_OPERATIONS; first < reads.length;) {
+    const bulk = unserved(reads.slice(first, first + limit));
+    bulk.length = Math.max(1, countFitting(bulk));
+    const limits = limitsFromNow(client, { signal, timeout });
+    const answers = await tryBulk(client, operationsOf(bulk), limits());
+    answers.forEach(({ status, json }, index) => {
+      if (status === 200) bulk[index].count = json.badge_count;
+    });
+    const refused = unserved(bulk);
+    // A node stops partway through an expensive bulk, so send little more than it serves.
+    const served = bulk.length - refused.length;
+    limit = Math.min(2 * served, MAX_OPERATIONS) || limit;
+    // A single request waits out an outage or a rate limit, or gets the reason for the refusal.
+    if (!served) {
+      const alone = client.batcher.canUse(client.nodes.current) ? refused.slice(0, 1) : refused;
+      await Promise.all(alone.map(async (read) => {
+        read.count = (await client.request(read.request, limits())).json.badge_count;
+      }));
+    }
+    while (reads[first]?.count >= 0) first += 1;
+  }
+  return new Map(reads.map(({ user, count }) => [user, count]));
 }
 
 /**

@@ -45,7 +45,7 @@ export function toRoomInfo(json) {
     unreadCount: json.unread_count,
     ...ifPresent("badgeCount", json.badge_count ?? json.unread_count),
     ...ifPresent("subscribed", json.subscribed),
-    ...ifPresent("restriction", json.restriction),
+    ...toRestriction(json),
     closed: json.closed === true,
     role: json.role ?? "editor",
     lastMessage: json.last_message ? toMessage(json.last_message) : undefined,
@@ -89,6 +89,34 @@ export function toReadPosition(json) {
 
 /**
  * @param {Json} json
+ * @returns {import("./index.js").Subscriber}
+ */
+export function toSubscriber(json) {
+  return {
+    username: json.username,
+    ...toReadPosition(json),
+    ...ifPresent("revoked", json.revoked),
+    ...toRestriction(json),
+    ...ifPresent("followedBy", json.followed_by && toRestriction(json.followed_by)),
+  };
+}
+
+/**
+ * @param {Json} json
+ * @returns {Partial<import("./index.js").RestrictionInfo>}
+ */
+function toRestriction(json) {
+  return {
+    ...ifPresent("restriction", json.restriction),
+    ...ifPresent("restrictedBy", json.restricted_by),
+    ...ifPresent("restrictedAt", json.restricted_at),
+    ...ifPresent("restrictedUntil", json.restricted_until),
+    ...ifPresent("restrictionReason", json.restriction_reason),
+  };
+}
+
+/**
+ * @param {Json} json
  * @returns {import("./index.js").Signal}
  */
 export function toSignal({ username, name, data }) {
@@ -116,6 +144,10 @@ export function toRoomChange({ group, message: data }) {
     roomDeleted: data.kind === "room_deleted" || data.room_deleted === true,
     ...ifPresent("changedBy", data.changed_by),
     ...ifPresent("image", id && { id, name, length, complete: true, owner, roomId }),
+    ...ifPresent("restriction", data.restriction),
+    ...ifPresent("at", data.at),
+    ...ifPresent("until", data.until),
+    ...ifPresent("reason", data.reason),
   };
 }
 

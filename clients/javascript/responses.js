@@ -24,6 +24,7 @@ const SIGNATURES = /** @type {const} */ ([
   [/ \/images/, "next"],
   [/^POST \/(rooms|users)\/[^/]*\/signals/, "status"],
   [/^GET \/(rooms|users\/[^/]*\/inbox)(\?|$)/, "rooms"],
+  [/^GET \/users\/[^/]*\/badge(\?|$)/, "badge_count"],
   [/^POST \/rooms$| \/rooms\/(?![^/]*\/signals)/, "room_id"],
 ]);
 

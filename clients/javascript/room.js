@@ -1,6 +1,7 @@
 // A chat room. After a lost connection, it catches up on the messages and changes that it missed.
 
 import { warnOnce } from "./arguments.js";
+import { call } from "./call.js";
 import { edit, publish } from "./chat.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { emitChange, Feed } from "./feed.js";
@@ -25,6 +26,14 @@ export class Room {
   private = false;
   /** @type {import("./index.js").Restriction | undefined} */
   restriction;
+  /** @type {string | undefined} */
+  restrictedAt;
+  /** @type {string | undefined} */
+  restrictedUntil;
+  /** @type {string | undefined} */
+  restrictionReason;
+  /** Counts the updates of these four, so that a late response cannot undo one. */
+  #restrictionUpdates = 0;
   /** @type {readonly string[]} */
   members = [];
   /** @type {string | undefined} After the last message or change that the program has read. */
@@ -305,7 +314,8 @@ export class Room {
     } else if (type === "room_changed") {
       this.#onRoomChanged(data);
     } else if (type === "restriction_changed") {
-      this.restriction = data.restriction ?? undefined;
+      this.#setRestriction(data);
+      if (this.restriction && !this.restrictedAt) this.#loadRestriction();
       this.#emitChange();
     } else if (type === "users_changed") {
       this.#onUsersChanged(data);
@@ -337,7 +347,7 @@ export class Room {
     this.#revision = data.revision ?? 0;
     this.position ??= this.#bufferedPosition;
     this.private = data.private === true;
-    this.restriction = data.restriction;
+    this.#setRestriction(data);
     this.#feed.resume();
     if (this.#hasJoined) {
       const [before, after] = [new Set(this.members), new Set(members)];
@@ -355,6 +365,27 @@ export class Room {
     }
     this.#hasJoined = true;
     this.members = members;
+  }
+
+  /** @param {Json} json */
+  #setRestriction(json) {
+    this.#restrictionUpdates += 1;
+    this.restriction = json.restriction ?? undefined;
+    this.restrictedAt = json.restricted_at;
+    this.restrictedUntil = json.restricted_until;
+    this.restrictionReason = json.restriction_reason;
+  }
+
+  /** The event lacks the details. If the room cannot be read, they stay unknown. */
+  async #loadRestriction() {
+    const [updates, { user: username, timeout }] = [this.#restrictionUpdates, this.#options];
+    const options = { username, timeout, signal: this.#feed.signal };
+    const json = await call(this.#client, "room.get", this.#id, options).catch(() => {});
+    // With another restriction, another event is on its way.
+    const isCurrent = updates === this.#restrictionUpdates && json?.restriction === this.restriction;
+    if (!isCurrent || !json.restricted_at) return;
+    this.#setRestriction(json);
+    this.#emitChange();
   }
 
   /** @param {Json} json */

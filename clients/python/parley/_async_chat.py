@@ -5,6 +5,7 @@ from typing import Any, Self
 
 from . import _chat_calls as calls
 from ._arguments import Duration
+from ._badges import badge_counts, badge_reads
 from ._client import BaseLiveInbox, BaseRoom, BaseSignals, Core
 from ._live_inbox import InboxCopy
 from ._messages import (
@@ -82,6 +83,13 @@ class AsyncChat:
         """
         cluster = self._core.cluster
         return await cluster.run_async(calls.inbox, cluster, user, prefix, limit, after, listed)
+
+    async def badge_counts(
+        self, users: Iterable[str], *, prefix: str | None = None
+    ) -> dict[str, int]:
+        """Returns each user's total `badge_count` over the rooms of their live inbox."""
+        cluster = self._core.cluster
+        return await cluster.run_async(badge_counts, cluster, badge_reads(users, prefix))
 
     def live_inbox(self, user: str, prefix: str = "") -> "AsyncLiveInbox":
         """Returns the user's private and subscribed rooms, as an inbox that stays current."""
@@ -203,26 +211,43 @@ class AsyncChat:
 
     async def subscribers(self, room: str) -> AsyncIterator[Subscriber]:
         """Iterates over the subscribers of a public room, as a moderator."""
+        async for entry in self._roster("subscribers", room):
+            yield entry
+
+    async def restricted_users(self, room: str) -> AsyncIterator[Subscriber]:
+        """Iterates over the muted and banned users of a public room, as a moderator."""
+        async for entry in self._roster("restrictions", room):
+            yield entry
+
+    async def _roster(self, kind: calls.Roster, room: str) -> AsyncIterator[Subscriber]:
         cluster, after = self._core.cluster, None
         while True:
-            page, after = await cluster.run_async(calls.subscribers, cluster, room, after)
+            page, after = await cluster.run_async(calls.roster, cluster, kind, room, after)
             for subscriber in page:
                 yield subscriber
             if after is None:
                 return
 
-    async def mute(self, room: str, user: str) -> None:
-        """Lets a user only read a public room. It replaces a ban."""
-        cluster = self._core.cluster
-        await cluster.run_async(calls.restrict, cluster, room, user, "muted")
+    async def mute(
+        self, room: str, user: str, *, duration: Duration | None = None, reason: str | None = None
+    ) -> None:
+        """Lets a user only read a public room. The user can see `reason`.
 
-    async def ban(self, room: str, user: str) -> None:
-        """Excludes a user from a public room at once, and ends their subscription."""
+        Without `duration`, it replaces the user's restrictions, even a ban. With one, it is added
+        to them and ends by itself, and the strictest applies.
+        """
         cluster = self._core.cluster
-        await cluster.run_async(calls.restrict, cluster, room, user, "banned")
+        await cluster.run_async(calls.restrict, cluster, room, user, "muted", duration, reason)
+
+    async def ban(
+        self, room: str, user: str, *, duration: Duration | None = None, reason: str | None = None
+    ) -> None:
+        """Excludes a user from a public room at once, and ends their subscription. See `mute`."""
+        cluster = self._core.cluster
+        await cluster.run_async(calls.restrict, cluster, room, user, "banned", duration, reason)
 
     async def unrestrict(self, room: str, user: str) -> None:
-        """Lifts a mute or a ban."""
+        """Lifts all mutes and bans of a user."""
         cluster = self._core.cluster
         await cluster.run_async(calls.change_user, cluster, "room.unrestrict", room, user)
 

@@ -5,6 +5,7 @@ from typing import Self
 
 from . import _chat_calls as calls
 from ._arguments import Duration
+from ._badges import badge_counts, badge_reads
 from ._client import BaseLiveInbox, BaseRoom, BaseSignals, Core
 from ._live_inbox import InboxCopy
 from ._messages import (
@@ -78,6 +79,11 @@ class Chat:
         """
         cluster = self._core.cluster
         return cluster.run(calls.inbox, cluster, user, prefix, limit, after, listed)
+
+    def badge_counts(self, users: Iterable[str], *, prefix: str | None = None) -> dict[str, int]:
+        """Returns each user's total `badge_count` over the rooms of their live inbox."""
+        cluster = self._core.cluster
+        return cluster.run(badge_counts, cluster, badge_reads(users, prefix))
 
     def live_inbox(self, user: str, prefix: str = "") -> "LiveInbox":
         """Loads the user's private and subscribed rooms, as an inbox that stays current."""
@@ -199,25 +205,40 @@ class Chat:
 
     def subscribers(self, room: str) -> Iterator[Subscriber]:
         """Iterates over the subscribers of a public room, as a moderator."""
+        yield from self._roster("subscribers", room)
+
+    def restricted_users(self, room: str) -> Iterator[Subscriber]:
+        """Iterates over the muted and banned users of a public room, as a moderator."""
+        yield from self._roster("restrictions", room)
+
+    def _roster(self, kind: calls.Roster, room: str) -> Iterator[Subscriber]:
         cluster, after = self._core.cluster, None
         while True:
-            page, after = cluster.run(calls.subscribers, cluster, room, after)
+            page, after = cluster.run(calls.roster, cluster, kind, room, after)
             yield from page
             if after is None:
                 return
 
-    def mute(self, room: str, user: str) -> None:
-        """Lets a user only read a public room. It replaces a ban."""
-        cluster = self._core.cluster
-        cluster.run(calls.restrict, cluster, room, user, "muted")
+    def mute(
+        self, room: str, user: str, *, duration: Duration | None = None, reason: str | None = None
+    ) -> None:
+        """Lets a user only read a public room. The user can see `reason`.
 
-    def ban(self, room: str, user: str) -> None:
-        """Excludes a user from a public room at once, and ends their subscription."""
+        Without `duration`, it replaces the user's restrictions, even a ban. With one, it is added
+        to them and ends by itself, and the strictest applies.
+        """
         cluster = self._core.cluster
-        cluster.run(calls.restrict, cluster, room, user, "banned")
+        cluster.run(calls.restrict, cluster, room, user, "muted", duration, reason)
+
+    def ban(
+        self, room: str, user: str, *, duration: Duration | None = None, reason: str | None = None
+    ) -> None:
+        """Excludes a user from a public room at once, and ends their subscription. See `mute`."""
+        cluster = self._core.cluster
+        cluster.run(calls.restrict, cluster, room, user, "banned", duration, reason)
 
     def unrestrict(self, room: str, user: str) -> None:
-        """Lifts a mute or a ban."""
+        """Lifts all mutes and bans of a user."""
         cluster = self._core.cluster
         cluster.run(calls.change_user, cluster, "room.unrestrict", room, user)
 

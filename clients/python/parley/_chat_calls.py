@@ -4,13 +4,13 @@ import contextlib
 import sys
 from collections.abc import Iterable, Mapping
 from types import EllipsisType
-from typing import Any
+from typing import Any, Literal
 
-from ._arguments import flag
+from ._arguments import Duration, flag
 from ._calls import call
 from ._cluster import Cluster
 from ._errors import ParleyError, outdated_error
-from ._jobs import record, unless_unknown
+from ._jobs import unless_unknown
 from ._messages import (
     Change,
     History,
@@ -25,9 +25,12 @@ from ._messages import (
     parse_message,
     parse_position,
     parse_room,
+    parse_subscriber,
     present,
 )
 from ._requests import Parameter
+
+Roster = Literal["subscribers", "restrictions"]
 
 
 async def _call(
@@ -41,10 +44,17 @@ async def _call(
     try:
         return await call(cluster, operation_id, target, body, parameters)
     except ParleyError as error:
-        is_unrouted = error.status == 404 and error.answer.get("title") == "No such resource"
-        if (is_unrouted or error.status == 405) and "error_code" not in error.answer:
-            raise outdated_error(operation_id, error.node) from None
-        raise
+        if (cause := explain(error, operation_id)) is error:
+            raise
+        raise cause from None
+
+
+def explain(error: ParleyError, operation_id: str) -> ParleyError:
+    """Keeps an older node's refusal of the route from looking like a missing room."""
+    is_unrouted = error.status == 404 and error.answer.get("title") == "No such resource"
+    if (is_unrouted or error.status == 405) and "error_code" not in error.answer:
+        return outdated_error(operation_id, error.node)
+    return error
 
 
 async def _all_pages(
@@ -235,17 +245,23 @@ async def change_user(
     await _call(cluster, operation_id, room, user=user, role=role)
 
 
-async def subscribers(
-    cluster: Cluster, room: str, after: str | None
+async def roster(
+    cluster: Cluster, kind: Roster, room: str, after: str | None
 ) -> tuple[list[Subscriber], str | None]:
-    page = await _call(cluster, "room.subscribers", room, after=after)
-    entries = page["subscribers"]
-    found = [record(Subscriber, it, read_sequence=it["read_sequence_number"]) for it in entries]
-    return found, page["next"]
+    page = await _call(cluster, f"room.{kind}", room, after=after)
+    return [parse_subscriber(entry) for entry in page[kind]], page["next"]
 
 
-async def restrict(cluster: Cluster, room: str, user: str, restriction: Restriction) -> None:
-    await _call(cluster, "room.restrict", room, user=user, restriction=restriction)
+async def restrict(
+    cluster: Cluster,
+    room: str,
+    user: str,
+    restriction: Restriction,
+    duration: Duration | None,
+    reason: str | None,
+) -> None:
+    query = present(user=user, restriction=restriction, duration=duration)
+    await _call(cluster, "room.restrict", room, present(reason=reason) or None, **query)
 
 
 async def restrictions(cluster: Cluster, room: str) -> dict[str, Restriction]:

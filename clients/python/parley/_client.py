@@ -204,7 +204,22 @@ class BaseRoom:
     @property
     def restriction(self) -> Restriction | None:
         """`muted` while the user is. A ban ends the room with an error instead."""
-        return self._membership.restriction
+        return known.restriction if (known := self._membership.restriction) else None
+
+    @property
+    def restricted_at(self) -> datetime | None:
+        """When it was imposed. After a change, the details are None until they have been read."""
+        return known.restricted_at if (known := self._membership.restriction) else None
+
+    @property
+    def restricted_until(self) -> datetime | None:
+        """When the restriction ends by itself."""
+        return known.restricted_until if (known := self._membership.restriction) else None
+
+    @property
+    def restriction_reason(self) -> str | None:
+        """The moderator's reason for the restriction."""
+        return known.restriction_reason if (known := self._membership.restriction) else None
 
     @property
     def members(self) -> list[str]:

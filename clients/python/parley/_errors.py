@@ -1,6 +1,7 @@
 """Error types, distinguished by what the caller should do next."""
 
 import functools
+from datetime import datetime
 from typing import Any
 
 from ._arguments import Duration, seconds
@@ -27,16 +28,39 @@ class ParleyError(Exception):
         #: After `send_many`, for each item: its ID, its error, or None if it was not sent.
         self.results: list[str | ParleyError | None] = []
 
+    # Not plain properties, because an application's subclass may assign these names.
+
     @functools.cached_property
     def reason(self) -> str | None:
         """`banned`, `muted` or `revoked`, if that is why the user was refused."""
-        # Not a plain property, because an application's subclass may assign this name.
-        cause = (self.answer.get("answer") or self.answer).get("cause")
-        return cause if isinstance(cause, str) else None
+        return _text(self.answer, "cause")
+
+    @functools.cached_property
+    def restricted_at(self) -> datetime | None:
+        """When the user was muted or banned, if the node has said so."""
+        text = _text(self.answer, "restricted_at")
+        return datetime.fromisoformat(text) if text else None
+
+    @functools.cached_property
+    def restricted_until(self) -> datetime | None:
+        """When the mute or ban ends by itself."""
+        text = _text(self.answer, "restricted_until")
+        return datetime.fromisoformat(text) if text else None
+
+    @functools.cached_property
+    def restriction_reason(self) -> str | None:
+        """The moderator's reason for the mute or ban."""
+        return _text(self.answer, "restriction_reason")
 
     def __str__(self) -> str:
         source = " from ".join(str(part) for part in (self.status, self.node) if part)
         return f"{self.detail} ({source})" if source else self.detail
+
+
+def _text(answer: dict[str, Any], name: str) -> str | None:
+    """For a batch, the field is in the error of the operation that failed."""
+    value = (answer.get("answer") or answer).get(name)
+    return value if isinstance(value, str) else None
 
 
 class Unavailable(ParleyError):

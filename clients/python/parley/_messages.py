@@ -23,6 +23,8 @@ ChangeKind = Literal[
     "room_reopened",
     "attachment",
     "image",
+    "restricted",
+    "unrestricted",
 ]
 
 _MAX_DATA_BYTES = 4 << 10
@@ -111,6 +113,12 @@ class RoomChange:
     changed_by: str | None = None
     #: For `attachment` and `image`: the upload that has finished, without `uploaded_at`.
     image: ImageInfo | None = None
+    #: For `restricted` and `unrestricted`: what was imposed or has ended, the time of that change,
+    #: and the restriction's end and reason. If it has ended by itself, `changed_by` is None.
+    restriction: Restriction | None = None
+    at: datetime | None = None
+    until: datetime | None = None
+    reason: str | None = None
 
 
 @dataclass(frozen=True)
@@ -141,9 +149,12 @@ class RoomInfo:
     badge_count: int | None = None
     #: Only in an inbox: the newest message that is not deleted.
     last_readable_message: Message | None = None
-    #: These two are about the user in a public room.
+    #: These are about the user in a public room.
     subscribed: bool = False
     restriction: Restriction | None = None
+    restricted_at: datetime | None = None
+    restricted_until: datetime | None = None
+    restriction_reason: str | None = None
 
 
 @dataclass(frozen=True)
@@ -190,13 +201,56 @@ class ReadPosition:
 
 
 @dataclass(frozen=True)
+class RestrictionInfo:
+    """A mute or a ban, as a moderator sees it."""
+
+    restriction: Restriction
+    restricted_by: str | None = None
+    restricted_at: datetime | None = None
+    #: None if it stays until it is lifted.
+    restricted_until: datetime | None = None
+    restriction_reason: str | None = None
+
+
+@dataclass(frozen=True)
 class Subscriber:
-    """A subscriber of a public room, and how far they have read it."""
+    """A subscriber or a restricted user of a public room, and how far they have read it."""
 
     username: str
     read_sequence: int
     unread_count: int
     badge_count: int
+    #: All of the user's tokens from the caller's issuer are revoked.
+    revoked: bool = False
+    #: The restriction in force, as in `RestrictionInfo`.
+    restriction: Restriction | None = None
+    restricted_by: str | None = None
+    restricted_at: datetime | None = None
+    restricted_until: datetime | None = None
+    restriction_reason: str | None = None
+    #: The mute that remains when this ban ends.
+    followed_by: RestrictionInfo | None = None
+
+
+def parse_restriction(data: dict[str, Any]) -> RestrictionInfo | None:
+    if not data.get("restriction"):
+        return None
+    return record(RestrictionInfo, data, **_restriction_times(data))
+
+
+def _restriction_times(data: dict[str, Any]) -> dict[str, Any]:
+    return {name: parse_time(data.get(name)) for name in ("restricted_at", "restricted_until")}
+
+
+def parse_subscriber(data: dict[str, Any]) -> Subscriber:
+    return record(
+        Subscriber,
+        data,
+        read_sequence=data["read_sequence_number"],
+        revoked=data.get("revoked", False),
+        followed_by=parse_restriction(data.get("followed_by", {})),
+        **_restriction_times(data),
+    )
 
 
 def parse_message(data: dict[str, Any], gap: bool = False) -> Message:
@@ -242,6 +296,7 @@ def parse_change(data: dict[str, Any], group: str | None) -> RoomChange | None:
     if not group and (data["kind"] not in ("image", "gap") or "room_name" not in data):
         return None
     has_image = "image_id" in data
+    has_times = data["kind"] in ("restricted", "unrestricted")
     return record(
         RoomChange,
         data,
@@ -250,6 +305,7 @@ def parse_change(data: dict[str, Any], group: str | None) -> RoomChange | None:
         sequence=data.get("sequence_number"),
         room_deleted=data["kind"] == "room_deleted" or data.get("room_deleted", False),
         image=record(ImageInfo, data, id=data["image_id"], complete=True) if has_image else None,
+        **{name: parse_time(data.get(name)) if has_times else None for name in ("at", "until")},
     )
 
 
@@ -275,7 +331,9 @@ def parse_room(data: dict[str, Any]) -> RoomInfo:
         badge_count=data.get("badge_count", data.get("unread_count")),
         subscribed=data.get("subscribed", False),
         restriction=data.get("restriction"),
+        restriction_reason=data.get("restriction_reason"),
         data=data.get("data"),
+        **_restriction_times(data),
     )
 
 

@@ -1,21 +1,26 @@
 """Keeps a user in a chat room, or listening for signals, across node failures."""
 
+import asyncio
+import contextlib
 import re
 from collections import deque
 from typing import NamedTuple
 
 from ._arguments import flag, log, warn_once
 from ._calls import new_key
+from ._chat_calls import get_room
 from ._cluster import Cluster
 from ._errors import AttemptError, ParleyError, outdated_error
+from ._jobs import record
 from ._json import encode
 from ._messages import (
     Event,
-    Restriction,
+    RestrictionInfo,
     RoomInfo,
     check_data,
     parse_message,
     parse_position,
+    parse_restriction,
     parse_room,
     parse_room_change,
     parse_signal,
@@ -105,7 +110,8 @@ class Membership(Subscription):
         self.id = ""
         self.user = user
         self.members: list[str] = []
-        self.restriction: Restriction | None = None
+        self.restriction: RestrictionInfo | None = None
+        self._restriction_loader: asyncio.Task[None] | None = None
         self._name = name
         self._is_watching = watch
         self._may_create = create and not watch
@@ -245,7 +251,9 @@ class Membership(Subscription):
             case "join_room_success" | "watch_room_success":
                 self._on_joined(data)
             case "restriction_changed":
-                self.restriction = data.get("restriction")
+                self._set_restriction(data)
+                if self.restriction and not self.restriction.restricted_at:
+                    self._restriction_loader = self.cluster.spawn(self._load_restriction())
             case "member_joined":
                 self._on_members({*self.members, data["username"]})
             case "member_left" if not is_ours:
@@ -265,7 +273,7 @@ class Membership(Subscription):
         self._position = {"since": data["history_from"] - 1, "epoch": epoch, "revision": revision}
         self.position = self.position or self._format_position(self.id)
         self._is_current = "revision" in data
-        self.restriction = data.get("restriction")
+        self._set_restriction(data)
         self._has_gap |= not data["history_complete"]
         self._is_dropping = self._must_join = False
         if self._has_room():
@@ -273,6 +281,19 @@ class Membership(Subscription):
         self._on_members({*data["members"]})
         if self._reports_changes:
             self._announce_missed_changes(data)
+
+    def _set_restriction(self, data: Data) -> None:
+        if self._restriction_loader:
+            self._restriction_loader.cancel()
+        self.restriction, self._restriction_loader = parse_restriction(data), None
+
+    async def _load_restriction(self) -> None:
+        """The event lacks the details. If the room cannot be read, they stay unknown."""
+        with contextlib.suppress(ParleyError):
+            room = await get_room(self.cluster, self.id, self.user)
+            # Otherwise, another event is on its way.
+            if self.restriction and self.restriction.restriction == room.restriction:
+                self.restriction = record(RestrictionInfo, vars(room))
 
     def _announce_missed_changes(self, joined: Data) -> None:
         if not self._details:
