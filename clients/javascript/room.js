@@ -382,8 +382,8 @@ export class Room {
     const options = { username, timeout, signal: this.#feed.signal };
     const json = await call(this.#client, "room.get", this.#id, options).catch(() => {});
     // With another restriction, another event is on its way.
-    const isCurrent = updates === this.#restrictionUpdates && json?.restriction === this.restriction;
-    if (!isCurrent || !json.restricted_at) return;
+    if (updates !== this.#restrictionUpdates || json?.restriction !== this.restriction) return;
+    if (!json.restricted_at) return;
     this.#setRestriction(json);
     this.#emitChange();
   }

@@ -34,7 +34,10 @@ async function handle(job) {
     const messages = (await all(job.messages())).map((m) => [m.sequence, m.content, m.deleted]);
     const it = job.change.image;
     const image = it && [it.id, it.name, it.length, it.complete, it.owner, it.roomId];
-    return print({ change: [kind, roomName, username, sequence], room_deleted, messages, image });
+    const { restriction: name, changedBy, at, until, reason } = job.change;
+    const restriction = name && [name, changedBy, details(at, until, reason)];
+    const change = [kind, roomName, username, sequence];
+    return print({ change, room_deleted, messages, image, restriction });
   }
   if (job.key) print({ key: job.key, messages: (await all(job.messages())).length });
   if (data.progress) await job.progress(data.progress);
@@ -184,11 +187,23 @@ const commands = {
     const states = rooms.map((room) => [room.id, room.unreadCount, room.role, room.closed]);
     return { rooms: states, last: rooms.map(({ lastMessage }) => lastMessage?.content), next };
   },
-  change_user: ({ chat }, { method, room, user }) => Reflect.get(chat, method)(room, user),
+  change_user: ({ chat }, { method, room, user, duration, reason }) =>
+    Reflect.get(chat, method)(room, user, { duration, reason }),
   subscribers: async ({ chat }, { room }) => (await all(chat.subscribers(room)))
     .map((each) => [each.username, each.readSequence, each.unreadCount, each.badgeCount]),
   restrictions: ({ chat }, { room }) => chat.restrictions(room).then(Object.fromEntries),
   restriction: () => Promise.resolve(room.restriction),
+  restricted_users: async ({ chat }, { room }) =>
+    (await all(chat.restrictedUsers(room))).map(({ followedBy: then, ...it }) => [
+      it.username, !!it.revoked, it.restriction, it.restrictedBy, detailsOf(it),
+      then && [then.restriction, then.restrictedBy, detailsOf(then)],
+    ]),
+  details: () => Promise.resolve(detailsOf(room)),
+  room_details: ({ chat }, { room, user }) => chat.getRoom(room, { user }).then(detailsOf),
+  badge_counts: ({ chat }, { users, prefix }) =>
+    chat.badgeCounts(users, { prefix }).then(Object.fromEntries),
+  signal: (_, { name }) => room.signal(name),
+  delete_message: (_, { sequence }) => room.deleteMessage(sequence).then(() => null),
   follow: ({ chat }, { user }) => (inbox = chat.liveInbox(user)).ready(),
   async badges() {
     await inbox.ready();
@@ -243,6 +258,19 @@ const commands = {
   download: async (parley, { id }) => new TextDecoder().decode(await parley.download(id)),
 };
 
+/**
+ * The length of a restriction in seconds, and its reason.
+ * @param {(string | undefined)[]} fields
+ */
+function details(...[at, until, reason]) {
+  return at ? [until && Math.round((Date.parse(until) - Date.parse(at)) / 1000), reason] : null;
+}
+
+/** @param {Json} it */
+function detailsOf(it) {
+  return details(it.restrictedAt, it.restrictedUntil, it.restrictionReason);
+}
+
 /** @type {Parley | undefined} */
 let client;
 for await (const line of createInterface({ input: process.stdin })) {
@@ -252,7 +280,8 @@ for await (const line of createInterface({ input: process.stdin })) {
     print({ ok: await commands[command.do](client, command) ?? null });
   } catch (error) {
     const { name, status = null, reason = null, message } = /** @type {Json} */ (error);
-    print({ error: KINDS.includes(name) ? name : "other", status, reason, detail: message });
+    const [kind, restriction] = [KINDS.includes(name) ? name : "other", detailsOf(error)];
+    print({ error: kind, status, reason, detail: message, restriction });
   }
 }
 await client?.close();

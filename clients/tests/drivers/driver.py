@@ -17,11 +17,13 @@ from parley import (
     Parley,
     ParleyError,
     PermanentError,
+    RestrictionInfo,
     Room,
     RoomInfo,
     Schedule,
     Signals,
     Source,
+    Subscriber,
 )
 
 options = json.loads(sys.argv[1])
@@ -53,8 +55,11 @@ def handle(job: Job) -> object:
     if change := job.change:
         event = [change.kind, change.room_name, change.username, change.sequence]
         messages = [[each.sequence, each.content, each.deleted] for each in job.messages()]
-        image = {"image": astuple(change.image)[:6]} if change.image else {}
-        emit(change=event, room_deleted=change.room_deleted, messages=messages, **image)
+        more: dict[str, object] = {"image": astuple(change.image)[:6]} if change.image else {}
+        if change.restriction:
+            known = details(change.at, change.until, change.reason)
+            more["restriction"] = (change.restriction, change.changed_by, known)
+        emit(change=event, room_deleted=change.room_deleted, messages=messages, **more)
         return None
     if job.key:
         emit(key=job.key, messages=len([*job.messages()]))
@@ -100,6 +105,21 @@ def describe_schedule(schedule: Schedule) -> object:
 
 def describe_source(source: Source) -> object:
     return [source.rooms, source.events, source.time_limit, source.jobs, source.skipped]
+
+
+def details(at: datetime | None, until: datetime | None, reason: str | None) -> object:
+    """The length of a restriction in seconds, and its reason."""
+    return at and [until and round((until - at).total_seconds()), reason]
+
+
+def details_of(it: Room | RoomInfo | Subscriber | RestrictionInfo | ParleyError) -> object:
+    return details(it.restricted_at, it.restricted_until, it.restriction_reason)
+
+
+def describe_restricted(it: Subscriber) -> object:
+    then = it.followed_by
+    following = then and [then.restriction, then.restricted_by, details_of(then)]
+    return [it.username, it.revoked, it.restriction, it.restricted_by, details_of(it), following]
 
 
 def describe_entry(room: RoomInfo) -> object:
@@ -187,13 +207,26 @@ def run_in_chat(parley: Parley, command: dict[str, Any]) -> object:
             states = [[each.id, each.unread_count, each.role, each.closed] for each in page.rooms]
             return {"rooms": states, "last": last, "next": page.next}
         case {"do": "change_user", "method": method, "room": room, "user": user}:
-            getattr(chat, method)(room, user)
+            options = {key: command[key] for key in command.keys() & {"duration", "reason"}}
+            getattr(chat, method)(room, user, **options)
         case {"do": "subscribers", "room": room}:
-            return [astuple(each) for each in chat.subscribers(room)]
+            return [astuple(each)[:4] for each in chat.subscribers(room)]
         case {"do": "restrictions", "room": room}:
             return chat.restrictions(room)
         case {"do": "restriction"}:
             return rooms[-1].restriction
+        case {"do": "restricted_users", "room": room}:
+            return [*map(describe_restricted, chat.restricted_users(room))]
+        case {"do": "details"}:
+            return details_of(rooms[-1])
+        case {"do": "room_details", "room": room, "user": user}:
+            return details_of(chat.get_room(room, user))
+        case {"do": "badge_counts", "users": users}:
+            return chat.badge_counts(users, prefix=command.get("prefix"))
+        case {"do": "signal", "name": name}:
+            rooms[-1].signal(name)
+        case {"do": "delete_message", "sequence": sequence}:
+            rooms[-1].delete(sequence)
         case {"do": "follow", "user": user}:
             inboxes.append(chat.live_inbox(user))
         case {"do": "badges"}:
@@ -292,4 +325,5 @@ for line in sys.stdin:
         is_specific = type(error) in ParleyError.__subclasses__()
         kind = type(error).__name__ if is_specific else "other"
         facts = {name: getattr(error, name, None) for name in ["status", "reason"]}
-        emit(error=kind, **facts, detail=str(error))
+        restriction = details_of(error) if isinstance(error, ParleyError) else None
+        emit(error=kind, **facts, detail=str(error), restriction=restriction)

@@ -17,6 +17,8 @@ func drive(options text: String) async throws {
             emit([
                 "error": .string(kind), "status": failure?.status.map(JSON.int) ?? .null,
                 "reason": json(failure?.reason), "detail": "\(error)",
+                "restriction": details(
+                    failure?.restrictedAt, failure?.restrictedUntil, failure?.restrictionReason),
             ])
         }
     }
@@ -24,6 +26,12 @@ func drive(options text: String) async throws {
 }
 
 func emit(_ line: JSON) { FileHandle.standardOutput.write(Data("\(line)\n".utf8)) }
+
+/// The length of a restriction in seconds, and its reason.
+func details(_ at: Date?, _ until: Date?, _ reason: String?) -> JSON {
+    guard let at else { return .null }
+    return [json(until.map { Int($0.timeIntervalSince(at).rounded()) }), json(reason)]
+}
 
 private let tokenFetches = Mutex(0)
 
@@ -174,11 +182,12 @@ private struct Driver {
     private mutating func runInPublicRoom(_ command: JSON) async throws -> JSON {
         let (id, user) = (command["room"].string ?? "", command["user"].string ?? "")
         let chat = parley.chat
+        let (duration, reason) = (command["duration"].double, command["reason"].string)
         switch command["method"].string ?? command["do"].string! {
         case "subscribe": try await chat.subscribe(id, user)
         case "unsubscribe": try await chat.unsubscribe(id, user)
-        case "mute": try await chat.mute(id, user)
-        case "ban": try await chat.ban(id, user)
+        case "mute": try await chat.mute(id, user, duration: duration, reason: reason)
+        case "ban": try await chat.ban(id, user, duration: duration, reason: reason)
         case "unrestrict": try await chat.unrestrict(id, user)
         case "subscribers":
             return try await collect(chat.subscribers(id)) {
@@ -189,6 +198,31 @@ private struct Driver {
             }
         case "restrictions": return json(try await chat.restrictions(id).mapValues(\.rawValue))
         case "restriction": return json(await room!.restriction?.rawValue)
+        case "restricted_users":
+            return try await collect(chat.restrictedUsers(id)) {
+                let next: JSON? = $0.followedBy.map {
+                    [
+                        json($0.restriction.rawValue), json($0.restrictedBy),
+                        details($0.restrictedAt, $0.restrictedUntil, $0.restrictionReason),
+                    ]
+                }
+                return [
+                    json($0.username), json($0.revoked), json($0.restriction?.rawValue),
+                    json($0.restrictedBy),
+                    details($0.restrictedAt, $0.restrictedUntil, $0.restrictionReason),
+                    next ?? .null,
+                ]
+            }
+        case "details":
+            return await details(room!.restrictedAt, room!.restrictedUntil, room!.restrictionReason)
+        case "room_details":
+            let found = try await chat.getRoom(id, user: user)
+            return details(found.restrictedAt, found.restrictedUntil, found.restrictionReason)
+        case "badge_counts":
+            let users = command["users"].array!.compactMap(\.string)
+            return json(try await chat.badgeCounts(users, prefix: command["prefix"].string))
+        case "signal": try await room!.signal(command["name"].string!)
+        case "delete_message": try await room!.delete(command["sequence"].int!)
         case "follow":
             inbox = chat.liveInbox(user: user)
             try await inbox!.ready()

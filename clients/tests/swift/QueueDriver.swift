@@ -99,6 +99,12 @@ extension Parley {
             var line = [
                 "change": event, "room_deleted": json(change.roomDeleted), "messages": messages,
             ]
+            line["restriction"] = change.restriction.map {
+                [
+                    json($0.rawValue), json(change.changedBy),
+                    details(change.at, change.until, change.reason),
+                ]
+            }
             line["image"] = change.image.map {
                 [
                     json($0.id), json($0.name), json($0.length), json($0.complete), json($0.owner),

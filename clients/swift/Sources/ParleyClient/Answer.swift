@@ -77,6 +77,7 @@ extension Parley.Answer {
     }
 
     var error: ParleyError {
+        let json = json
         if status == 409, let index = json["operation"].int { return batchError(at: index) }
         let kind: ParleyError.Kind =
             switch status {
@@ -90,7 +91,8 @@ extension Parley.Answer {
             default: .other
             }
         return ParleyError(
-            problem.detail, kind: kind, status: status, node: node, reason: json["cause"].string)
+            problem.detail, kind: kind, status: status, node: node, reason: json["cause"].string,
+            restriction: RestrictionDetails(json))
     }
 
     /// `index` is the failed operation's index in the caller's array.
@@ -100,7 +102,7 @@ extension Parley.Answer {
         return ParleyError(
             "Operation \(index) failed, so none was applied: \(cause)",
             kind: [429, 507].contains(answer["status"].int) ? .full : .conflict, status: status,
-            node: node, reason: answer["cause"].string)
+            node: node, reason: answer["cause"].string, restriction: RestrictionDetails(answer))
     }
 
     /// Throws unless the response is a success or has one of these statuses.

@@ -30,6 +30,11 @@ public struct ParleyError: Error, Sendable, CustomStringConvertible, LocalizedEr
     public internal(set) var detail: String
     /// "banned", "muted" or "revoked", if that is why the user was refused.
     public let reason: String?
+    /// For a muted or banned user, as in `RestrictionInfo`.
+    public var restrictedAt: Date? { restriction.at }
+    public var restrictedUntil: Date? { restriction.until }
+    public var restrictionReason: String? { restriction.reason }
+    private let restriction: RestrictionDetails
     /// The URL of the node that was tried last.
     public let node: String?
     /// After `sendMany`: the ID or the error of each item, or nil for one that was not sent.
@@ -41,9 +46,9 @@ public struct ParleyError: Error, Sendable, CustomStringConvertible, LocalizedEr
 
     init(
         _ detail: String, kind: Kind = .other, status: Int? = nil, node: String? = nil,
-        reason: String? = nil
+        reason: String? = nil, restriction: RestrictionDetails = RestrictionDetails()
     ) {
-        self.reason = reason
+        (self.reason, self.restriction) = (reason, restriction)
         (self.kind, self.status, self.detail, self.node) = (kind, status, detail, node)
     }
 

@@ -40,12 +40,14 @@ extension Parley {
             case message, edited, deleted, users
             case roomCreated = "room_created"
             case roomDeleted = "room_deleted"
-            /// A source gets these five only if it names them.
+            /// A source gets these seven only if it names them.
             case roomUpdated = "room_updated"
             case roomClosed = "room_closed"
             case roomReopened = "room_reopened"
             /// An upload has finished, in a room or without one. `image` needs `rooms: ""`.
             case attachment, image
+            /// A mute or a ban was imposed, or has ended.
+            case restricted, unrestricted
             /// Stands for events that got no job. A source cannot select it.
             case gap
         }
@@ -67,7 +69,7 @@ extension Parley {
             case sequence = "sequence_number"
             case isDeletedInGap = "room_deleted"
             case imageID = "image_id"
-            case name, length, owner
+            case name, length, owner, restriction, at, until, reason
         }
 
         public let event: Event
@@ -86,6 +88,13 @@ extension Parley {
         public let revision: Int
         /// For `attachment` and `image`: the upload that has finished, without `uploadedAt`.
         public let image: ImageInfo?
+        /// For `restricted` and `unrestricted`: what was imposed or has ended. If it has ended by
+        /// itself, `changedBy` is nil.
+        public let restriction: Restriction?
+        /// The time of that change, and the restriction's end and reason.
+        public let at: Date?
+        public let until: Date?
+        public let reason: String?
         private let isDeletedInGap: Bool?
 
         public init(from decoder: any Decoder) throws {
@@ -103,6 +112,9 @@ extension Parley {
             sequence = try fields.decode(Int.self, forKey: .sequence)
             revision = try fields.decode(Int.self, forKey: .revision)
             isDeletedInGap = try fields.decodeIfPresent(Bool.self, forKey: .isDeletedInGap)
+            func text(_ key: CodingKeys) -> String? { try? fields.decode(String.self, forKey: key) }
+            (restriction, reason) = (text(.restriction).flatMap(Restriction.init), text(.reason))
+            (at, until) = (Date(rfc3339: text(.at)), Date(rfc3339: text(.until)))
             image = try fields.decodeIfPresent(String.self, forKey: .imageID).map { id in
                 try ImageInfo(
                     finished: id, name: fields.decode(String.self, forKey: .name),
@@ -192,7 +204,7 @@ extension Parley.Job {
             guard let change, !change.roomID.isEmpty else { return ([], nil) }
             switch change.event {
             case .users, .roomCreated, .roomDeleted, .roomUpdated, .roomClosed, .roomReopened,
-                .attachment, .image:
+                .attachment, .image, .restricted, .unrestricted:
                 return ([], nil)
             case .gap: return try await chat.page(ofGap: change, at: cursor)
             case .message, .edited, .deleted:

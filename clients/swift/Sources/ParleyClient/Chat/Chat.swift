@@ -62,6 +62,23 @@ extension Parley {
             ).decodeChat(InboxPage.self)
         }
 
+        /// Each user's total `badgeCount` over the rooms of their live inbox.
+        public func badgeCounts(_ users: some Sequence<String>, prefix: String? = nil) async throws
+            -> [String: Int]
+        {
+            let users = Array(users)
+            let requests = try users.map { try Request("user.badge", $0, ["prefix": prefix]) }
+            let counts: [Int] = try await cluster.read(all: requests) { answer in
+                if answer.status == 404, !answer.isUnknown {
+                    throw ParleyError(
+                        "This node is too old for user.badge: update the cluster.", status: 501,
+                        node: answer.node)
+                }
+                return try answer.checked().required(answer.json["badge_count"].int)
+            }
+            return Dictionary(zip(users, counts)) { $1 }
+        }
+
         public func getRoom(_ id: String, user: String? = nil) async throws -> RoomSummary {
             try await read("room.get", id, ["username": user]).decodeChat(RoomSummary.self)
         }
@@ -222,17 +239,24 @@ extension Parley {
             }
         }
 
-        /// Lets a user only read a public room. It replaces a ban.
-        public func mute(_ room: String, _ user: String) async throws {
-            try await change("room.restrict", room, ["user": user, "restriction": "muted"])
+        /// Lets a user only read a public room. The user can see `reason`.
+        ///
+        /// Without `duration`, it replaces the user's restrictions, even a ban. With one, it is
+        /// added to them and ends after that many seconds, and the strictest applies.
+        public func mute(
+            _ room: String, _ user: String, duration: Double? = nil, reason: String? = nil
+        ) async throws {
+            try await restrict(room, user, .muted, duration, reason)
         }
 
-        /// Excludes a user from a public room at once, and ends their subscription.
-        public func ban(_ room: String, _ user: String) async throws {
-            try await change("room.restrict", room, ["user": user, "restriction": "banned"])
+        /// Excludes a user from a public room at once, and ends their subscription. See `mute`.
+        public func ban(
+            _ room: String, _ user: String, duration: Double? = nil, reason: String? = nil
+        ) async throws {
+            try await restrict(room, user, .banned, duration, reason)
         }
 
-        /// Lifts a mute or a ban.
+        /// Lifts all mutes and bans of a user.
         public func unrestrict(_ room: String, _ user: String) async throws {
             try await change("room.unrestrict", room, ["user": user])
         }
@@ -244,6 +268,14 @@ extension Parley {
             }
             return try await entries.reduce(into: [:]) {
                 $0[$1["username"].string ?? ""] = $1["restriction"].string.flatMap(Restriction.init)
+            }
+        }
+
+        /// The same with the details, for moderators.
+        public func restrictedUsers(_ room: String) -> Listing<Subscriber> {
+            Listing {
+                try await read("room.restrictions", room, ["after": $0])
+                    .page("restrictions", Subscriber.init)
             }
         }
 
@@ -277,6 +309,16 @@ extension Parley {
             try request.setBody(fields.compactMapValues { $0 })
             request.isRetryable = false
             try await cluster.perform(request).checked()
+        }
+
+        private func restrict(
+            _ room: String, _ user: String, _ restriction: Restriction, _ duration: Double?,
+            _ reason: String?
+        ) async throws {
+            try await change(
+                "room.restrict", room,
+                ["user": user, "restriction": restriction.rawValue, "duration": duration],
+                body: reason.map { ["reason": .string($0)] })
         }
 
         private func roomPage(_ parameters: [String: Any?]) async throws

@@ -36,6 +36,9 @@ struct ChatEvent: Decodable {
         var unreadCount: Int?
         var badgeCount: Int?
         var restriction: String?
+        var restrictedAt: String?
+        var restrictedUntil: String?
+        var restrictionReason: String?
         var reason: String?
         var cause: String?
         var limit: JSON?
@@ -46,10 +49,17 @@ struct ChatEvent: Decodable {
         var error: String?
         var message: String?
 
+        var restrictionDetails: RestrictionDetails {
+            RestrictionDetails(
+                at: Date(rfc3339: restrictedAt), until: Date(rfc3339: restrictedUntil),
+                reason: restrictionReason)
+        }
+
         /// The error for a message that tells of a removal or a ban.
         func removal(of user: String, from room: String, at node: String) -> ParleyError {
             let detail = "\(user) was \(cause ?? "removed") from the room \(room)."
-            return ParleyError(detail, status: 403, node: node, reason: cause)
+            return ParleyError(
+                detail, status: 403, node: node, reason: cause, restriction: restrictionDetails)
         }
     }
 
@@ -98,7 +108,8 @@ struct ChatEvent: Decodable {
             }
         let detail = data.error ?? data.message ?? data.errorCode ?? type
         var error = ParleyError(
-            detail, kind: kind, status: status, node: node.address.url, reason: data.cause)
+            detail, kind: kind, status: status, node: node.address.url, reason: data.cause,
+            restriction: data.restrictionDetails)
         error.concernsOneRoom = data.errorCode == "ADMIN_NODE_UNAVAILABLE"
         error.tokenTime = TokenTime(
             expiredAt: data.tokenExpiredAt, validFrom: data.tokenValidFrom, detail: detail)

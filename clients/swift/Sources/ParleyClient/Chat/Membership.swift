@@ -29,6 +29,8 @@ final class Membership {
     private var roomID: String?
     private var members: [String] = []
     private(set) var restriction: String?
+    private(set) var restrictionDetails = RestrictionDetails()
+    private var restrictionLoader: Task<Void, any Error>?
     let changed = AsyncCondition()
     private var task: Task<Void, any Error>?
     /// The channel that has joined the room.
@@ -291,10 +293,26 @@ final class Membership {
     private func onJoined(_ answer: ChatEvent) {
         (hasJoined, isRejoining, hasUpdates) = (true, false, answer.data.revision != nil)
         members = answer.data.members ?? []
-        restriction = answer.data.restriction
+        setRestriction(answer.data)
         buffer.onConnected()
         if role != .listener { buffer.onJoined(answer.data) }
         changed.notify()
+    }
+
+    private func setRestriction(_ fields: ChatEvent.Fields) {
+        restrictionLoader?.cancel()
+        (restriction, restrictionDetails) = (fields.restriction, fields.restrictionDetails)
+    }
+
+    /// The event lacks the details. If the room cannot be read, they stay unknown.
+    private func loadRestriction() {
+        restrictionLoader = spawn { [self] in
+            let room = try await Parley.Chat(cluster: cluster).getRoom(roomID ?? "", user: user)
+            // With another restriction, another event is on its way.
+            guard !Task.isCancelled, room.restriction?.rawValue == restriction else { return }
+            restrictionDetails = RestrictionDetails(
+                at: room.restrictedAt, until: room.restrictedUntil, reason: room.restrictionReason)
+        }
     }
 
     private func listen(to link: ChatChannel) async throws {
@@ -316,7 +334,9 @@ final class Membership {
         case "inbox_changed": replica?.onNotice(event.data)
         case "room_changed": buffer.onRoomChanged(Parley.RoomUpdate(event.data))
         case "users_changed": buffer.offer(.usersChanged(Parley.UserUpdate(event.data)))
-        case "restriction_changed": restriction = event.data.restriction
+        case "restriction_changed":
+            setRestriction(event.data)
+            if restriction != nil, restrictionDetails.at == nil { loadRestriction() }
         case "signal_error": cluster.log("A signal was not sent. \(event.error(from: link.node))")
         case "join_room_success", "watch_room_success": onJoined(event)
         case "join_room_error", "watch_room_error": throw event.error(from: link.node)
@@ -347,6 +367,7 @@ final class Membership {
         failure = failure ?? error
         replica?.onInterrupted()
         task?.cancel()
+        restrictionLoader?.cancel()
         link?.release()
         changed.notify()
     }

@@ -65,18 +65,52 @@ extension Parley {
         public let badgeCount: Int
     }
 
-    /// A subscriber of a public room, and how far they have read it.
+    /// A subscriber or a restricted user of a public room, and how far they have read it.
     public struct Subscriber: Sendable, Equatable {
         public let username: String
         public let readSequence: Int
         public let unreadCount: Int
         public let badgeCount: Int
+        /// All of the user's tokens from the caller's issuer are revoked.
+        public let revoked: Bool
+        /// The mute that remains when the user's ban ends.
+        public let followedBy: RestrictionInfo?
+        private let inForce: RestrictionInfo?
+
+        /// The restriction in force, as in `RestrictionInfo`.
+        public var restriction: Restriction? { inForce?.restriction }
+        public var restrictedBy: String? { inForce?.restrictedBy }
+        public var restrictedAt: Date? { inForce?.restrictedAt }
+        public var restrictedUntil: Date? { inForce?.restrictedUntil }
+        public var restrictionReason: String? { inForce?.restrictionReason }
 
         init?(_ json: JSON) {
             guard let name = json["username"].string else { return nil }
             (username, readSequence) = (name, json["read_sequence_number"].int ?? 0)
             unreadCount = json["unread_count"].int ?? 0
             badgeCount = json["badge_count"].int ?? 0
+            revoked = json["revoked"] == true
+            (inForce, followedBy) = (RestrictionInfo(json), RestrictionInfo(json["followed_by"]))
+        }
+    }
+
+    /// A mute or a ban, as a moderator sees it.
+    public struct RestrictionInfo: Sendable, Equatable {
+        public let restriction: Restriction
+        public let restrictedBy: String?
+        public let restrictedAt: Date?
+        /// Nil if it stays until it is lifted.
+        public let restrictedUntil: Date?
+        public let restrictionReason: String?
+
+        init?(_ json: JSON) {
+            guard let kind = json["restriction"].string.flatMap(Restriction.init) else {
+                return nil
+            }
+            let details = RestrictionDetails(json)
+            (restriction, restrictedBy) = (kind, json["restricted_by"].string)
+            (restrictedAt, restrictedUntil) = (details.at, details.until)
+            restrictionReason = details.reason
         }
     }
 
@@ -117,8 +151,10 @@ extension Parley {
             case badge = "badgeCount"
             case isSubscribed = "subscribed"
             case restrictionName = "restriction"
+            case restrictionStart = "restrictedAt"
+            case restrictionEnd = "restrictedUntil"
             case payload = "data"
-            case description, memberCount, unreadCount, sortKey
+            case description, memberCount, unreadCount, sortKey, restrictionReason
         }
 
         fileprivate struct LastMessage: Decodable, Equatable {
@@ -140,6 +176,8 @@ extension Parley {
         /// The read position of the acting user, if there is one.
         public let readSequence: Int?
         public let unreadCount: Int?
+        /// The moderator's reason for `restriction`.
+        public let restrictionReason: String?
         private let isClosed: Bool?
         private let roleName: String?
         private let last: LastMessage?
@@ -147,6 +185,8 @@ extension Parley {
         private let badge: Int?
         private let isSubscribed: Bool?
         private let restrictionName: String?
+        private let restrictionStart: String?
+        private let restrictionEnd: String?
         private let payload: ChatEvent.Payload?
         /// An inbox is in descending order of it.
         let sortKey: String?
@@ -167,6 +207,9 @@ extension Parley {
         public var subscribed: Bool { isSubscribed == true }
         /// That of the acting user.
         public var restriction: Restriction? { restrictionName.flatMap(Restriction.init) }
+        /// When it was imposed, and when it ends by itself.
+        public var restrictedAt: Date? { Date(rfc3339: restrictionStart) }
+        public var restrictedUntil: Date? { Date(rfc3339: restrictionEnd) }
     }
 
     /// A page of a user's rooms. The one with the newest message comes first.
@@ -190,6 +233,22 @@ extension Parley {
         public let revision: Int
         /// Other clusters may have a copy of the message, which has not changed.
         public let remoteCopies: Bool
+    }
+}
+
+/// What a restricted user may know about a mute or a ban.
+struct RestrictionDetails: Sendable {
+    var at: Date?
+    var until: Date?
+    var reason: String?
+}
+
+extension RestrictionDetails {
+    init(_ json: JSON) {
+        self.init(
+            at: Date(rfc3339: json["restricted_at"].string),
+            until: Date(rfc3339: json["restricted_until"].string),
+            reason: json["restriction_reason"].string)
     }
 }
 

@@ -88,6 +88,21 @@ extension Parley {
             get async { await membership.restriction.flatMap(Restriction.init) }
         }
 
+        /// When it was imposed. After a change, the details are nil until they have been read.
+        public var restrictedAt: Date? {
+            get async { await membership.restrictionDetails.at }
+        }
+
+        /// When the restriction ends by itself.
+        public var restrictedUntil: Date? {
+            get async { await membership.restrictionDetails.until }
+        }
+
+        /// The moderator's reason for the restriction.
+        public var restrictionReason: String? {
+            get async { await membership.restrictionDetails.reason }
+        }
+
         /// The names of the users who are in the room.
         public var members: [String] {
             get async throws {

@@ -33,7 +33,7 @@ extension Parley.Answer {
         (" /registers/", "key"),
         (" /batch", "answers"), (" /bulk", "responses"), (" /images", "next"),
         ("/signals ", "status"), ("GET /rooms ", "rooms"), ("/inbox ", "rooms"),
-        (" /rooms", "room_id"),
+        ("/badge ", "badge_count"), (" /rooms", "room_id"),
     ].map { (route: Data($0.0.utf8), field: Data("\"\($0.1)\"".utf8)) }
 
     private func hasSignature(of route: String) -> Bool {

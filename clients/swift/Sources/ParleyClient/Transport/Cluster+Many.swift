@@ -40,6 +40,36 @@ extension Cluster {
         return results + Array(repeating: nil, count: requests.count - results.count)
     }
 
+    /// Performs reads in as few bulks as the node allows, and throws the first error.
+    func read<Value: Sendable>(
+        all requests: [Request], _ decode: @Sendable (Parley.Answer) throws -> Value
+    ) async throws -> [Value] {
+        var values = [Value?](repeating: nil, count: requests.count)
+        var (first, limit) = (0, Bulk.maxOperations)
+        while first < requests.count {
+            let unserved = requests.indices[first...].prefix(limit).filter { values[$0] == nil }
+            var chunk = unserved.map { requests[$0] }
+            chunk = Array(chunk.prefix(max(1, isBatching ? Bulk.fittingCount(of: chunk) : 1)))
+            var served = 0
+            for case (let index, let answer?) in zip(unserved, try await performBulk(&chunk))
+            where answer.status == 200 {
+                values[index] = try decode(answer)
+                served += 1
+            }
+            if served > 0 {
+                // A node stops partway through an expensive bulk, so send little more than that.
+                limit = min(2 * served, Bulk.maxOperations)
+            } else {
+                // This waits out an outage or a rate limit, or gets the reason for the refusal.
+                var alone = requests[first]
+                alone.mayShare = false
+                values[first] = try decode(await perform(alone))
+            }
+            while first < requests.count, values[first] != nil { first += 1 }
+        }
+        return values.compactMap { $0 }
+    }
+
     /// Like `performBulk`, but all requests are applied or none.
     private func performBatch(_ requests: inout [Request]) async throws -> [Parley.Answer?] {
         guard requests.count > 1 else { return [nil] }
