@@ -14,7 +14,7 @@ PYTHON = {
     "transport": "retries transport bulks lanes direct cluster",
     "calls": "attempts grants calls leases guard websocket",
     "services": "values loads locks images downloads queues jobs outcomes deliveries"
-    " exchanges order workers messages subscriptions rooms chat_calls live_inbox",
+    " exchanges order workers messages subscriptions rooms chat_calls badges live_inbox",
     "interface": "client schedules sources blocking blocking_chat async"
     " async_chat async_handlers init main",
 }
@@ -24,10 +24,10 @@ CELERY = {
     "interface": "routing channel worker broker backend init",
 }
 JAVASCRIPT = {
-    "basics": "arguments errors routes time platform pace",
+    "basics": "arguments errors routes time platform pace before-1-3",
     "wire": "request responses bulk messages streams slots browser node node-socket",
     "transport": "token nodes headroom batcher client",
-    "calls": "call many lease channel",
+    "calls": "call many lease channel unclaimed grants loads acks",
     "services": "values lock images downloads jobs failures delivery worker"
     " subscription feed signals inbox chat room-list room",
     "interface": "parley index",
