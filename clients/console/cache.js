@@ -104,7 +104,7 @@ const writeForm = (key) =>
     !key && field("Key", { name: "key", required: true, autocapitalize: "off" }),
     field("Value, as JSON or text", { name: "value", class: "code", required: true }),
     field("Seconds to live", {
-      name: "ttl", type: "number", min: 0.1, step: "any", placeholder: "no expiry",
+      name: "ttl", type: "number", min: 0, step: "any", placeholder: "no expiry",
     }),
     h("button.solid", {}, "Set"));
 

@@ -3,28 +3,37 @@
 import { Conflict } from "../javascript/index.js";
 import { confirmUser, statusOf, store, stored, tokenUser } from "./access.js";
 import { Conversation, visit } from "./conversation.js";
+import { loadParameter } from "./declarations.js";
 import { element, h } from "./dom.js";
 import { number } from "./format.js";
 import { Attachments } from "./images.js";
-import { changedByBadge, inboxCard, inboxView, roomLink } from "./inbox.js";
+import { changedByBadge, changeNote, inboxCard, inboxView, roomLink } from "./inbox.js";
 import {
   discountRequest, hasAttachmentLists, hasChatRoutes, hasRestrictions, hasRoles, parley,
 } from "./nodes.js";
 import { action, confirmed, link, errorMessage, formValue } from "./page.js";
 import { badge, card, empty, field, listCard, longText, nodeOption, table } from "./parts.js";
-import { loadRestrictions, restrictionCard } from "./restrictions.js";
+import { avatar, loadRevoked, peopleCard, roleCard } from "./people.js";
+import { Restrictions } from "./restrictions.js";
 
 /**
  * @typedef {import("./page.js").Route} Route
  * @typedef {import("../javascript/index.js").RoomInfo} RoomInfo
  * @typedef {import("../javascript/index.js").Message} Message
- * @typedef {import("../javascript/index.js").Role} Role
+ *
+ * @typedef {object} Details What is polled about the open room.
+ * @property {RoomInfo} [info] Older nodes announce no changes.
+ * @property {Map<string, import("../javascript/index.js").Role>} [roles] Of a private room.
+ * @property {import("./declarations.js").Parameter} [roleParameter]
+ * @property {string[]} revokedUsers
+ * @property {string[]} revokedMembers
+ * @property {Attachments} attachments
+ * @property {Restrictions} restrictions
  */
 
 const ROOMS_PER_PAGE = 50;
 /** The list is reloaded every 5 seconds, plus 5 more for every 2,000 rooms. */
 const [LIST_INTERVAL, ROOMS_PER_INTERVAL] = [5, 2000];
-const MEMBERS_SHOWN = 100;
 
 let chosenName = stored("user");
 
@@ -37,7 +46,7 @@ export function chatView(route) {
   return user ? inboxView(route, user) : allRooms(route);
 }
 
-const NAME = { required: true, maxlength: 100, pattern: String.raw`.*\S.*` };
+const NAME = { required: true, pattern: String.raw`.*\S.*` };
 
 const nameField = () =>
   field("Your name", { ...NAME, name: "user", value: userName(), readonly: tokenUser() !== "" });
@@ -127,35 +136,19 @@ function allRooms(route) {
  */
 function oneRoom(route) {
   const conversation = new Conversation(route.name);
-  const attachments = new Attachments(route);
-  /** @type {Map<string, Role> | undefined} Who may use the room, if it is private. */
-  let roles;
-  /** @type {RoomInfo | undefined} Polled, because older nodes announce no changes. */
-  let info;
-  /** @type {import("./restrictions.js").Page | undefined} */
-  let restrictions;
+  const [attachments, restrictions] = [new Attachments(route), new Restrictions()];
+  /** @type {Details} */
+  const details = { attachments, restrictions, revokedUsers: [], revokedMembers: [] };
   return {
     title: route.name,
     async load(signal) {
       await confirmUser(parley.node);
       if (signal.aborted) return conversation;
       conversation.resume(userName());
-      const { id = "", state, private: isPrivate } = conversation.room ?? {};
-      if (isPrivate && state === "joined") {
-        discountRequest();
-        roles = await parley.chat.roles(id, { signal, timeout: 4 });
-      }
-      if (state === "joined" && !conversation.mustJoin && hasRoles()) {
-        discountRequest();
-        info = await parley.chat.getRoom(id, { signal, timeout: 4 });
-        if (hasAttachmentLists()) await attachments.load(id, signal);
-        // A token that may not list the attachments is not a moderator's.
-        const canRestrict = !isPrivate && hasRestrictions() && attachments.isListed;
-        restrictions = canRestrict ? await loadRestrictions(id, signal) : undefined;
-      }
+      if (conversation.room?.state === "joined") await loadDetails(conversation, details, signal);
       return conversation;
     },
-    draw: () => room(conversation, roles, info, attachments, restrictions),
+    draw: () => room(conversation, details),
     close() {
       conversation.leave();
       attachments.close();
@@ -165,12 +158,36 @@ function oneRoom(route) {
 
 /**
  * @param {Conversation} conversation
- * @param {Map<string, Role> | undefined} roles
- * @param {RoomInfo | undefined} info
- * @param {Attachments} attachments
- * @param {import("./restrictions.js").Page | undefined} restrictions
+ * @param {Details} details
+ * @param {AbortSignal} signal
  */
-function room(conversation, roles, info, attachments, restrictions) {
+async function loadDetails({ room, mustJoin }, details, signal) {
+  const { id = "", private: isPrivate, members } = room ?? {};
+  const { attachments, restrictions } = details;
+  if (isPrivate) {
+    discountRequest();
+    details.roles = await parley.chat.roles(id, { signal, timeout: 4 });
+  }
+  if (mustJoin || !hasRoles()) return;
+  discountRequest();
+  details.info = await parley.chat.getRoom(id, { signal, timeout: 4 });
+  if (isPrivate) {
+    details.roleParameter ??= await loadParameter("room.addUser", "role", signal);
+    details.revokedUsers = await loadRevoked("room.users", id, signal);
+  }
+  details.revokedMembers = members?.length ? await loadRevoked("room.members", id, signal) : [];
+  if (hasAttachmentLists()) await attachments.load(id, signal);
+  // A token that may not list the attachments is not a moderator's, and that card says why.
+  const isModerator = attachments.isListed || restrictions.isListed;
+  if (!isPrivate && hasRestrictions() && isModerator) await restrictions.load(id, signal);
+}
+
+/**
+ * @param {Conversation} conversation
+ * @param {Details} details
+ */
+function room(conversation, details) {
+  const { info, roles, roleParameter, attachments, restrictions } = details;
   if (!conversation.room) {
     return card("Join this room", "It cannot be watched without joining", nameForm("Join"));
   }
@@ -188,9 +205,9 @@ function room(conversation, roles, info, attachments, restrictions) {
       info && !hasEnded &&
         h("button.small", { onclick: action(() => setClosed(id, !info.closed)) },
           info.closed ? "Reopen the room" : "Close the room")),
-    // Each message has a button, which a keyboard would have to pass.
+    // Each message has buttons, which a keyboard would have to pass.
     h("button.skip", { onclick: () => element("after-log").focus() }, "Skip the messages"),
-    log(conversation),
+    log(conversation, restrictions.isListed ? restrictions : undefined),
     h("div", { id: "after-log", tabindex: -1 },
       hasEnded
         ? h("p.problem", { role: "alert" }, error ? errorMessage(error) : "The room was deleted.")
@@ -201,10 +218,12 @@ function room(conversation, roles, info, attachments, restrictions) {
     h("div.view", {}, messages, !hasEnded && attachments.draw()),
     h("div.view", {},
       info && about(info),
-      people("Online now", "Who has joined the room. Watchers do not appear.", members),
-      restrictions && !hasEnded && restrictionCard(id, restrictions),
-      roles && people("Allowed users", "Who may use it, online or not.", [...roles.keys()], roles),
-      roles && !hasEnded && hasRoles() && roleCard(id)));
+      peopleCard("Online now", "Who has joined the room. Watchers do not appear.",
+        members, details.revokedMembers),
+      !hasEnded && restrictions.draw(),
+      roles && peopleCard("Allowed users", "Who may use it, online or not.",
+        [...roles.keys()], details.revokedUsers, roles),
+      roleParameter && !hasEnded && roleCard(id, roleParameter)));
 }
 
 /** @param {RoomInfo} room */
@@ -220,34 +239,6 @@ const about = ({ description, data }) =>
 async function setClosed(id, isClosed) {
   await (isClosed ? parley.chat.closeRoom(id) : parley.chat.reopenRoom(id));
   return `${isClosed ? "Closed" : "Reopened"} the room.`;
-}
-
-/** @param {string} id */
-function roleCard(id) {
-  const onsubmit = action(async (form) => {
-    const [user, role] = [formValue(form, "user"), /** @type {Role} */ (formValue(form, "role"))];
-    await parley.chat.addUser(id, user, { role });
-    form.reset();
-    return `${user} now has the role ${role}.`;
-  });
-  const onclick = action(async ({ form }) => {
-    if (!form.reportValidity()) return;
-    const user = formValue(form, "user");
-    if (!await confirmed(`Remove ${user}?`, "They can no longer read the room.", "Remove")) return;
-    await parley.chat.removeUser(id, user);
-    form.reset();
-    return `Removed ${user}.`;
-  });
-  return card("Add or change a user", null,
-    h("form.row", { onsubmit },
-      field("User", { name: "user", required: true }),
-      h("label.field", {}, h("span", {}, "Role"),
-        h("select", { name: "role" },
-          h("option", { value: "reader" }, "reader: cannot post"),
-          h("option", { value: "poster" }, "poster: cannot edit"),
-          h("option", { value: "editor" }, "editor"))),
-      h("button", {}, "Set the role"),
-      h("button.danger", { type: "button", onclick }, "Remove")));
 }
 
 /** @param {Conversation} conversation */
@@ -275,31 +266,17 @@ function composer(conversation) {
       name: "text",
       "aria-label": "Message",
       placeholder: `Write as ${userName()}`,
-      maxlength: 5000,
       autocomplete: "off",
     }),
     h("button.solid", {}, "Send"));
 }
 
 /**
- * @param {string} title
- * @param {string} meaning
- * @param {readonly string[]} names
- * @param {Map<string, Role>} [roles]
- */
-const people = (title, meaning, names, roles) =>
-  card(title, number(names.length),
-    h("p.note", {}, meaning),
-    h("ul.members", { "aria-label": title }, [...new Set(names)].slice(0, MEMBERS_SHOWN).map(
-      (name) => h("li", { key: name }, avatar(name), name, roles && badge(roles.get(name) ?? "")))),
-    names.length > MEMBERS_SHOWN &&
-      h("p.note", {}, `and ${number(names.length - MEMBERS_SHOWN)} more`));
-
-/**
  * The style sheet keeps the log scrolled to the bottom, unless the user has scrolled up.
  * @param {Conversation} conversation
+ * @param {Restrictions} [restrictions] Present if the room's users can be muted and banned.
  */
-function log(conversation) {
+function log(conversation, restrictions) {
   const { messages } = conversation;
   const isNew = messages.length + conversation.unsent.length === 0 &&
     conversation.room?.state === "joined";
@@ -309,31 +286,36 @@ function log(conversation) {
         h("button.earlier", { onclick: action(() => conversation.loadEarlier()) },
           "Show earlier messages"),
       isNew && empty("No messages yet", "Write the first one."),
-      messages.map((message) => describeOnce(conversation, message)),
+      messages.map((message) => describeOnce(conversation, message, restrictions)),
       conversation.unsent.map((line) => unsentLine(conversation, line))));
 }
 
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: "short" });
 const calendar = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 
-/** @type {WeakMap<Message, import("./dom.js").Description>} */
+/** @type {WeakMap<Message, {view: import("./dom.js").Description, restrictions?: Restrictions}>} */
 const described = new WeakMap();
 
 /**
  * A busy room is redrawn every frame. `render` skips a description that it has already drawn.
  * @param {Conversation} conversation
  * @param {Message} message
+ * @param {Restrictions} [restrictions]
  */
-function describeOnce(conversation, message) {
-  if (!described.has(message)) described.set(message, describe(conversation, message));
-  return described.get(message);
+function describeOnce(conversation, message, restrictions) {
+  const known = described.get(message);
+  if (known && known.restrictions === restrictions) return known.view;
+  const view = describe(conversation, message, restrictions);
+  described.set(message, { view, restrictions });
+  return view;
 }
 
 /**
  * @param {Conversation} conversation
  * @param {Message} message
+ * @param {Restrictions} [restrictions]
  */
-function describe({ room, mustJoin }, message) {
+function describe({ room, mustJoin }, message, restrictions) {
   const { id, username, content, data, sequence, timestamp, revision, deleted, gap } = message;
   const time = new Date(timestamp);
   const format = time.toDateString() === new Date().toDateString() ? clock : calendar;
@@ -343,22 +325,38 @@ function describe({ room, mustJoin }, message) {
     " ",
     changedByBadge(message) || (revision > 0 && !deleted && h("span.note", {}, "· edited")),
   ];
-  const button = !deleted && !mustJoin && hasChatRoutes() && h("button.small.delete", {
-    onclick: action(() => deleteMessage(String(room?.id), message)),
-    "aria-label": `Delete message ${sequence}`,
-  }, "Delete");
+  const buttons = h("div.actions", {},
+    restrictions && h("button.small", {
+      onclick: action(() => restrictions.ask(username, quote(message))),
+      "aria-label": `Mute or ban the author of message ${sequence}`,
+    }, "Mute or ban"),
+    !deleted && !mustJoin && hasChatRoutes() && h("button.small", {
+      onclick: action(() => deleteMessage(String(room?.id), message)),
+      "aria-label": `Delete message ${sequence}`,
+    }, "Delete"));
   return h("div", { key: id, class: deleted && "deleted" },
     gap && h("p.gap", {}, "Messages before this one are no longer kept."),
-    messageView(username, note, deleted ? "This message was deleted." : content, data, button));
+    messageView(username, note, deleted ? "This message was deleted." : content, data, buttons));
+}
+
+/**
+ * The start of a message, for a dialog.
+ * @param {Message} message
+ */
+function quote(message) {
+  const excerpt = message.content.replace(/^(.{100}).+/su, "$1…");
+  const text = message.deleted ? "A deleted message" : `“${excerpt}”`;
+  return message.changedBy === undefined ? text : `${text} (${changeNote(message)})`;
 }
 
 /**
  * @param {string} room
  * @param {Message} message
  */
-async function deleteMessage(room, { username, content, sequence, epoch }) {
-  const excerpt = content.replace(/^(.{100}).+/su, "$1…");
-  const text = `“${excerpt}” is removed for everybody. Attachments stay until you delete them.`;
+async function deleteMessage(room, message) {
+  const { username, sequence, epoch } = message;
+  const text = `${quote(message)} is removed for everybody. ` +
+    "Attachments stay until you delete them.";
   if (!await confirmed(`Delete this message of ${username}?`, text, "Delete")) return;
   const { remoteCopies } = await parley.chat.deleteMessage(room, sequence, { epoch });
   return `Deleted the message.${remoteCopies ? " Other clusters may still have a copy." : ""}`;
@@ -384,20 +382,13 @@ const unsentLine = (conversation, line) =>
  * @param {import("./dom.js").Content} note
  * @param {string} text
  * @param {unknown} [data]
- * @param {import("./dom.js").Content} [button]
+ * @param {import("./dom.js").Content} [buttons]
  */
-const messageView = (name, note, text, data, button) =>
+const messageView = (name, note, text, data, buttons) =>
   h("div.message", {},
     avatar(name),
     h("div", {},
       h("b", {}, h("bdi", {}, name)), " ", note,
       h("p", { dir: "auto" }, text),
       data !== undefined && h("code.note", {}, JSON.stringify(data))),
-    button);
-
-/** @param {string} name */
-function avatar(name) {
-  const initial = [...name][0]?.toUpperCase();
-  const hue = (name.codePointAt(0) ?? 0) % 4;
-  return h("span.avatar", { class: `hue${hue}`, "aria-hidden": "true", "data-initial": initial });
-}
+    buttons);

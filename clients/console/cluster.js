@@ -1,6 +1,5 @@
 // The cluster: its findings, its members and links, and its load.
 
-import { ParleyError } from "../javascript/index.js";
 import { chart } from "./chart.js";
 import { h } from "./dom.js";
 import { bytes, pluralize, duration, number } from "./format.js";
@@ -27,10 +26,8 @@ export function clusterView({ name }) {
     title: name || "Cluster",
     load() {
       const topology = readTopology();
-      if (topology.members.length === 0 && addresses.some((each) => each.isForbidden)) {
-        const detail = "Viewing the nodes' status requires read access to node*:.";
-        return Promise.reject(new ParleyError(detail, { status: 403 }));
-      }
+      const refusal = addresses.find((each) => each.refusal)?.refusal;
+      if (topology.members.length === 0 && refusal) return Promise.reject(refusal);
       return Promise.resolve(topology);
     },
     draw: (topology) => (name ? nodeDetails(name) : overview(topology)),

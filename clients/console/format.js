@@ -41,6 +41,14 @@ export const localTime = (time) =>
   new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" });
 
 /**
+ * What a muted or banned user is told, or "" if the restriction has neither an end nor a reason.
+ * @param {string} [end]
+ * @param {string} [reason]
+ */
+export const restrictionTerms = (end, reason) =>
+  [end && `Until ${localTime(end)}.`, reason && `Reason: ${reason}`].filter(Boolean).join(" ");
+
+/**
  * Quotes a string as one shell word.
  * @param {string} text
  */

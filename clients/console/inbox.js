@@ -1,12 +1,15 @@
 // A user's rooms by latest message, with their unread counts.
 
 import { h } from "./dom.js";
-import { localTime, number } from "./format.js";
-import { discountRequest, parley } from "./nodes.js";
+import { localTime, number, restrictionTerms } from "./format.js";
+import { discountRequest, hasRestrictionDetails, parley } from "./nodes.js";
 import { action, formValue, link } from "./page.js";
-import { badge, card, empty, field, listCard, table } from "./parts.js";
+import { badge, card, empty, field, listCard, revokedBadge, table } from "./parts.js";
 
-/** @typedef {import("../javascript/index.js").RoomInfo} RoomInfo */
+/**
+ * @typedef {import("../javascript/index.js").RoomInfo} RoomInfo
+ * @typedef {import("../javascript/index.js").Message} Message
+ */
 
 /** @param {RoomInfo} room */
 export const roomLink = (room) => [
@@ -15,15 +18,20 @@ export const roomLink = (room) => [
   room.subscribed && [" ", badge("subscribed")],
   room.restriction && [" ", badge(room.restriction, "warn")],
   room.closed && [" ", badge("closed", "warn")],
+  room.restriction &&
+    h("p.note", {}, restrictionTerms(room.restrictedUntil, room.restrictionReason)),
 ];
 
 /**
  * A change by somebody else must not pass for the author's words.
- * @param {import("../javascript/index.js").Message} message
+ * @param {Message} message
  */
-export const changedByBadge = ({ changedBy, deleted }) =>
-  changedBy !== undefined &&
-  h("span.badge.warn", {}, deleted ? "deleted by " : "edited by ", h("bdi", {}, changedBy));
+export const changeNote = ({ changedBy, deleted }) =>
+  `${deleted ? "deleted" : "edited"} by ${changedBy}`;
+
+/** @param {Message} message */
+export const changedByBadge = (message) =>
+  message.changedBy !== undefined && h("bdi.badge.warn", {}, changeNote(message));
 
 export function inboxCard() {
   const onsubmit = action((form) => {
@@ -42,6 +50,7 @@ export function inboxCard() {
  */
 export function inboxView(route, user) {
   const [prefix, after] = ["prefix", "from"].map((name) => route.query.get(name) || undefined);
+  let isRevoked = false;
   return {
     title: `Inbox of ${user}`,
     // The node sorts the user's rooms for each request.
@@ -49,12 +58,21 @@ export function inboxView(route, user) {
     async load(signal) {
       discountRequest();
       const { rooms, next } = await parley.chat.inbox(user, { prefix, after, signal, timeout: 4 });
+      if (hasRestrictionDetails()) {
+        discountRequest();
+        // A token that may not read the cluster's version can meet a node without this route.
+        const totals = await parley.call("user.badge", user, { prefix, signal, timeout: 4 })
+          .catch(() => undefined);
+        if (totals) isRevoked = totals.revoked ?? false;
+      }
       return { items: rooms, next: next ?? "" };
     },
-    draw: (page) =>
+    draw: (page) => [
+      isRevoked && h("p", {}, revokedBadge(), "This user's tokens are no longer accepted."),
       listCard("Rooms", route, page,
         table(["Room", "Role", "Last message", "#Sent", "#Unread"], page.items.map(row)),
         empty("This inbox is empty", "It has the rooms that the user may read.")),
+    ],
   };
 }
 

@@ -49,8 +49,8 @@ export class Address {
   name = "";
   /** @type {"connecting" | "serves" | "not ready" | "silent"} */
   state = "connecting";
-  /** The token may not read the status. */
-  isForbidden = false;
+  /** @type {unknown} The node's refusal, if the token may not read the status. */
+  refusal;
   meter = new Meter();
   #isPolling = false;
   #backoffUntil = 0;
@@ -70,10 +70,10 @@ export class Address {
     this.#isPolling = true;
     const sentToken = access.token;
     try {
-      await (this.isForbidden ? this.#pollReady() : this.#pollStatus(sentToken));
+      await (this.refusal ? this.#pollReady() : this.#pollStatus(sentToken));
     } catch (error) {
       checkUnauthorized(error, sentToken);
-      this.#fail(statusOf(error), sentToken);
+      this.#fail(error, sentToken);
     } finally {
       this.#isPolling = false;
     }
@@ -100,14 +100,15 @@ export class Address {
   }
 
   /**
-   * @param {number | undefined} status
+   * @param {unknown} error
    * @param {string} sentToken
    */
-  #fail(status, sentToken) {
+  #fail(error, sentToken) {
+    const status = statusOf(error);
     if (status === 401 || sentToken !== access.token) return;
     this.status = undefined;
     if (status === 403) {
-      this.isForbidden = true;
+      this.refusal = error;
       this.state = "serves";
     } else {
       this.state = status === 503 ? "not ready" : "silent";
@@ -138,6 +139,9 @@ export const hasAttachmentLists = () => lowestVersion >= 21;
 
 /** False until all members know mutes and bans. */
 export const hasRestrictions = () => lowestVersion >= 23;
+
+/** False until all members know the ends and reasons of mutes and bans, and a user's badge. */
+export const hasRestrictionDetails = () => lowestVersion >= 28;
 
 /** The lowest cluster version that the nodes reported when any of them last answered. */
 let lowestVersion = Infinity;
@@ -180,7 +184,7 @@ function originOf(url) {
 }
 
 access.addEventListener("token", () => {
-  for (const each of addresses) each.isForbidden = false;
+  for (const each of addresses) each.refusal = undefined;
 });
 
 /**

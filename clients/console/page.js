@@ -3,6 +3,7 @@
 import { ParleyError } from "../javascript/index.js";
 import { checkUnauthorized } from "./access.js";
 import { element, h, render } from "./dom.js";
+import { restrictionTerms } from "./format.js";
 
 /**
  * `#/queues/jobs?from=17` has the view "queues", the name "jobs" and a query.
@@ -53,7 +54,10 @@ export const refresh = () => void page.dispatchEvent(new Event("refresh"));
 
 /** @param {unknown} error */
 export function errorMessage(error) {
-  if (error instanceof ParleyError) return error.detail;
+  if (error instanceof ParleyError) {
+    const terms = restrictionTerms(error.restrictedUntil, error.restrictionReason);
+    return terms ? `${error.detail} ${terms}` : error.detail;
+  }
   return error instanceof Error ? error.message : String(error);
 }
 

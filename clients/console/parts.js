@@ -31,6 +31,9 @@ export const tiles = (items) =>
  */
 export const badge = (text, tone = "plain") => h("span.badge", { class: tone }, text);
 
+/** Marks a user whose tokens from the issuer of the console's token are all revoked. */
+export const revokedBadge = () => badge("revoked", "bad");
+
 /**
  * A column whose title starts with "#" is numeric. The first column is the row header.
  * @param {string[]} columns

@@ -4,7 +4,7 @@
 import { access, checkUnauthorized } from "./access.js";
 import { h } from "./dom.js";
 import { addressInUse, discountRequest, parley } from "./nodes.js";
-import { redraw } from "./page.js";
+import { errorMessage, redraw } from "./page.js";
 
 /**
  * @typedef {{id: string, name: string, length: number, complete?: boolean, owner?: string | null,
@@ -82,7 +82,7 @@ export class Previews {
       checkUnauthorized(error, token);
       const isTemporary = access.refusal !== undefined || addressInUse()?.state !== "serves";
       if (isTemporary) this.#wanted.push(picture);
-      else this.#previews.set(picture.id, { placeholder: "Could not be loaded" });
+      else this.#previews.set(picture.id, { placeholder: errorMessage(error) });
     }
     this.#running -= 1;
     redraw();

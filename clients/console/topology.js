@@ -31,7 +31,7 @@ export function readTopology() {
   if (newest) {
     names = [...new Set([...newest.members, ...newest.learners, ...all.map(({ node }) => node)])];
     names.sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
-  } else if (addresses.some((each) => each.isForbidden)) {
+  } else if (addresses.some((each) => each.refusal)) {
     names = [];
   }
   const leader = all.find((each) => each.term === newest.term && each.leader)?.leader;

@@ -406,7 +406,7 @@ def test_sources_and_keys(closed_cluster: Cluster, new_console: Opener) -> None:
     cluster, console = closed_cluster, new_console(closed_cluster)
     page, admin = console.page, cluster.token("--user", "admin", "--write", "*")
     source = f"/queue/index/sources/{quote(MARKUP, '')}"
-    events = ["room_created", "room_updated", "room_closed", "room_reopened"]
+    events = ["room_created", "room_updated", "room_closed", "restricted", "unrestricted"]
     settings = {"rooms": "ticket/", "limit": 1, "events": events}
     creator = cluster.call("PUT", source, settings)["creator"]
     console.open(admin)
@@ -491,18 +491,137 @@ def test_muting_and_banning(cluster: Cluster, new_console: Opener, name: str) ->
     console = new_console(cluster)
     create_room(cluster, name)
     console.open(f"/chat/{name}")
-    listed = console.page.get_by_role("list", name="Muted and banned").get_by_role("listitem")
+    listed = restricted(console)
     user = console.page.get_by_label("User", exact=True)
     console.submit({"User": MARKUP})
-    expect(listed).to_have_text([f"{MARKUP}muted"])
+    expect(listed).to_contain_text([f"{MARKUP} muted until it is lifted"])
     expect(user).to_be_empty()
     user.fill("ben")
+    console.page.get_by_label("Duration").select_option("1 day")
+    console.page.get_by_label("Reason").fill("Spam")
     console.press("Ban", confirm="Ban")
-    expect(listed).to_have_text([f"{MARKUP}muted", "benbanned"])
+    expect(listed).to_contain_text([MARKUP, re.compile(r"^ben banned until .*\d.*Spam$")])
     console.inspect("restrictions")
     user.fill(MARKUP)
     console.press("Lift")
-    expect(listed).to_have_text(["benbanned"])
+    expect(listed).to_have_text([re.compile("^ben banned")])
+
+
+def restricted(console: Console) -> Locator:
+    return console.page.get_by_role("list", name="Muted and banned").get_by_role("listitem")
+
+
+def shown_time(console: Console, time: str) -> str:
+    style = '{dateStyle: "medium", timeStyle: "short"}'
+    return str(console.page.evaluate(f"it => new Date(it).toLocaleString([], {style})", time))
+
+
+def test_the_author_of_a_message_is_muted_and_banned(
+    closed_cluster: Cluster, new_console: Opener
+) -> None:
+    cluster, console = closed_cluster, new_console(closed_cluster)
+    page, dialog = console.page, console.page.get_by_role("dialog")
+    path = f"/rooms/{create_room(cluster, 'market')}"
+    for user, text in [("ann", "A kettle?"), ("eve", "Cheap watches!"), (MARKUP, "Hello")]:
+        cluster.call("POST", f"{path}/messages", {"username": user, "content": text})
+    cluster.call("PATCH", f"{path}/messages/2", {"content": "Cheap [removed]!"})
+    console.open(cluster.token("--user", "mod", "--write", "*"))
+    console.go("/chat/market")
+
+    console.press("Delete message 2")
+    expect(dialog).to_contain_text("“Cheap [removed]!” (edited by test)")
+    console.press("Cancel")
+    console.press("Mute or ban the author of message 3")
+    expect(dialog.get_by_role("heading")).to_have_text(f"Mute or ban {MARKUP}?")
+    dialog.get_by_label("Reason").fill("Never mind")
+    console.press("Cancel")
+    console.press("Mute or ban the author of message 2")
+    expect(dialog).to_contain_text("“Cheap [removed]!” (edited by test)")
+    expect(dialog.get_by_label("Reason")).to_be_empty()
+    dialog.get_by_label("Duration").select_option("7 days")
+    console.allowed.append(r"^Failed to load resource: .* status of 400 .*/restrictions/eve")
+    dialog.get_by_label("Reason").fill("x" * 501)
+    page.keyboard.press("Enter")
+    expect(dialog.get_by_role("alert")).to_contain_text("500")
+    dialog.get_by_label("Reason").fill(MARKUP)
+    page.keyboard.press("Enter")
+    console.sees("eve is muted until", within="#toast")
+    expect(restricted(console)).to_have_count(1)
+
+    console.press("Mute or ban the author of message 2")
+    expect(dialog).to_contain_text(MARKUP)
+    dialog.get_by_label("Duration").select_option("1 hour")
+    dialog.get_by_label("Reason").fill("Insults")
+    console.inspect("mute-or-ban")
+    dialog.get_by_role("button", name="Ban").click()
+    console.sees("eve is banned until", within="#toast")
+    [ban] = cluster.call("GET", f"{path}/restrictions")["restrictions"]
+    lines = []
+    for kind, entry, reason, length in [
+        ("banned", ban, "Insults", timedelta(hours=1)),
+        ("then muted", ban["followed_by"], MARKUP, timedelta(days=7)),
+    ]:
+        start, end = entry["restricted_at"], entry["restricted_until"]
+        assert datetime.fromisoformat(end) - datetime.fromisoformat(start) == length
+        lines += [f"{kind} until {shown_time(console, end)}"]
+        lines += [f"by mod on {shown_time(console, start)}", reason]
+    expect(restricted(console).locator("p")).to_have_text(lines)
+    console.inspect("muted-and-banned")
+
+    # A refusal, and the user's inbox, say until when and why.
+    mute = f"{path}/restrictions/mod?restriction=muted&duration=600"
+    end = cluster.call("PUT", mute, {"reason": MARKUP})["restricted_until"]
+    terms = f"Until {shown_time(console, end)}. Reason: {MARKUP}"
+    console.allowed.append(r"^Failed to load resource: .* status of 403 .*/messages$")
+    console.submit({"Message": "Quiet, please."})
+    console.sees(terms, within=".unsent")
+    console.go("/chat?inbox=mod")
+    console.sees(terms, within="tbody")
+
+
+def test_revoked_users_are_marked(
+    closed_cluster: Cluster, held: contextlib.ExitStack, new_console: Opener
+) -> None:
+    cluster, console = closed_cluster, new_console(closed_cluster)
+    page = console.page
+    create_room(cluster, "board", ["ann", "eve"])
+    cluster.call("PUT", f"/rooms/{create_room(cluster, 'tea')}/restrictions/eve?restriction=muted")
+    # The revocation would end a connection with a token of the same issuer.
+    token = cluster.token("--issuer", "web", "--user", "eve", "--write", "room:tea")
+    eve = held.enter_context(Parley(cluster.nodes, token=token))
+    held.enter_context(eve.room("board", "eve"))
+    cluster.call("POST", "/access/revoked/parley%2Feve")
+    console.open(cluster.access)
+    console.go("/chat/tea")
+    expect(restricted(console)).to_contain_text(["eve revoked"])
+    console.go("/chat?inbox=eve")
+    console.sees("revoked")
+    console.go("/chat/board")
+    online, allowed = [
+        page.get_by_role("list", name=name).get_by_role("listitem")
+        for name in ["Online now", "Allowed users"]
+    ]
+    expect(online).to_have_text(["everevoked"])
+    expect(allowed).to_have_text(["anneditor", "everevokededitor"])
+    console.inspect("revoked")
+    cluster.call("DELETE", "/access/revoked/parley%2Feve")
+    expect(online).to_have_text(["eve"])
+    expect(allowed).to_have_text(["anneditor", "eveeditor"])
+
+
+def test_the_roles_are_those_that_the_node_declares(
+    cluster: Cluster, new_console: Opener, name: str
+) -> None:
+    def with_another_role(route: Route) -> None:
+        response = route.fetch()
+        route.fulfill(response=response, body=response.text().replace('"editor"]', '"owner"]'))
+
+    console = new_console(cluster)
+    console.page.route("**/openapi.yaml", with_another_role)
+    create_room(cluster, name, ["ann"])
+    console.open(f"/chat/{name}")
+    expect(console.page.get_by_role("option")).to_have_text(["reader", "poster", "owner"])
+    console.sees("A reader cannot post")
 
 
 def test_attachments_and_owners(closed_cluster: Cluster, new_console: Opener) -> None:
@@ -588,6 +707,7 @@ def test_a_moderator_removes_a_message_and_a_photo(
     console.press("Delete message 2", confirm="Delete")
     expect(page.locator(".message p")).to_have_text(["I offer 1000", "This message was deleted."])
     expect(page.locator(".message").last).to_contain_text("deleted by mod")
+    expect(page.get_by_role("button", name="Mute or ban")).to_have_count(0)
     console.inspect("moderation")
     tiles.filter(has_text="half.png").get_by_role("link").click()
     console.sees("Attached to the room deal/7")
@@ -717,9 +837,9 @@ def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
     console.allowed.append(r"^Failed to load resource: .* status of 403 .*/queue/jobs/messages")
     console.go("/queues/jobs")
     console.sees("The jobs cannot be shown", "write queue:jobs")
-    for view in ["cluster", "locks"]:
+    for view, permission in [("cluster", "read node:node1"), ("locks", "read lock")]:
         console.go(f"/{view}")
-        console.sees(view.title(), "Your token does not allow this view")
+        console.sees(view.title(), "Your token does not allow this view", permission)
     console.ticks(2)
     forbidden = [url for status, url in responses if status == 403]
     assert len(forbidden) == len(set(forbidden))

@@ -20,6 +20,9 @@ END
 BEGIN("/clients/console/conversation.js")
 #embed "../../../clients/console/conversation.js"
 END
+BEGIN("/clients/console/declarations.js")
+#embed "../../../clients/console/declarations.js"
+END
 BEGIN("/clients/console/dom.js")
 #embed "../../../clients/console/dom.js"
 END
@@ -61,6 +64,9 @@ BEGIN("/clients/console/page.js")
 END
 BEGIN("/clients/console/parts.js")
 #embed "../../../clients/console/parts.js"
+END
+BEGIN("/clients/console/people.js")
+#embed "../../../clients/console/people.js"
 END
 BEGIN("/clients/console/previews.js")
 #embed "../../../clients/console/previews.js"
