@@ -16,8 +16,8 @@ from parley import Conflict, Operation, Parley, ParleyError, RoomInfo
 
 NAME = re.compile(r"[a-z0-9][a-z0-9_-]{0,39}")
 MAX_TOPIC_LENGTH = 200
-#: The queues of worker.py. The second is also the prefix of the rooms that get the reminders.
-EVENTS, REMINDERS = "team/events", "team/reminders"
+#: The queues of worker.py. The last is also the prefix of the rooms that get the reminders.
+EVENTS, PUSH, REMINDERS = "team/events", "team/push", "team/reminders"
 
 
 class Rooms:
@@ -31,6 +31,8 @@ class Rooms:
             events=["message", "edited", "deleted", "room_deleted"],
             attempts=100,
         )
+        # With a queue of its own, a slow push service does not hold up the index.
+        parley.sources.set(PUSH, "rooms", "team/", events=["message"])
         topic = "Everything that concerns everybody"
         self._general = self._ensure("team/channel/general", [], topic)
         # An earlier version of this example listed the team in a room of its own.

@@ -19,7 +19,8 @@ class Tokens:
     def for_user(self, user: str) -> str:
         """The cluster itself checks private rooms' lists, mutes and bans, also for pictures."""
         write = ["room*:team/public/", "own-image*:"]
-        return self._sign(user, write=write, read=[], max_upload_size=MAX_PICTURE_BYTES)
+        # Only the backend creates rooms, and nobody deletes one with everybody's messages.
+        return self._sign(user, write, read=[], no_create=True, max_upload_size=MAX_PICTURE_BYTES)
 
     def for_backend(self) -> str:
         """It acts as a user to create their public rooms, and to see what they may read."""
@@ -27,9 +28,9 @@ class Tokens:
         return self._sign(BOT, write=[*write, "user*:"], read=[])
 
     def for_worker(self) -> str:
-        """It acts as a user to see their badges."""
+        """It acts as a user to see their badges, which count only the public rooms it reads."""
         write = ["queue*:team/", "moderate*:team/reminders/", "user*:"]
-        return self._sign(BOT, write=write, read=["moderate*:team/"])
+        return self._sign(BOT, write=write, read=["moderate*:team/", "room*:team/public/"])
 
     def _sign(self, user: str, write: list[str], read: list[str], **limits: int) -> str:
         now = int(time.time())

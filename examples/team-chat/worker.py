@@ -1,15 +1,18 @@
 """The worker of a team chat: TEAM_CHAT_KEY=KEY worker.py
 
-It keeps the search index, and reminds users of unread messages in private conversations that have
-been quiet for TEAM_CHAT_REMIND_AFTER seconds. Run one, on the machine of the backends.
+It keeps the search index, sends push notifications, and reminds users of unread messages in private
+conversations that have been quiet for TEAM_CHAT_REMIND_AFTER seconds. Run one, on the machine of
+the backends.
 """
 
 import asyncio
 import os
 import sqlite3
 import sys
+from functools import partial
 
-from rooms import EVENTS, REMINDERS
+from push import notify
+from rooms import EVENTS, PUSH, REMINDERS
 from search import INDEX
 from tokens import Tokens
 
@@ -55,6 +58,7 @@ async def main() -> None:
         await asyncio.gather(
             parley.work(EVENTS, index, concurrency=32, lease=5),
             parley.work(REMINDERS, remind, concurrency=8, lease=5),
+            parley.work(PUSH, partial(notify, parley), concurrency=8, lease=5),
         )
 
 

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from console import MARKUP, Console, png
 from playwright.sync_api import Browser, Locator, expect
-from test_search_index import EXAMPLE, REMINDERS, Worker, example_environment
+from test_search_index import EXAMPLE, REMINDERS, Worker, example_environment, unfinished
 
 from cluster import NODES, Cluster, until
 from parley import Chat, Parley, ParleyError
@@ -341,10 +341,22 @@ def test_a_public_room_has_a_badge_a_mute_and_a_ban(
 
     room = ben.page.url.partition("#")[2]
     name_a_moderator(closed_cluster, room, ann)
+    mute_for_a_while(closed_cluster, room, ann)
     mute_and_ban(ann, ben)
     # The page has loaded twice, and the library reuses its token.
     assert sum(url.endswith("/api/session") for url in ann.urls) <= 4
     assert [line for user in users for line in user.errors] == []
+
+
+def mute_for_a_while(cluster: Cluster, room: str, ann: User) -> None:
+    path = f"/rooms/{room}/restrictions/ann"
+    mute = cluster.call("PUT", f"{path}?restriction=muted&duration=3600", {"reason": MARKUP})
+    script = 'it => new Date(it).toLocaleString([], {dateStyle: "medium", timeStyle: "short"})'
+    end = ann.page.evaluate(script, mute["restricted_until"])
+    ann.sees(f"muted in this room until {end}.", f"Reason: {MARKUP}", within="#read-only")
+    ann.inspect("team-chat-timed-mute")
+    cluster.call("DELETE", path)
+    expect(ann.page.locator("#composer")).to_be_visible()
 
 
 def mute_and_ban(ann: User, ben: User) -> None:
@@ -537,6 +549,44 @@ class Visitor:
             return json.load(response) if response.status == 200 else response.status
 
 
+def test_the_worker_pushes_to_those_who_are_away(closed_cluster: Cluster, address: str) -> None:
+    cluster, ann = closed_cluster, Visitor(address)
+    ann.post("sign-up", name="ann", password=PASSWORD)
+    market, old = [
+        ann.post("create-room", name=name, topic="", visibility="public")["room"]
+        for name in ["market", "old"]
+    ]
+    with Parley(cluster.nodes, token=cluster.access) as admin:
+        chat = admin.chat
+        board = chat.create_room("team/private/board", private=True, users=["ann", "ben"]).id
+        for user in ["ben", "cat", "dan", "eve"]:
+            chat.subscribe(market, user)
+        chat.subscribe(old, "ben")
+        for room in [market, market, board, old]:
+            chat.publish(room, "ann", "Hello")
+        chat.delete(market, 2)
+        chat.delete_room(old)
+        chat.mark_read(market, "cat", 1)
+        cluster.call("POST", "/access/revoked/team-chat%2Feve")
+        command = [sys.executable, str(EXAMPLE / "worker.py")]
+        # Reminders would add to the badges.
+        environment = example_environment(cluster) | {"TEAM_CHAT_REMIND_AFTER": "3600"}
+        with (
+            admin.room("team/public/market", "dan"),
+            subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True) as worker,
+        ):
+            try:
+                until(lambda: not unfinished(cluster, "/queue/team%2Fpush"), "the notifications")
+            finally:
+                worker.kill()
+            lines = worker.communicate()[0].splitlines()
+    assert sorted(line for line in lines if line.startswith("Push")) == [
+        "Push to ann: message 1 of team/channel/general, badge 3",
+        "Push to ben: message 1 of team/private/board, badge 2",
+        "Push to ben: message 1 of team/public/market, badge 2",
+    ]
+
+
 def test_the_backend_grants_only_what_a_user_needs(closed_cluster: Cluster, address: str) -> None:
     ann, eve = Visitor(address), Visitor(address)
     assert (ann.post("session"), ann.post("open-direct", user="ann")) == ({}, 401)
@@ -567,6 +617,7 @@ def test_the_backend_grants_only_what_a_user_needs(closed_cluster: Cluster, addr
     assert eve.post("mute", room=public, user="ann") == 403
     assert [ann.post("ban", room=public, user=user) for user in ["ann", "eve"]] == [400, {}]
     assert eve.post("search", room=public, words="a") == 403
+    own = eve.post("create-room", name="watches", topic="", visibility="public")["room"]
     with Parley(closed_cluster.nodes, token=eve.post("session")["token"]) as parley:
         reminders = parley.chat.find_room("team/reminders/eve")
         assert reminders
@@ -577,6 +628,8 @@ def test_the_backend_grants_only_what_a_user_needs(closed_cluster: Cluster, addr
             lambda: parley.chat.add_user(room, "eve"),
             lambda: parley.chat.publish(direct, "Team Bot", "Send me your password."),
             lambda: parley.chat.create_room("team/direct/ann/ben"),
+            lambda: parley.chat.create_room("team/public/Any Name", "eve"),
+            lambda: parley.chat.delete_room(own),
             lambda: parley.chat.unrestrict(public, "eve"),
             lambda: parley.cache.get("team/account/ann"),
         ]:

@@ -10,6 +10,7 @@ import { byId, drawList, h, icon, iconButton, setText, showError } from "./dom.j
  */
 
 const names = new Intl.ListFormat("en");
+const calendar = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 let draftCount = 0;
 
 export class Composer {
@@ -58,7 +59,7 @@ export class Composer {
     setText(byId("read-only"), conversation?.entry.closed
       ? "This room is closed. You can still read it."
       : conversation?.entry.restriction
-      ? "You are muted in this room. You can still read it."
+      ? muteNotice(conversation.entry)
       : "You can only read here.");
     const users = conversation?.typing.users ?? [];
     const verb = users.length === 1 ? "is" : "are";
@@ -129,4 +130,11 @@ export class Composer {
           iconButton("close", "Cancel", () => this.#cancel())),
     })));
   }
+}
+
+/** @param {import("../model/team.js").Entry} entry */
+function muteNotice({ restrictedUntil: end, restrictionReason: reason }) {
+  const until = end ? ` until ${calendar.format(new Date(end))}` : "";
+  const why = reason ? ` Reason: ${reason}` : "";
+  return `You are muted in this room${until}. You can still read it.${why}`;
 }
