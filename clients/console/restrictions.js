@@ -31,13 +31,13 @@ const DURATIONS = {
 };
 const BAN_EFFECT = "A banned user can no longer read the room, and their subscription ends.";
 
-/** The card "Muted and banned". */
+/** The card "Muted and banned", which only a moderator gets. */
 export class Restrictions {
   #room = "";
   /** @type {Page | undefined} */
   #page;
-  /** @type {{token: string, problem: string} | undefined} Not retried: nodes log refusals. */
-  #refusal;
+  /** @type {string | undefined} It is not tried again, because nodes log refusals. */
+  #refusedToken;
 
   get isListed() {
     return this.#page !== undefined;
@@ -49,24 +49,21 @@ export class Restrictions {
    */
   async load(room, signal) {
     const { token } = access;
-    if (token === this.#refusal?.token) return;
+    if (token === this.#refusedToken) return;
     discountRequest();
     try {
       const options = { limit: USERS_SHOWN, signal, timeout: 4 };
       this.#page = await parley.call("room.restrictions", room, options);
-      [this.#room, this.#refusal] = [room, undefined];
+      this.#room = room;
     } catch (error) {
       if (statusOf(error) !== 403) throw error;
-      [this.#page, this.#refusal] = [undefined, { token, problem: errorMessage(error) }];
+      [this.#page, this.#refusedToken] = [undefined, token];
     }
   }
 
   draw() {
+    if (!this.#page) return;
     const title = "Muted and banned";
-    if (!this.#page) {
-      return this.#refusal &&
-        card(title, null, h("p.note", {}, `They cannot be listed. ${this.#refusal.problem}`));
-    }
     const { restrictions, next } = this.#page;
     return card(title, `${next ? "the first " : ""}${number(restrictions.length)}`,
       h("ul.restrictions", { "aria-label": title }, restrictions.map((entry) =>

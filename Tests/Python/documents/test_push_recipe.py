@@ -118,7 +118,9 @@ def test_only_those_who_may_have_missed_a_message_get_it(
 ) -> None:
     chat, users = admin.chat, ["author", "away", "banned", "here", "muted", "reader", "revoked"]
     tea = chat.create_room("club/tea").id
-    board = chat.create_room("club/board", private=True, users=["author", "away", "revoked"]).id
+    board = chat.create_room(
+        "club/board", "away", private=True, users=["author", "away", "revoked"]
+    ).id
     subscribe(admin, tea, users)
     chat.publish(tea, "author", "Tea?")
     chat.publish(board, "author", "Budget?")
