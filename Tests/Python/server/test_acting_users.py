@@ -132,7 +132,10 @@ def test_lists_mark_the_users_whom_the_callers_issuer_has_revoked(nodes: Cluster
     def marks(who: Caller) -> list[Any]:
         return [
             who.http(200, f"GET {path}/users").get("revoked"),
-            [each.get("revoked") for each in who.http(200, f"GET {path}/subscribers")["subscribers"]],
+            [
+                each.get("revoked")
+                for each in who.http(200, f"GET {path}/subscribers")["subscribers"]
+            ],
             who.http(200, "GET /users/fay/badge").get("revoked"),
         ]
 
