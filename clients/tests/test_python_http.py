@@ -2,6 +2,7 @@
 
 import pytest
 
+from parley._json import decode
 from parley._responses import InvalidResponse, Response, parse_response, parse_whole
 
 OK = b"HTTP/1.1 200 OK\r\n"
@@ -18,8 +19,8 @@ def parse(data: bytes, step: int, is_head: bool = False) -> Response:
             next(parser)
         parser.throw(EOFError())
     except StopIteration as parsed:
-        assert isinstance(parsed.value, Response)
-        return parsed.value
+        response: Response = parsed.value
+        return response
     raise AssertionError("the parser has not ended with the connection")
 
 
@@ -44,13 +45,13 @@ def parse(data: bytes, step: int, is_head: bool = False) -> Response:
 def test_a_response_is_framed(
     data: bytes, status: int, body: bytes, keeps_alive: bool, step: int
 ) -> None:
-    response = parse(data, step)
-    assert (response.status, response.body, response.keeps_alive) == (status, body, keeps_alive)
+    head, content = parse(data, step)
+    assert (head.status, content, head.keeps_alive) == (status, body, keeps_alive)
 
 
 def test_a_response_to_head_has_no_body() -> None:
-    response = parse(OK + b"Content-Length: 9\r\n\r\n", 1, is_head=True)
-    assert response == Response(200, {"content-length": "9"}, b"", True)
+    head, body = parse(OK + b"Content-Length: 9\r\n\r\n", 1, is_head=True)
+    assert (head.headers, body, head.keeps_alive) == ({"content-length": "9"}, b"", True)
 
 
 @pytest.mark.parametrize(
@@ -92,3 +93,9 @@ def test_a_truncated_response_is_not_accepted(data: bytes) -> None:
 )
 def test_only_exactly_one_response_is_parsed_in_one_step(data: bytes, is_whole: bool) -> None:
     assert parse_whole(data) == (parse(data, 1) if is_whole else None)
+
+
+@pytest.mark.parametrize("body", [b"", b" ", b"<html>", b'{"id":}', b"[1,", b"{}{}", b"\xff"])
+def test_a_body_that_is_not_json_raises_a_value_error(body: bytes) -> None:
+    with pytest.raises(ValueError):
+        decode(body)

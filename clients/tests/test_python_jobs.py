@@ -1,16 +1,18 @@
 """What only the Python library does with jobs. test_jobs.py has what all libraries share."""
 
 import asyncio
+import inspect
 import logging
 import math
 import threading
 from datetime import timedelta
 from decimal import Decimal
+from typing import Any
 
 import pytest
 
 from cluster import Cluster
-from gateway import Gateway, problem
+from gateway import Gateway, page, problem
 from parley import AsyncJob, AsyncParley, Job, Parley, ParleyError, PermanentError
 
 HOUR = timedelta(hours=1)
@@ -161,6 +163,24 @@ def test_work_raises_if_one_of_its_threads_dies(
     with Parley(cluster.nodes) as parley, pytest.raises(ParleyError, match="died of Attribute"):
         parley.send(name, {})
         parley.work(name, lambda job: job.data["missing"], grace=0)
+
+
+def test_each_option_of_a_send_becomes_its_own_parameter(gateway: Gateway, name: str) -> None:
+    names = inspect.getfullargspec(Parley.send).kwonlyargs
+    options: list[dict[str, Any]] = [{}, *({each: 1} for each in names)]
+    gateway.intercept = lambda _: page(200, '{"queue":"q","id":"1"}', "application/json")
+
+    async def main() -> None:
+        async with AsyncParley(gateway.url) as parley:
+            for option in options:
+                await parley.send(name, {}, **option)
+
+    asyncio.run(main())
+    with Parley(gateway.url) as parley:
+        for option in options:
+            parley.send(name, {}, **option)
+    sent = [set(request.query) for request in gateway.seen(name)]
+    assert sent == 2 * [{"dedup", *option} for option in options]
 
 
 def test_dedup_works_when_idempotency_keys_are_used_up(gateway: Gateway, name: str) -> None:

@@ -177,10 +177,10 @@ class Gateway:
         while True:
             while forwarded:
                 method = forwarded[0].method
-                status, headers, body, _ = yield from parse_response(buffer, method == "HEAD")
-                request, kind = forwarded.popleft(), headers.get("content-type", "")
+                head, body = yield from parse_response(buffer, method == "HEAD")
+                request, kind = forwarded.popleft(), head.headers.get("content-type", "")
                 path = request.path.removeprefix(self._prefix)
-                exchange = openapi.Exchange(method, path, request.body, status, kind, body)
+                exchange = openapi.Exchange(method, path, request.body, head.status, kind, body)
                 openapi.record(self._node[1], exchange)
             yield
 

@@ -50,7 +50,10 @@ def json_value(value: object, default: JSONDefault | None) -> Any:
 
 def json_body(body: object, default: JSONDefault | None) -> object:
     """Like `json_value`, but passes bytes through unchanged."""
-    return body if isinstance(body, BYTES) else json_value(body, default)
+    if default and not isinstance(body, BYTES):
+        return json_value(body, default)
+    _check_keys(body)
+    return body
 
 
 def _check_keys(value: object) -> None:

@@ -283,13 +283,11 @@ class Parley(BaseClient):
         `replace`, takes the place of the waiting job or follows the running one. `at` is an
         absolute time with a time zone, instead of `delay`.
         """
-        options: dict[str, Parameter] = {
-            "delay": delay, "priority": priority, "attempts": attempts, "group": group,
-            "keep": keep, "time_limit": time_limit, "backoff": backoff, "limit": limit, "at": at,
-            "key": key if _queues.is_given(key) else None, "replace": replace or None,
-        }  # fmt: skip
+        options = _queues.send_options(
+            delay, at, priority, key, replace, attempts, group, keep, time_limit, backoff, limit
+        )
         request = _queues.send_request(queue, self._core.body(data), dedup, options)
-        if not request.has_own_dedup:
+        if not request.own_dedup:
             return self._core.run(_queues.send_deduplicated, request)
         return JobID(self._core.cluster.request(request).json()["id"])
 

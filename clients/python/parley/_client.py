@@ -13,7 +13,7 @@ from datetime import datetime
 from typing import Any, ClassVar, Concatenate, ParamSpec, TypeVar, cast
 
 from ._addresses import parse_addresses
-from ._arguments import BYTES, Duration, JSONDefault, json_value, seconds, warn_once
+from ._arguments import Duration, JSONDefault, json_body, json_value, seconds, warn_once
 from ._cluster import BlockingSender, Cluster
 from ._credentials import tls_context, token_source
 from ._deliveries import Delivery
@@ -126,7 +126,7 @@ class Core:
         return json_value(value, self.json_default)
 
     def body(self, body: object) -> object:
-        return body if isinstance(body, BYTES) else json_value(body, self.json_default)
+        return json_body(body, self.json_default)
 
     def result(self, result: object) -> dict[str, Any]:
         return result_fields(result, self.json_default)

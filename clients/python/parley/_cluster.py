@@ -75,8 +75,10 @@ class Cluster(Transport):
         return self.ask_async(self._begin, _bind(function, *args, **kwargs))
 
     def request(self, request: Request, retry: RetryState | None = None) -> Answer:
-        """Like `run(send, request)`, but cheaper. `retry` must be new."""
-        self._check_caller()
+        """Like `run(send, request)`, but cheaper. `retry` must be new.
+
+        Call it on the result of `Core.cluster`, which has just checked for a fork.
+        """
         if not self._is_lone(request) or not (exchange := _direct.begin(self, request)):
             return cast(Answer, self.ask(functools.partial(self._submit, retry=retry), request))
         # Without a lock: at worst, two calls miss the chance to share a request.

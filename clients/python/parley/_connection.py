@@ -131,7 +131,7 @@ class Connection:
             for _ in range(_MAX_LATE_READS):
                 if not poller.poll(0) or self._advance():
                     break
-        return type(self._outcome) is Response
+        return type(self._outcome) is tuple
 
     async def wait(self, done: asyncio.Future[None]) -> bool:
         """True if the request has its outcome. Completing `done` ends the wait before that."""
@@ -143,11 +143,11 @@ class Connection:
         """Call it after the wait. Raises `OSError` if the connection has failed."""
         outcome, self._outcome = self._outcome, None
         assert outcome
-        if isinstance(outcome, OSError):
+        if not isinstance(outcome, tuple):
             self.close()
             raise outcome
         # After an early refusal, the node has not read the whole request.
-        if not outcome.keeps_alive or self._received or self._unsent:
+        if not outcome[0].keeps_alive or self._received or self._unsent:
             self.is_reusable = False
         return outcome
 

@@ -4,6 +4,7 @@ import asyncio
 import math
 import time
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from ._arguments import log
@@ -22,6 +23,28 @@ from ._transport import Outcome
 _OPTIONAL: dict[str, Any] = dict.fromkeys(
     ["attempts", "group", "key", "schedule", "scheduled_at", "backoff", "time_limit"]
 ) | {"ack_token": "", "provisional": False}
+
+
+@dataclass(slots=True)
+class _Claim:
+    """What a lease needs to know. If it referred to its delivery, they would form a cycle."""
+
+    queue: str
+    id: str
+    receipt: dict[str, str]
+    seconds: float
+    #: The job has waited for room, so only this worker knows how much of its time limit is left.
+    is_blocked: bool = False
+
+    def __str__(self) -> str:
+        return f"job {self.id} of the queue {self.queue!r}"
+
+    def extension(self, **fields: object) -> Request:
+        body = {**self.receipt, **fields}
+        return build_request("queue.extend", self.queue, body, visibility=self.seconds)
+
+    def renewal(self) -> Request:
+        return self.extension(blocked=True) if self.is_blocked else self.extension()
 
 
 class Delivery(JobContext):
@@ -48,21 +71,18 @@ class Delivery(JobContext):
         self.count: int = fields["deliveries"]
         self.attempts: int | None = fields["attempts"]
         self.scheduled_at = fields["scheduled_at"] and parse_time(fields["scheduled_at"])
-        self.subject = f"job {self.id} of the queue {queue!r}"
         self.receipt = {"receipt": fields["receipt"]}
         self.ack_token = fields["ack_token"]
         #: The cluster takes the job back, unless a renewal confirms that it has arrived.
         self.is_provisional: bool = fields["provisional"]
         #: In seconds. After a wait for room, it is what was left then.
         self.time_limit: float | None = fields["time_limit"]
-        self._renewal_body = renewal_body = {**self.receipt}
+        self._claim = claim = _Claim(queue, self.id, self.receipt, lease)
+        self.lease = Lease(cluster, claim, claim.renewal, lease)
 
-        # Not a method: the lease would then form a cycle with this object.
-        def extension(body: object = renewal_body) -> Request:
-            return build_request("queue.extend", queue, body, visibility=lease)
-
-        self._extension = extension
-        self.lease = Lease(cluster, self.subject, extension, lease)
+    @property
+    def subject(self) -> str:  # type: ignore[override]
+        return str(self._claim)
 
     @property
     def number(self) -> int:
@@ -86,8 +106,7 @@ class Delivery(JobContext):
             return
         self.time_limit, self.overdue_at = self.overdue_at - time.monotonic(), math.inf
         self.lease.remove_limit()
-        # From now on, only this worker knows how much of the time limit is left.
-        self._renewal_body["blocked"] = True
+        self._claim.is_blocked = True
         self.cluster.spawn(self._renew_now())
 
     _resume_time_limit = start_time_limit
@@ -98,11 +117,11 @@ class Delivery(JobContext):
     async def report_progress(self, value: object) -> None:
         self.lease.check()
         # A report cuts the lease off at the time limit as the cluster counts it.
-        if "blocked" in self._renewal_body and (not await self._renew_now() or self._waits):
+        if self._claim.is_blocked and (not await self._renew_now() or self._waits):
             return
         retry = RetryState(self.cluster, min(self.cluster.timeout, self.lease.remaining))
         try:
-            request = self._extension({**self.receipt, "progress": value})
+            request = self._claim.extension(progress=value)
             answer = await self.cluster.send(request, retry)
         except (Unavailable, OutcomeUnknown) as error:
             log.warning("The progress of %s may not be stored: %s", self.subject, error)

@@ -1,7 +1,6 @@
 """HTTP/1.1 to one node, over keep-alive connections."""
 
 import asyncio
-import functools
 import math
 import os
 import socket
@@ -152,9 +151,9 @@ class Exchange:
 
     def _finish(self) -> Answer:
         node = self.node
-        status, headers, body, _ = self._connection.take_response()
-        media_type = _media_type(headers.get("content-type", ""))
-        answer = self.answer = Answer(node.name, status, headers, media_type, body, self.sent_at)
+        head, body = self._connection.take_response()
+        answer = Answer(node.name, head.status, head.headers, head.media_type, body, self.sent_at)
+        self.answer = answer
         node.idle.put(node, self._connection)
         if answer.is_from_node(self.request):
             answer.is_genuine = True
@@ -253,11 +252,6 @@ class Node:
         for name, value in request.headers.items():
             head += f"{name}: {value}\r\n"
         return f"{head}\r\n".encode() + body
-
-
-@functools.lru_cache(maxsize=16)
-def _media_type(content_type: str) -> str:
-    return content_type.partition(";")[0].strip().lower()
 
 
 def _is_connected(opened: socket.socket) -> bool:

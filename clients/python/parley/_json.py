@@ -4,10 +4,12 @@ For a small value, `json.dumps` and `json.loads` spend more time on their setup 
 """
 
 import json
+import json.scanner
 from decimal import Decimal
 from typing import Any
 
-_decoder = json.JSONDecoder()
+#: What `JSONDecoder.raw_decode` calls. It raises `StopIteration` if there is no value.
+_scan = json.scanner.make_scanner(json.JSONDecoder())  # type: ignore[arg-type]
 _encoder = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
 #: The containers that are being encoded, by which a cycle is detected.
 _markers: dict[int, object] = {}
@@ -38,10 +40,10 @@ def encode(value: object) -> bytes:
 def decode(text: str | bytes) -> Any:
     try:
         plain = text if isinstance(text, str) else text.decode()
-        value, end = _decoder.raw_decode(plain)
+        value, end = _scan(plain, 0)
         if end == len(plain):
             return value
-    except ValueError:
+    except (ValueError, StopIteration):
         pass
     # It may have white space around it, or a huge integer.
     return json.loads(text, parse_int=_integer)

@@ -74,7 +74,7 @@ class Lease:
     """
 
     def __init__(
-        self, cluster: Cluster, subject: str, renewal: Callable[[], Request], seconds: float
+        self, cluster: Cluster, subject: object, renewal: Callable[[], Request], seconds: float
     ) -> None:
         self.cluster = cluster
         self.lost: Lost = Lost()

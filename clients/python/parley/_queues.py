@@ -16,6 +16,9 @@ from ._retries import RetryState
 from ._slots import idempotency_key
 from ._transport import Outcome, Sender
 
+#: The defaults of `send`, as `send_options` gets them.
+_NO_OPTIONS = (None, None, None, None, False, None, None, None, None, None, None)
+
 
 class JobID(str):
     """The result of `send`."""
@@ -36,6 +39,18 @@ def is_given(key: object) -> bool:
     return key is not None and key is not False
 
 
+def send_options(*values: Parameter) -> dict[str, Parameter]:
+    """Names the options of `send`. Most sends have none, and so need not look at each."""
+    if values == _NO_OPTIONS:
+        return {}
+    delay, at, priority, key, replace, attempts, group, keep, time_limit, backoff, limit = values
+    return {
+        "delay": delay, "priority": priority, "attempts": attempts, "group": group,
+        "keep": keep, "time_limit": time_limit, "backoff": backoff, "limit": limit, "at": at,
+        "key": key if is_given(key) else None, "replace": replace or None,
+    }  # fmt: skip
+
+
 def send_request(
     queue: str, data: object, dedup: str | None, options: Mapping[str, Parameter]
 ) -> Request:
@@ -43,8 +58,10 @@ def send_request(
         return request_from("queue.send", queue, data, {**options, "dedup": dedup})
     request = request_from("queue.send", queue, data, options)
     # A node checks `dedup` before `key`, so a retry cannot replace a job that was sent later.
-    request.query["dedup"] = new_key()
-    request.has_own_dedup = "key" not in request.query
+    if "key" in request.query:
+        request.query["dedup"] = new_key()
+    else:
+        request.own_dedup = new_key()
     return request
 
 

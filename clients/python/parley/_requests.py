@@ -72,8 +72,9 @@ class Request:
     accepts_invalid_json: bool = False
     #: The job whose handler makes the request.
     job: JobContext | None = field(default_factory=current_job.get)
-    #: Its `dedup` only guards retries, so an idempotency key can take its place.
-    has_own_dedup: bool = False
+    #: A `dedup` that only guards retries, so an idempotency key can take its place. It needs no
+    #: percent-encoding.
+    own_dedup: str = ""
     #: True for a response that the caller handles, although it would otherwise be retried.
     is_expected: Callable[["Answer"], bool] | None = None
     #: Collects its exchanges, which then stay open when they are abandoned. See `Attempts`.
@@ -87,6 +88,8 @@ class Request:
     @property
     def target(self) -> str:
         target, separator = self.path, "?"
+        if self.own_dedup:
+            target, separator = f"{target}?dedup={self.own_dedup}", "&"
         for name, value in self.query.items():
             target, separator = f"{target}{separator}{name}={_quote(value)}", "&"
         return f"{target}{separator}wait={self.wait:.3f}" if self.waits_until else target
@@ -254,7 +257,7 @@ def request_from(
     for key, value in parameters.items():
         if value is not None:
             _add_parameter(request, operation_id, route, key, value)
-    if isinstance(body, BYTES):
+    if type(body) is not dict and isinstance(body, BYTES):
         # These bytes need not be JSON, so they cannot be part of a bulk.
         request.body = bytes(body)
         if operation_id.startswith("image."):

@@ -7,7 +7,7 @@ connection ends, `EOFError` is thrown into them.
 import functools
 import re
 from collections.abc import Generator
-from typing import NamedTuple
+from dataclasses import dataclass, replace
 
 _MAX_HEAD_BYTES = 64 << 10
 _HEAD_END = re.compile(rb"\n\r?\n")
@@ -21,20 +21,23 @@ class InvalidResponse(ConnectionError):
     """The server does not speak HTTP/1.1."""
 
 
-class Response(NamedTuple):
-    status: int
-    #: Names are lowercase. Other responses may share the dictionary, so it must not be changed.
-    headers: dict[str, str]
-    body: bytes
-    keeps_alive: bool
+@dataclass(frozen=True, slots=True)
+class Head:
+    """Responses with the same head share this, so `headers` must not be changed."""
 
-
-class _Head(NamedTuple):
     status: int
+    #: Names are lowercase.
     headers: dict[str, str]
+    media_type: str
     keeps_alive: bool
     #: That of the body, if the head gives a valid one.
     length: int | None
+    #: The status is 200, and `length` alone says where the response ends.
+    is_plain: bool
+
+
+#: With the body.
+Response = tuple[Head, bytes]
 
 
 def parse_whole(data: bytes) -> Response | None:
@@ -42,42 +45,42 @@ def parse_whole(data: bytes) -> Response | None:
     text, end, body = data.partition(b"\r\n\r\n")
     if not end or len(text) > _MAX_HEAD_BYTES:
         return None
-    status, headers, keeps_alive, length = _head(text)
-    # An empty name comes from an empty line, with which the head has ended earlier.
-    is_plain = status == 200 and "transfer-encoding" not in headers and "" not in headers
-    is_whole = is_plain and length == len(body)
-    return Response(status, headers, body, keeps_alive) if is_whole else None
+    head = _head(text)
+    return (head, body) if head.is_plain and head.length == len(body) else None
 
 
 def parse_response(buffer: bytearray, is_head: bool) -> Generator[None, None, Response]:
-    status = 100
-    while status < 200:
-        status, headers, keeps_alive, length = _head((yield from _until(buffer, _HEAD_END)))
-    if is_head or status in (204, 304):
+    while (head := _head((yield from _until(buffer, _HEAD_END)))).status < 200:
+        pass
+    headers = head.headers
+    if is_head or head.status in (204, 304):
         body = b""
     elif "transfer-encoding" in headers:
         if (encoding := headers["transfer-encoding"]).lower() != "chunked":
             raise InvalidResponse(f"the response has the transfer encoding {encoding!r}")
         body = yield from _chunks(buffer)
-    elif length is not None:
-        body = yield from _exactly(buffer, length)
+    elif head.length is not None:
+        body = yield from _exactly(buffer, head.length)
     elif "content-length" in headers:
         raise InvalidResponse(f"the response has the length {headers['content-length']!r}")
     else:
-        body, keeps_alive = (yield from _rest(buffer)), False
-    return Response(status, headers, body, keeps_alive)
+        head, body = replace(head, keeps_alive=False), (yield from _rest(buffer))
+    return head, body
 
 
 @functools.lru_cache(maxsize=64)
-def _head(text: bytes) -> _Head:
+def _head(text: bytes) -> Head:
     """Within one second, the heads of a node's responses differ in little but the length."""
     first, *lines = text.decode("latin-1").split("\n")
     if not (found := _STATUS_LINE.match(first)):
         raise InvalidResponse(f"the response is not HTTP: {first[:40]!r}")
-    headers = _headers(lines)
+    status, headers = int(found[2]), _headers(lines)
+    media_type = headers.get("content-type", "").partition(";")[0].strip().lower()
     keeps_alive = found[1] == "1" and "close" not in headers.get("connection", "").lower()
     length = _LENGTH.fullmatch(headers.get("content-length", ""))
-    return _Head(int(found[2]), headers, keeps_alive, int(length[0]) if length else None)
+    # An empty name comes from an empty line, with which the head has ended earlier.
+    is_plain = status == 200 and "transfer-encoding" not in headers and "" not in headers
+    return Head(status, headers, media_type, keeps_alive, length and int(length[0]), is_plain)
 
 
 def _headers(lines: list[str]) -> dict[str, str]:

@@ -180,8 +180,8 @@ class Transport:
         _claim_headroom(request)
         with idempotency_key() as key:
             # Each `dedup` would take headroom for five minutes, while a slot is used again.
-            if request.has_own_dedup and not retry.in_doubt_since:
-                del request.query["dedup"]
+            if request.own_dedup and not retry.in_doubt_since:
+                request.own_dedup = ""
                 request.headers["Idempotency-Key"] = key
             while not (answer := await self.send_once(request, retry)):
                 pass
