@@ -297,6 +297,54 @@ def test_a_call_that_times_out_leaves_nothing(runs: Runs, call: str, is_lost: bo
     check(run, proxy, 0)
 
 
+@pytest.mark.parametrize("in_batch", [False, True])
+def test_a_named_owner_keeps_a_lock_of_unknown_outcome(
+    runs: Runs, cluster: Cluster, in_batch: bool
+) -> None:
+    _, run, proxy = next(runs)
+    proxy.holds = lambda _, data: data.startswith(b"HTTP/")
+    options: dict[str, Any] = {"owner": "ann", "ttl": HOUR}
+    with Parley(proxy.url, timeout=1) as parley:
+        with pytest.raises(OutcomeUnknown):
+            if in_batch:
+                parley.batch([operation("lock.acquire", run.name, **options)])
+            else:
+                parley.call("lock.acquire", run.name, **options)
+        proxy.release()
+    until(lambda: proxy.is_idle, "the node to see the end of the connections")
+    until(lambda: cluster.call("GET", f"/lock/{run.name}")["owners"] == ["ann"], "the lock")
+
+
+@pytest.mark.parametrize("ending", ["close", "timeout"])
+def test_a_worker_returns_the_jobs_of_an_abandoned_exchange(
+    runs: Runs, cluster: Cluster, ending: str
+) -> None:
+    async def handle(job: Any) -> None:
+        handled.add(job.data["n"])
+
+    async def main() -> None:
+        timeout = 1 if ending == "timeout" else TIMEOUT
+        async with AsyncParley(proxy.url, timeout=timeout) as parley:
+            worker = asyncio.create_task(parley.work(run.name, handle, lease=HOUR))
+            await asyncio.to_thread(proxy.is_holding.wait, TIMEOUT)
+            if ending == "timeout":
+                # The worker gives up on the exchange, and gets the third job instead.
+                await asyncio.to_thread(until, lambda: 2 in handled, "the next receive")
+                proxy.release()
+                await asyncio.to_thread(until, lambda: 1 in handled, "the second job", 20)
+                return
+            closing = asyncio.ensure_future(parley.close())
+            await asyncio.to_thread(until, lambda: parley._cluster.is_closed, "the close")
+            proxy.release()
+            await asyncio.gather(closing, worker, return_exceptions=True)
+        run.check("the close")
+
+    (_, run, proxy), handled = next(runs), set[int]()
+    proxy.holds = lambda _, data: b'"responses"' in data and not proxy.is_holding.is_set()
+    run._send(3)
+    asyncio.run(main())
+
+
 def test_a_completed_change_and_a_grant_with_the_callers_key_stay(
     runs: Runs, cluster: Cluster
 ) -> None:

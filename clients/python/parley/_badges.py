@@ -27,7 +27,7 @@ def badge_reads(users: Iterable[str], prefix: str | None) -> list[BadgeRead]:
     for user in dict.fromkeys(users):
         request = build_request("user.badge", user, prefix=prefix)
         # A retry must not join the bulk of other calls, where an error would be less specific.
-        request.signature, request.is_shareable = "badge_count", False
+        request.is_shareable = False
         reads.append(BadgeRead(user, request))
     return reads
 

@@ -44,6 +44,7 @@ class _Bulk(Request):
     def __init__(self, requests: Sequence[Request]) -> None:
         super().__init__("POST", "/bulk", content_type=JSON, signature="responses")
         self.job = next((request.job for request in requests if request.job), None)
+        self.exchanges = next((it.exchanges for it in requests if it.exchanges is not None), None)
         self.requests = requests
         self.operation_count = len(requests)
         #: The indexes of the requests in the body.

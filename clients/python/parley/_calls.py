@@ -16,6 +16,7 @@ from ._transport import Sender
 
 #: The operations that take a lock or jobs. They go alone, so that `Grants` can follow them.
 _GRANT = re.compile(r"POST /lock/|POST /queue/[^?]*/receive|GET ", re.IGNORECASE)
+_NAMED_OWNER = re.compile(rb"/lock/[^\"\s]*[?&]owner=[^&\"]")
 _GRANT_IDS = ("lock.acquire", "queue.receive", "queue.take")
 
 
@@ -40,7 +41,7 @@ async def call(
     retry = RetryState(cluster)
     with contextlib.ExitStack() as stack:
         if grants and _may_grant(operation_id, request):
-            grants.watch(request)
+            _watch(grants, request)
             if needs_key and not wait:
                 request.headers["Idempotency-Key"] = grants.new_key()
                 grants.repeatable = request if operation_id in _GRANT_IDS else None
@@ -54,6 +55,12 @@ async def call(
         raise retry.error()
     answer.check()
     return answer.json() if answer.is_json else answer.body
+
+
+def _watch(grants: Grants, request: Request) -> None:
+    grants.watch(request)
+    targets = request.body if request.path in ("/batch", "/bulk") else request.target.encode()
+    grants.has_named_owner = bool(_NAMED_OWNER.search(targets))
 
 
 def _may_grant(operation_id: str, request: Request) -> bool:
@@ -89,7 +96,7 @@ async def batch(
     request.is_shareable = ROUTES["batch"].is_shareable and is_small and not granting
     with contextlib.ExitStack() as stack:
         if grants and granting:
-            grants.watch(request)
+            _watch(grants, request)
             key = grants.new_key()
             is_harmless = granting == steps and not any("ack=" in step["path"] for step in steps)
             grants.repeatable = request if is_harmless else None

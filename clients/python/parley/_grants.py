@@ -7,7 +7,7 @@ from typing import Any, NamedTuple, Self
 
 from ._attempts import CLEANUP_SECONDS, Attempts
 from ._cluster import Cluster
-from ._errors import ParleyError
+from ._errors import OutcomeUnknown, ParleyError
 from ._requests import Answer, Request, build_request
 from ._retries import RetryState
 
@@ -35,6 +35,8 @@ class Grants(Attempts):
         super().__init__()
         #: A request with a key that changes nothing else, so it may be sent even after the call.
         self.repeatable: Request | None = None
+        #: The call takes a lock for an owner that the caller has named.
+        self.has_named_owner = False
         self._cluster = cluster
         self._seconds = seconds
         #: Those that the caller has, or that have been given back.
@@ -45,6 +47,9 @@ class Grants(Attempts):
 
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
         if not self.is_in_doubt and (error is None or isinstance(error, ParleyError)):
+            self.close()
+        elif isinstance(error, OutcomeUnknown) and self.has_named_owner:
+            # The caller may look the lock up to learn the outcome, and then use it.
             self.close()
         elif error is None:
             self.keep_only(*[grant for answer in self.answers for grant in _granted(answer)])

@@ -30,6 +30,7 @@ _SIGNATURES = [
     ("[A-Z]+ /images", "next"),
     ("POST .*/signals", "status"),
     ("GET /(rooms|users/.*/inbox)$", "rooms"),
+    ("GET /users/.*/badge$", "badge_count"),
     ("[A-Z]+ /rooms", "room_id"),
 ]
 #: A larger body would delay the other calls of its bulk.

@@ -105,8 +105,6 @@ class Worker:
         #: The latest receive got all the jobs that it asked for.
         self._may_have_more = False
         self._poll: asyncio.Task[None] | None = None
-        #: Those of the latest poll.
-        self._grants: Grants | None = None
         #: The tasks that settle jobs.
         self._tasks: set[asyncio.Task[None]] = set()
         self._is_dispatch_due = False
@@ -330,7 +328,10 @@ class Worker:
         """Settles jobs. With `sent_at`, the same request then receives up to `count`."""
         receive = receive_request(self._queue, self._lease, count) if sent_at else None
         try:
-            unsettled, received = await attempt_exchange(self._cluster, settlements, receive)
+            with Grants(self._cluster) as grants:
+                if receive:
+                    grants.watch(receive)
+                unsettled, received = await attempt_exchange(self._cluster, settlements, receive)
         finally:
             self._exchanges -= 1
             if sent_at:
@@ -346,6 +347,7 @@ class Worker:
             handlers = int(waits or count > 0)
             self._spawn(self._settle(settlement, outcome, handlers))
             count -= handlers
+        # Usually every handler has got its next job, and there is nothing to dispatch.
         if count or self._free or self._settlements:
             self._release(count)
 
@@ -357,8 +359,9 @@ class Worker:
     async def _wait_for_jobs(self, count: int) -> None:
         try:
             # A stop cancels the poll, and must not wait long for a node that hangs.
-            with Grants(self._cluster, LATE_SECONDS) as self._grants:
-                answer = await self._receive(count)
+            with Grants(self._cluster, LATE_SECONDS) as grants:
+                grants.watch(request := receive_request(self._queue, self._lease, count))
+                answer = await self._receive(request)
             count -= (accepted := self._accept(answer, count))
             # Avoid a busy loop while jobs cannot be decoded.
             if answer.status == 200 and not accepted:
@@ -372,8 +375,8 @@ class Worker:
         self._poll = None
         self._release(count)
 
-    async def _receive(self, count: int) -> Answer:
-        request = self._receive_request(count)
+    async def _receive(self, request: Request) -> Answer:
+        """Sends the request of a poll, and decides how long it waits."""
         # The first request does not wait: behind a proxy, a long poll may never show a node's
         # response.
         if self._cluster.has_answered:
@@ -387,12 +390,6 @@ class Worker:
             self._plain_until = time.monotonic() + _UNSUPPORTED_SECONDS
             return await self._cluster.send(request)
         return answer
-
-    def _receive_request(self, count: int) -> Request:
-        """For a poll."""
-        assert self._grants
-        self._grants.watch(request := receive_request(self._queue, self._lease, count))
-        return request
 
     # Jobs
 

@@ -17,7 +17,7 @@ from .._arguments import log
 from .._deliveries import Delivery, Settlement
 from .._errors import Postpone
 from .._handoff import Mailbox, Reply
-from .._requests import Answer, build_request
+from .._requests import Answer, Request, build_request
 from .._values import get_many, read_requests
 from .._workers import Finished, Worker
 from . import _revocations
@@ -356,13 +356,13 @@ class Consumer(Worker):
                 await asyncio.sleep(self._lease / 4)
             await asyncio.sleep(0.1)
 
-    async def _receive(self, count: int) -> Answer:
+    async def _receive(self, request: Request) -> Answer:
         if not self.is_empty:
             # Its turn lasts until the queue is found empty. At first, other queues may yet join.
             if len(self._prefetch.members) > 1 or self._received_at == -math.inf:
                 self._is_taking_turn = True
                 try:
-                    answer = await self._cluster.send(self._receive_request(count))
+                    answer = await self._cluster.send(request)
                 finally:
                     self._is_taking_turn = False
                 if answer.is_error(404):
@@ -373,10 +373,9 @@ class Consumer(Worker):
         # Confirming a provisional delivery costs a request, and guards against a node that has
         # died during a long wait. That is unlikely so soon after a job.
         if time.monotonic() < (busy_until := self._received_at + _BUSY_SECONDS):
-            request = self._receive_request(count)
             request.waits_until = busy_until
             return await self._cluster.send(request)
-        return await super()._receive(count)
+        return await super()._receive(request)
 
     def _stop(self) -> None:
         self._prefetch.leave(self)
