@@ -48,7 +48,7 @@ def test_a_restriction_says_who_when_why_and_until_when(
     room_id = create_room(closed, name)
     muted = "muted in X until it is lifted (reason: rude)."
     both = f"X is banned in X until TIME (reason: spam), and then {muted}"
-    assert room("mute", "--reason", "rude") == f"X is {muted}"
+    assert room("mute", "--reason", "rude") == f"X is {muted} Any earlier ban is lifted."
     assert room("ban", "--for", "2d", "--reason", "spam") == both
     assert room("ban", "--for", "1h").startswith(f"{both} Nothing has changed")
     assert rows(closed, "restrictions", name) == [
@@ -70,6 +70,12 @@ def test_a_restriction_says_who_when_why_and_until_when(
     assert lines(tmp_path, "restrictions") == [ban]
 
     assert room("unrestrict") == "X is neither muted nor banned in X."
+
+
+def test_a_reason_cannot_add_a_row(closed: Cluster, name: str) -> None:
+    create_room(closed, name)
+    run(closed, "room", "ban", name, name, "--reason", "spam\nann\u2028banned\u202e")
+    assert rows(closed, "restrictions", name) == [f"{name} 0 banned test TIME spam ann banned"]
 
 
 def test_lists_mark_revoked_users(closed: Cluster, name: str) -> None:
@@ -102,7 +108,8 @@ def test_an_id_wins_over_an_equal_name(closed: Cluster, name: str) -> None:
     room = create_room(closed, name)
     impostor, other = create_room(closed, room), create_room(closed, unused := str(uuid.uuid4()))
     for given in room, unused:
-        run(closed, "room", "ban", given, "eve")
+        said = run(closed, "room", "ban", given, "eve")
+        assert ("taken as a name" in said) == (given == unused)
     assert [len(restrictions(closed, each)) for each in (room, impostor, other)] == [1, 0, 1]
     # Also for a caller who sees only the impostor.
     narrow = closed.token("--write", f"moderate:{room}")

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.long
 
 RIGHTS = [
     *("--write", "queue:push", "--read", "moderate*:club/"),
-    *("--write", "user*:", "--read", "room*:club/", "--no-send", "--no-create"),
+    *("--write", "user*:", "--read", "room*:", "--no-send", "--no-create"),
 ]
 
 

@@ -68,6 +68,17 @@ def test_a_subscription_has_a_badge_and_grants_no_right(backend: Cluster, name: 
         assert receive(other, "inbox_changed")["removed"] == [room]
 
 
+def test_a_bulk_of_badges_stops_after_20_000_rooms(backend: Cluster, name: str) -> None:
+    def bulk(operations: list[dict[str, str]]) -> list[int]:
+        responses = backend.call("POST", "/bulk", {"operations": operations})["responses"]
+        return [each["status"] for each in responses]
+
+    rooms = [create(backend, f"{name}/{number}") for number in range(100)]
+    bulk([{"method": "PUT", "path": f"/rooms/{room}/subscribers/{name}"} for room in rooms])
+    statuses = bulk([{"method": "GET", "path": f"/users/{name}/badge"}] * 256)
+    assert set(statuses[:190]) == {200} and set(statuses[200:]) == {503}
+
+
 def test_a_moderator_pages_through_the_subscribers(backend: Cluster, name: str) -> None:
     path = f"/rooms/{create(backend, name)}"
     operations = [{"method": "PUT", "path": f"{path}/subscribers/{each}"} for each in "abc"]

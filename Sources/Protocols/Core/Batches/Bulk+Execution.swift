@@ -1,6 +1,14 @@
 extension Bulk {
     /// Once its queries have taken this much `Work`, the remaining ones are refused as `overloaded`.
     static let maxQueryWork = 160_000
+    /// The same for a badge. Its response is tiny, so this is all that bounds a bulk of them.
+    static let maxBadgeWork = 20_000
+
+    static func hasTime(for query: ServiceMessage, after work: Int) -> Bool {
+        guard work >= maxBadgeWork else { return true }
+        if case .badge? = query.chatQuery?.subject { return false }
+        return work < maxQueryWork
+    }
 
     /// Answers the operations after the `earlier` results in order, until `execute` returns nil.
     func answer(
@@ -77,7 +85,7 @@ extension ReplicatedState {
     ) -> ServiceMessage? {
         guard let bulk = message.bulk else { return nil }
         var results = bulk.answer { query in
-            guard work < Bulk.maxQueryWork else { return nil }
+            guard Bulk.hasTime(for: query, after: work) else { return nil }
             let answer = self.answer(query, at: time, work: &work)
             return answer.map { .answered($0.body) } ?? .refused(.malformed)
         }

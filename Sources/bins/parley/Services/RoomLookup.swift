@@ -18,8 +18,12 @@ extension NodeClient {
             $0.cell("room_name").utf8.elementsEqual(text.utf8)
         }
         guard let named else { return text }
-        // Anybody who may create a room could name it after another one's ID.
-        return try mayBeID && mayExist(room: text) ? text : named.cell("room_id")
+        if mayBeID {
+            // Anybody who may create a room could name it after another one's ID.
+            guard try !mayExist(room: text) else { return text }
+            Output.error("parley: warning: no room has the ID \(text), so it is taken as a name")
+        }
+        return named.cell("room_id")
     }
 
     private func mayExist(room id: String) throws -> Bool {

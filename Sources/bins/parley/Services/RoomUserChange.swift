@@ -56,7 +56,10 @@ struct RoomUserChange {
                     + (RestrictionDetails($0)?.text(ifEndless: " until it is lifted") ?? "")
             }
             let state = "\(user) is \(parts.joined(separator: ", and then "))."
-            guard terms.duration != nil, !records.contains(where: isRequested) else { return state }
+            guard terms.duration != nil else {
+                return action == .mute ? state + " Any earlier ban is lifted." : state
+            }
+            guard !records.contains(where: isRequested) else { return state }
             return state
                 + " Nothing has changed, because that already covers this \(action); to replace it, "
                 + "run parley room unrestrict first."

@@ -132,8 +132,9 @@ enum RoomsCommand {
             ?? String(user.split(separator: "/").last ?? "")
         guard !name.isEmpty else { return }
         Output.error(
-            "parley: warning: chat names carry no issuer, so this concerns only a user who chats as "
-                + "'\(user)'. If you mean \(name), write just that")
+            SafeText.line(
+                "parley: warning: chat names carry no issuer, so this concerns only a user who chats "
+                    + "as '\(user)'. If you mean \(name), write just that"))
     }
 
     private static func rosterRow(_ user: JSONObject, _ record: JSONObject) -> [String] {
@@ -142,7 +143,7 @@ enum RoomsCommand {
             user.cell("username"), user.cell("badge_count"), record.cell("restriction"),
             record.cell("restricted_by"), details?.at.shortText ?? "",
             details?.until?.shortText ?? "", user.cell("revoked") == "true" ? "revoked" : "",
-            details?.reason ?? "",
+            SafeText.line(details?.reason ?? ""),
         ]
     }
 
