@@ -2,7 +2,7 @@
 
 import { OutcomeUnknown } from "./errors.js";
 import { STALE } from "./lease.js";
-import { build } from "./request.js";
+import { build, isBytes } from "./request.js";
 import { Unclaimed } from "./unclaimed.js";
 
 /**
@@ -13,11 +13,17 @@ import { Unclaimed } from "./unclaimed.js";
  * @typedef {import("./request.js").Request} Request
  */
 
+/**
+ * @typedef {object} Operation What a request, or a part of one, can be granted.
+ * @property {"lock" | "jobs" | "upload"} [kind]
+ * @property {boolean} [hasOwner]
+ * @property {boolean} [mayComplete] An upload that has bytes, or needs none.
+ * @property {Operation[]} [parts] Those of a batch or a bulk.
+ */
+
 const ACQUIRE = /^POST \/lock\//;
-/** A job that was received with `ack=auto` cannot be returned. */
-const RECEIVE = /^(POST \/queue\/[^/?]+\/receive|GET \/queue\/[^/?]+)(\?|$)(?!(.*&)?ack=)/;
-const BEGIN_UPLOAD = /^POST \/images(\?|$)/;
-const HAS_OWNER = /^POST \/lock\/.*[?&]owner=[^&]/;
+const RECEIVE = /^(POST \/queue\/[^/]+\/receive|GET \/queue\/[^/]+)$/;
+const LIST = /^POST \/(batch|bulk)$/;
 
 /**
  * Like `client.request`, but gives back what the request has taken if the call fails.
@@ -27,27 +33,19 @@ const HAS_OWNER = /^POST \/lock\/.*[?&]owner=[^&]/;
  * @param {number[]} expected
  */
 export async function requestGrants(client, request, policy, expected) {
-  const batch = request.path === "/batch" && Object(request.body).operations;
-  const lines = (Array.isArray(batch) ? batch : [request])
-    .map((each) => `${each?.method} ${each?.path}`);
-  // With its own key, the caller can ask for the same response again.
-  if (!lines.some(isGrant) || request.headers["Idempotency-Key"]) {
-    return await client.request(request, policy, expected);
-  }
+  const operation = inspect(request);
+  const all = flatten(operation);
+  if (!all.some(({ kind }) => kind)) return await client.request(request, policy, expected);
   // A repetition must not make a change that the caller has canceled, such as completing an image.
-  const isRepeatable = policy.needsKey && lines.every(isGrant) && !BEGIN_UPLOAD.test(lines[0]);
+  const isRepeatable = policy.needsKey && all.every((each) => each.kind && !each.mayComplete);
   /** @type {Unclaimed<Answer>} */
   const unclaimed = new Unclaimed(client, async (answers, isInDoubt, limits) => {
     const answer = answers.at(-1) ?? (isInDoubt && isRepeatable && await unclaimed.repeat(limits));
     if (!answer || answer.status >= 300) return;
-    await Promise.all(lines.map((line, index) => {
-      const json = batch ? answer.json.answers[index] : answer.json;
-      if (ACQUIRE.test(line)) return releaseLock(client, json.lock_name, json.fence, limits);
-      if (RECEIVE.test(line)) return refundJobs(client, json, limits);
-      const id = BEGIN_UPLOAD.test(line) && imageId(answer);
-      const isComplete = id && answer.header("upload-offset") === request.headers["Upload-Length"];
-      return id && !isComplete && client.request(build("image.delete", id), limits, [404]);
-    }));
+    if (operation.kind !== "upload") return giveBack(client, operation, answer.json, limits);
+    const id = imageId(answer);
+    const isComplete = answer.header("upload-offset") === request.headers["Upload-Length"];
+    if (id && !isComplete) await client.request(build("image.delete", id), limits, [404]);
   });
   try {
     const answer = await client.request(request, { ...policy, unclaimed }, expected);
@@ -56,16 +54,80 @@ export async function requestGrants(client, request, policy, expected) {
   } catch (error) {
     // After an unknown outcome, a named owner may look the lock up and use it.
     const mayBeUsed = error instanceof OutcomeUnknown && !client.closing.aborted &&
-      lines.some((line) => HAS_OWNER.test(line));
+      all.some(({ hasOwner }) => hasOwner);
     if (mayBeUsed) unclaimed.claim();
     else unclaimed.giveBack();
     throw error;
   }
 }
 
-/** @param {string} line The method and the target. */
-function isGrant(line) {
-  return ACQUIRE.test(line) || RECEIVE.test(line) || BEGIN_UPLOAD.test(line);
+/**
+ * @param {Json} request Or an operation of a batch or bulk, which may be malformed.
+ * @returns {Operation}
+ */
+function inspect(request) {
+  const [path, search = ""] = String(request?.path).split("?");
+  const line = `${String(request?.method).toUpperCase()} ${path}`;
+  const isUpload = line === "POST /images";
+  if (!isUpload && ![ACQUIRE, RECEIVE, LIST].some((pattern) => pattern.test(line))) return {};
+  // An operation's parameters may also be in its `query`, its `headers` or its members.
+  const query = search.split("&").map((pair) => pair.split("="));
+  const parameters = new Map(
+    [...query, ...[request, request.query, request.headers].flatMap(members)]
+      .map(([name, value]) => [name.toLowerCase().replace(/[-_]/g, ""), value]),
+  );
+  // With its own key, the caller can ask for the same response again.
+  if (parameters.get("idempotencykey")) return {};
+  if (ACQUIRE.test(line)) return { kind: "lock", hasOwner: Boolean(parameters.get("owner")) };
+  // A job that was received with `ack=auto` cannot be returned.
+  if (RECEIVE.test(line)) return parameters.has("ack") ? {} : { kind: "jobs" };
+  if (isUpload) {
+    const isEmpty = !Number(parameters.get("uploadlength"));
+    return { kind: "upload", mayComplete: isEmpty || request.body !== undefined };
+  }
+  const operations = parse(request.body)?.operations;
+  return Array.isArray(operations) ? { parts: operations.map(inspect) } : {};
+}
+
+/** @param {Json} object */
+function members(object) {
+  return Object.entries(object ?? {}).filter(([, value]) => value !== undefined && value !== null);
+}
+
+/**
+ * @param {unknown} body
+ * @returns {Json}
+ */
+function parse(body) {
+  try {
+    return isBytes(body) ? JSON.parse(new TextDecoder().decode(body)) : body;
+  } catch {
+    return undefined; // The node refuses it.
+  }
+}
+
+/**
+ * @param {Operation} operation
+ * @returns {Operation[]}
+ */
+function flatten(operation) {
+  return operation.parts?.flatMap(flatten) ?? [operation];
+}
+
+/**
+ * @param {Client} client
+ * @param {Operation} operation
+ * @param {Json} json The body of its successful response.
+ * @param {Policy} policy
+ * @returns {Promise<unknown>}
+ */
+async function giveBack(client, { kind, parts = [] }, json, policy) {
+  if (kind === "lock") return await releaseLock(client, json.lock_name, json.fence, policy);
+  if (kind === "jobs") return await refundJobs(client, json, policy);
+  return await Promise.all(parts.map((part, index) => {
+    const { status, body } = json.responses?.[index] ?? { status: 200, body: json.answers[index] };
+    return status < 300 && giveBack(client, part, body, policy);
+  }));
 }
 
 /**

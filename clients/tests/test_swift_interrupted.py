@@ -4,6 +4,7 @@ Each call is repeated, and is held up one step later each time, until it gets th
 """
 
 import contextlib
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +12,7 @@ import pytest
 from interrupting import HoldingProxy, Resources
 from test_swift import run_scenario
 
-from cluster import Cluster, until
+from cluster import Cluster, Proxy, until
 from gateway import Gateway, problem
 
 pytestmark = pytest.mark.long
@@ -28,6 +29,8 @@ STEPS = {
     "receive": 2,
     "waiting receive": 2,
     "batch": 2,
+    "raw batch": 2,
+    "bulk": 2,
     "worker": 6,
     "waiting worker": 8,
     "upload": 6,
@@ -42,6 +45,8 @@ RECEIVED = {
     "receive": {"jobs": 2},
     "waiting receive": {"jobs": 1},
     "batch": {"locks": 1, "jobs": 1},
+    "raw batch": {"locks": 1, "jobs": 1},
+    "bulk": {"locks": 1, "jobs": 1},
 }
 
 
@@ -112,6 +117,72 @@ def test_an_abandoned_call_leaves_nothing_behind(
             left=trial.left,
             check=trial.check,
         )
+
+
+@pytest.fixture
+def resources(cluster: Cluster, name: str) -> Iterator[Resources]:
+    resources = Resources(cluster, name, "")
+    yield resources
+    resources.remove()
+
+
+def abandon(
+    program: Path,
+    cluster: Cluster,
+    when: Callable[[], bool],
+    plan: Mapping[str, object],
+    then: Callable[[], object] = lambda: None,
+) -> None:
+    run_scenario(program, "abandonedOnce", cluster, plan=lambda: plan, poll=when, abandoned=then)
+
+
+@pytest.mark.parametrize("call", ["acquire", "receive", "batch of grants", "raw batch", "begin"])
+def test_a_grant_whose_response_is_lost_is_found_by_its_key(
+    swift_scenarios: Path, cluster: Cluster, resources: Resources, name: str, call: str
+) -> None:
+    with Proxy(cluster.url(1)) as proxy:
+        proxy.lose(b"HTTP/1.1 20", hang=True)
+        plan = {"call": call, "name": name, "url": proxy.url}
+        abandon(swift_scenarios, cluster, lambda: proxy.lost > 0, plan, proxy.cut)
+    resources.expect({}, call)
+
+
+@pytest.mark.parametrize(
+    "call", ["batch", "automatic receive", "automatic batch", "complete begin"]
+)
+def test_a_canceled_change_is_not_repeated(
+    swift_scenarios: Path, cluster: Cluster, gateway: Gateway, name: str, call: str
+) -> None:
+    gateway.is_frozen = True
+    plan = {"call": call, "name": name, "url": gateway.url}
+    abandon(swift_scenarios, cluster, lambda: bool(gateway.requests), plan)
+    assert [each.method for each in gateway.requests].count("POST") == 1
+
+
+@pytest.mark.parametrize("call", ["named acquire", "named waiting acquire", "named bulk"])
+def test_a_lock_that_its_owner_has_looked_up_stays(
+    swift_scenarios: Path, cluster: Cluster, resources: Resources, name: str, call: str
+) -> None:
+    with HoldingProxy(cluster.url(1), step=1) as proxy:
+
+        def recover() -> None:
+            cluster.call("PUT", f"/lock/{name}?token={resources.lock['fence']}&ttl=600")
+            proxy.release()
+
+        proxy.arm()
+        plan = {"call": call, "name": name, "url": proxy.url, "times_out": True}
+        abandon(swift_scenarios, cluster, lambda: proxy.has_held, plan, recover)
+    assert resources.lock["owners"] == ["ann"]
+
+
+def test_an_operation_with_its_own_key_keeps_its_grant(
+    swift_scenarios: Path, cluster: Cluster, resources: Resources, name: str
+) -> None:
+    with HoldingProxy(cluster.url(1), step=1) as proxy:
+        proxy.arm()
+        plan = {"call": "keyed bulk", "name": name, "url": proxy.url}
+        abandon(swift_scenarios, cluster, lambda: proxy.has_held, plan, proxy.release)
+    resources.expect({"locks": 1}, "only the job returns")
 
 
 def test_a_release_that_times_out_is_completed(

@@ -217,6 +217,67 @@ export async function aBatchGivesBackItsGrantsAndKeepsItsChanges() {
   await interruptEverywhere(batching(true));
 }
 
+export async function aBulkGivesBackItsGrants() {
+  /** @type {(encode: (body: object) => unknown) => Scenario} */
+  const bulk = (encode) => ({
+    prepare: (id) => fill(id),
+    call(id, parley, signal) {
+      const receive = { method: "post", path: `/queue/${id}/receive?visibility=600` };
+      const operations = [
+        { method: "POST", path: `/lock/${id}?ttl=600` },
+        { method: "POST", path: "/batch", body: { operations: [receive] } },
+        receive,
+      ];
+      return parley.call("bulk", { body: encode({ operations }), signal });
+    },
+    held: async (id) => [...await claims(id), ...await deliveries(id)],
+    mayKeep: true,
+    cleanUp: (id) => Promise.all(["lock", "queue"].map((it) => ask(`DELETE /${it}/${id}`))),
+  });
+  await interruptEverywhere(bulk((body) => body));
+  const bytes = bulk((body) => new TextEncoder().encode(JSON.stringify(body)));
+  await interruptEverywhere(bytes, ["abort"]);
+}
+
+export async function anOperationWithItsOwnKeyKeepsItsGrant() {
+  const wasGranted = new Set();
+  await interruptEverywhere({
+    prepare: (id) => fill(id),
+    call(id, parley, signal) {
+      const operations = [
+        { method: "POST", path: `/lock/${id}?ttl=600`, idempotency_key: id },
+        { method: "POST", path: `/queue/${id}/receive?visibility=600` },
+      ];
+      return parley.call("bulk", { body: { operations }, signal });
+    },
+    meanwhile: async (id) => (await claims(id)).length > 0 && wasGranted.add(id),
+    async held(id) {
+      const isReleased = wasGranted.has(id) && (await claims(id)).length === 0;
+      return [...await deliveries(id), ...isReleased ? ["no lock"] : []];
+    },
+    mayKeep: true,
+    cleanUp: (id) => Promise.all(["lock", "queue"].map((it) => ask(`DELETE /${it}/${id}`))),
+  }, ["abort"]);
+  assert.ok(wasGranted.size > 0);
+}
+
+export async function aCanceledReceiveThatCannotBeUndoneIsNotRepeated() {
+  const depths = new Map();
+  const depth = async (/** @type {string} */ id) => (await ask(`GET /queue/${id}/stats`)).depth;
+  await interruptEverywhere({
+    ...queue,
+    prepare: (id) => fill(id, 1),
+    call(id, parley, signal) {
+      const operations = [{ method: "POST", path: `/queue/${id}/receive`, query: { ack: "auto" } }];
+      return parley.call("batch", { body: { operations }, signal });
+    },
+    // If the request is dropped on its way, the job must stay.
+    meanwhile: async (id) => depths.set(id, await depth(id)),
+    held: async (id) => await depth(id) === depths.get(id) ? [] : ["a lost job"],
+    mayKeep: true,
+  }, ["loss"]);
+}
+
 // Images
 
 /** @param {string} id */
@@ -263,7 +324,7 @@ export async function anUploadFromCallIsDeleted() {
     async cleanUp(id) {
       for (const image of await images(id, true)) await ask(`DELETE /images/${image.id}`);
     },
-  });
+  }, ALL_WAYS);
 }
 
 // Watches and rooms

@@ -19,7 +19,7 @@ let scenarios: [String: @Sendable () async throws -> Void] = [
     "liveInbox": liveInbox, "inboxLoads": inboxLoads,
     "inboxFailover": inboxFailover, "interrupted": interrupted, "sharedLoads": sharedLoads,
     "ackLists": ackLists, "oneHost": oneHost, "roomByField": roomByField,
-    "clockByField": clockByField, "lateRelease": lateRelease,
+    "clockByField": clockByField, "lateRelease": lateRelease, "abandonedOnce": abandonedOnce,
 ]
 if CommandLine.arguments[1] == "driver" {
     try await drive(options: CommandLine.arguments[2])

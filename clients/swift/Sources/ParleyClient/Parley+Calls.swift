@@ -10,7 +10,7 @@ extension Parley {
         /// The operation as JSON. The body stays as it was encoded, so numbers keep their digits.
         let text: Data
         let isShareable: Bool
-        let grantKind: Grant.Kind?
+        let grantKind: GrantKind?
 
         init(_ request: Request) throws {
             let headers = request.headers.filter { $0.key != "Content-Type" }
@@ -21,7 +21,7 @@ extension Parley {
             let body = request.body.map { Data(#","body":"#.utf8) + $0 } ?? Data()
             text = try JSON.encode(head).dropLast() + body + Data("}".utf8)
             isShareable = request.isShareable
-            grantKind = request.grantKinds.first ?? nil
+            grantKind = request.grantKind
         }
     }
 
@@ -42,6 +42,8 @@ extension Parley {
     ) async throws -> Answer {
         var request = try Request(id, name, parameters)
         if let body { try request.setBody(body) }
+        // That of a batch, a bulk or an upload depends on the body.
+        request.grantKind = GrantKind(request)
         // The caller gets the response's header fields, which a bulk omits.
         request.mayShare = false
         if id == "lock.get", parameters["index"] != nil, parameters["wait"] == nil {
@@ -80,7 +82,7 @@ extension Request {
         try self.init("batch")
         try setBody(operations: operations)
         mayShare = mayShare && operations.allSatisfy(\.isShareable)
-        grantKinds = operations.map(\.grantKind)
+        grantKind = GrantKind(list: operations.map(\.grantKind))
         addKey()
     }
 

@@ -81,8 +81,8 @@ final class Cluster {
         var hasPermit = needsPermit
         defer { if hasPermit { semaphore.release() } }
         var slot = request.needsKey ? IdempotencySlot.take() : nil
-        defer { slot?.release() }
         var request = request
+        defer { if let late = request.late { late.slot = slot } else { slot?.release() } }
         if let slot { request.headers["Idempotency-Key"] = slot.key }
         var isWaiting = false
         defer { if isWaiting { request.job?.endWait() } }

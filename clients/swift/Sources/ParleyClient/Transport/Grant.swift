@@ -4,59 +4,51 @@ enum Grant: Hashable, Sendable {
     case job(queue: String, receipt: String)
     case upload(id: String)
 
-    /// What an operation can be granted.
-    enum Kind: Sendable {
-        case lock(String)
-        case jobs(queue: String)
-        case upload
-
-        init?(operation id: String, name: String?) {
-            switch (id, name) {
-            case ("lock.acquire", let name?): self = .lock(name)
-            case ("queue.receive", let name?), ("queue.take", let name?): self = .jobs(queue: name)
-            case ("image.begin", _): self = .upload
-            default: return nil
-            }
-        }
+    /// The grants in a response.
+    static func all(in answer: Parley.Answer, of kind: GrantKind?) -> Set<Grant> {
+        guard !answer.isForeign, (200..<300).contains(answer.status) else { return [] }
+        if case .upload? = kind { return answer.imageID.map { [.upload(id: $0)] } ?? [] }
+        return Set(all(in: try? answer.decode(Body.self), of: kind))
     }
 
-    /// The grants in a successful response. `kinds` has an entry for each operation.
-    static func all(in answer: Parley.Answer, kinds: [Kind?]) -> Set<Grant> {
-        if case .upload? = kinds.first ?? nil {
-            return answer.imageID.map { [.upload(id: $0)] } ?? []
+    private static func all(in body: Body?, of kind: GrantKind?) -> [Grant] {
+        guard let body else { return [] }
+        switch kind {
+        case .lock(let name, _)?:
+            return body.fence.map { [.lock(name, fence: $0)] } ?? []
+        case .jobs(let queue, _)?:
+            let receipts = (body.messages ?? [body]).compactMap(\.receipt)
+            return receipts.map { .job(queue: queue, receipt: $0) }
+        case .list(let kinds)?:
+            let bodies = body.responses?.map { $0.status < 300 ? $0.body : nil } ?? body.answers
+            return zip(bodies ?? [], kinds).flatMap { all(in: $0, of: $1) }
+        case .upload?, nil: return []
         }
-        guard let whole = try? answer.decode(Body.self) else { return [] }
-        var grants: Set<Grant> = []
-        for (kind, body) in zip(kinds, whole.answers ?? [whole]) {
-            switch kind {
-            case .lock(let name)?:
-                if let fence = body.fence { grants.insert(.lock(name, fence: fence)) }
-            case .jobs(let queue)?:
-                for receipt in (body.messages ?? [body]).compactMap(\.receipt) {
-                    grants.insert(.job(queue: queue, receipt: receipt))
-                }
-            case .upload?, nil: break
-            }
-        }
-        return grants
     }
 
     /// Leaves out the data of jobs, which may not be decodable. The other operations of a batch may
     /// use the same names for other things.
     private struct Body: Decodable {
-        enum CodingKeys: CodingKey { case fence, receipt, messages, answers }
+        enum CodingKeys: CodingKey { case fence, receipt, messages, answers, responses }
+
+        struct Response: Decodable {
+            let status: Int
+            let body: Body?
+        }
 
         let fence: Int?
         let receipt: String?
         let messages: [Body]?
-        let answers: [Body]?
+        let answers: [Body?]?
+        let responses: [Response]?
 
         init(from decoder: any Decoder) {
             let fields = try? decoder.container(keyedBy: CodingKeys.self)
             fence = try? fields?.decode(Int.self, forKey: .fence)
             receipt = try? fields?.decode(String.self, forKey: .receipt)
             messages = try? fields?.decode([Body].self, forKey: .messages)
-            answers = try? fields?.decode([Body].self, forKey: .answers)
+            answers = try? fields?.decode([Body?].self, forKey: .answers)
+            responses = try? fields?.decode([Response].self, forKey: .responses)
         }
     }
 }
@@ -67,14 +59,13 @@ extension Cluster {
         let late = LateResponses()
         var followed = request
         followed.late = late
+        var isCleaningUp = false
+        defer { if !isCleaningUp { late.releaseSlot() } }
         @Loop func cleanUp(except answer: Parley.Answer?) -> Task<Void, any Error> {
-            cleanups.start { [self] in
-                let all = try await late.successes()
-                    .flatMap { Grant.all(in: $0, kinds: request.grantKinds) }
-                // With an idempotency key, a retry gets the same grants as the first attempt.
-                let received = answer.flatMap { $0.status < 300 ? $0 : nil }
-                    .map { Grant.all(in: $0, kinds: request.grantKinds) }
-                await giveBack(Set(all).subtracting(received ?? []))
+            isCleaningUp = true
+            return cleanups.start { [self] in
+                defer { late.releaseSlot() }
+                try await giveBackGrants(of: request, in: late, except: answer)
             }
         }
         return try await cleanups.protect {
@@ -83,6 +74,8 @@ extension Cluster {
                 if !late.isEmpty { _ = cleanUp(except: answer) }
                 return answer
             } catch  where !late.isEmpty {
+                let isUnknown = (error as? ParleyError)?.kind == .outcomeUnknown
+                if isUnknown, request.grantKind?.canBeLookedUp == true { throw error }
                 let cleanup = cleanUp(except: nil)
                 guard error is CancellationError else { throw error }
                 // A node ends a wait at once. If it hangs, an idle worker must still stop promptly.
@@ -92,6 +85,31 @@ extension Cluster {
                 }
                 throw error
             }
+        }
+    }
+
+    /// Gives back what the late responses hold. If one is overdue or lost, the key yields it again.
+    private func giveBackGrants(
+        of request: Request, in late: LateResponses, except received: Parley.Answer?
+    ) async throws {
+        let kind = request.grantKind
+        // With an idempotency key, a retry gets the same grants as the first attempt.
+        var accounted = received.map { Grant.all(in: $0, of: kind) } ?? []
+        // The first round leaves time to fail over before `close` stops waiting.
+        for deadline in [now() + LateResponses.overdueSeconds, .infinity] {
+            let isComplete = try await late.wait(until: deadline)
+            var grants = Set(late.answers.flatMap { Grant.all(in: $0, of: kind) })
+            let isUnknown = grants.isEmpty && accounted.isEmpty && (!isComplete || late.isInDoubt)
+            if isUnknown, kind?.isReversible == true, let key = late.slot?.key {
+                var again = request
+                again.useKey(key)
+                if let answer = try? await performCleanup(again) {
+                    grants = Grant.all(in: answer, of: kind)
+                }
+            }
+            await giveBack(grants.subtracting(accounted))
+            accounted.formUnion(grants)
+            if isComplete { return }
         }
     }
 

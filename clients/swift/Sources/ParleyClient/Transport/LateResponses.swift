@@ -6,8 +6,12 @@
 final class LateResponses {
     /// For how many seconds a response is awaited after its caller has stopped waiting.
     static let seconds = 3.0
+    /// After this many seconds, it may be lost.
+    static let overdueSeconds = 0.5
 
-    private var answers: [Parley.Answer] = []
+    /// The source of the call's key. No other call may advance it while the key may be needed.
+    var slot: IdempotencySlot?
+    private(set) var answers: [Parley.Answer] = []
     private var pending = 0
     private let changed = AsyncCondition()
     /// Every attempt that was sent has got a definite response in time.
@@ -37,6 +41,8 @@ final class LateResponses {
 
     /// Notes an attempt that may have been applied, and whose response will not come.
     func markInDoubt() { (isEmpty, isInDoubt) = (false, true) }
+
+    func releaseSlot() { exchange(&slot, with: nil)?.release() }
 
     /// Returns false if a response is still awaited at the deadline.
     func wait(until deadline: Double) async throws -> Bool {

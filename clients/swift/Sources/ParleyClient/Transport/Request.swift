@@ -4,6 +4,9 @@ import Foundation
 struct Request: Sendable {
     /// The longest wait of one request by `lock` or `work`. Proxies cut off longer ones.
     static let maxWait = 240.0
+    private static let grantingIDs: Set = [
+        "lock.acquire", "queue.receive", "queue.take", "image.begin",
+    ]
 
     let route: Route
     private let path: String
@@ -37,8 +40,8 @@ struct Request: Sendable {
     var hasOwnDedup = false
     /// True for a response that the caller handles, although it would otherwise be retried.
     var isExpected: (@Sendable (Parley.Answer) -> Bool)?
-    /// What each of its operations can be granted.
-    var grantKinds: [Grant.Kind?]
+    /// What it can be granted that nobody else would give back.
+    var grantKind: GrantKind?
     /// Gets the responses that arrive after an attempt was canceled or has timed out.
     var late: LateResponses?
     /// Set for an acknowledgment without a result, which a list of receipts can replace.
@@ -50,7 +53,6 @@ struct Request: Sendable {
         self.route = route
         isRead = (route.method == "GET" || route.method == "HEAD") && id != "queue.take"
         mayShare = route.isShareable
-        grantKinds = [Grant.Kind(operation: id, name: name)]
         var parameters = parameters
         if let placeholder = route.path.firstRange(of: #/\{\w+\}/#) {
             guard let name, !name.isEmpty else { throw ParleyError("\(id) needs a name.") }
@@ -74,6 +76,7 @@ struct Request: Sendable {
         for (key, value) in parameters.sorted(by: { $0.key < $1.key }) {
             if let value { try set(key, to: value) }
         }
+        if Self.grantingIDs.contains(id) { grantKind = GrantKind(self) }
     }
 
     var target: String { target(waiting: wait) }
@@ -83,11 +86,7 @@ struct Request: Sendable {
         return query.isEmpty ? path : path + "?" + query.joined(separator: "&")
     }
 
-    /// It can be granted something that nobody else would give back. A caller with its own key can
-    /// ask for its grants again, so those stay.
-    var needsCleanup: Bool {
-        late == nil && grantKinds.contains { $0 != nil } && headers["Idempotency-Key"] == nil
-    }
+    var needsCleanup: Bool { late == nil && grantKind != nil }
 
     var isShareable: Bool { mayShare && wait == 0 && body?.count ?? 0 <= 16 << 10 }
 
@@ -111,6 +110,11 @@ struct Request: Sendable {
 
     /// Lets the cluster deduplicate retries of this request.
     mutating func addKey() { needsKey = headers["Idempotency-Key"] == nil }
+
+    /// Makes it a repetition of the request that had this key, whose sender takes the grants.
+    mutating func useKey(_ key: String) {
+        (headers["Idempotency-Key"], needsKey, grantKind) = (key, false, nil)
+    }
 
     mutating func replaceDedup(withKey key: String) {
         query.removeAll { $0.hasPrefix("dedup=") }
