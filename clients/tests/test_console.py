@@ -505,6 +505,11 @@ def test_muting_and_banning(cluster: Cluster, new_console: Opener, name: str) ->
     user.fill(MARKUP)
     console.press("Lift")
     expect(listed).to_have_text([re.compile("^ben banned")])
+    user.fill("ben")
+    console.press("Mute")
+    expect(console.page.get_by_role("dialog")).to_contain_text("lifts a ban")
+    console.press("Cancel")
+    expect(listed).to_have_text([re.compile("^ben banned")])
 
 
 def restricted(console: Console) -> Locator:
