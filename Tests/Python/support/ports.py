@@ -19,9 +19,10 @@ _unused: list[int] = []
 
 
 def free_ports(count: int) -> list[int]:
+    """They are consecutive, because the console infers the ports of other nodes from an offset."""
     if len(_unused) < count:
         first = free_offset(range(_BLOCK))
-        _unused.extend(range(first, first + _BLOCK))
+        _unused[:] = range(first, first + _BLOCK)
     return [_unused.pop(0) for _ in range(count)]
 
 
