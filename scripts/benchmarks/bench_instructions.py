@@ -19,7 +19,7 @@ from typing import Any
 from bench_cluster import Connection, Node
 from bench_lockstep import Cluster, has_input
 
-TABLE = Path("docs/reference/Speed.md")
+TABLE = Path("docs/internals/Measurements.md")
 #: The C library chooses its code by the processor, so machines differ more than runs do.
 TOLERANCE = 0.03
 RECEIVERS, IN_FLIGHT, CLIENTS = 30, 256, 128
