@@ -552,7 +552,7 @@ extension ClientConnection: ConversationCodec {
         if !answerInfo.causes.isEmpty { swap(&context.causes, &answerInfo.causes) }
         context.takeBuffer = { exchange(&self.server.spareBody, with: []) }
         context.onRefusal = { limit in
-            self.server.onNode { $0.explainer.refusals.count(limit, at: $0.loop.now) }
+            self.server.onNode { $0.refusals.count(limit, at: $0.loop.now) }
         }
         return request.response(answer, in: context)
     }

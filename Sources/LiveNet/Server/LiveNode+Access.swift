@@ -25,8 +25,8 @@ extension LiveNode {
         guard isRefused else { return nil }
         let cause: FailureCause? =
             error == .forbidden
-            ? FailureCause("This needs a token with `\(needs)`; nothing was done.")
-            : withNode { $0.cause(ofEnded: access) }
+            ? FailureCause(missing: needs)
+            : withNode { $0.core.cause(ofEnded: access) }
         return HTTPProblem(error).explained(by: cause)
     }
 

@@ -43,7 +43,7 @@ extension LiveNode {
             Int(counters.syncs.count), Interval(nanoseconds: Int64(counters.syncs.sum * 1e9))
         )
         vitals.refusedConnections = Int(counters.connectionsRefused)
-        vitals.refusals = explainer.refusals.all(at: now)
+        vitals.refusals = refusals.all(at: now)
         vitals.skippingSources = sourceMonitor.skipping.map {
             ($0.key, $0.reason ?? "", $0.skipped)
         }

@@ -88,7 +88,7 @@ extension LiveNode {
     }
 
     private func reportBlockedWorker(of queue: String, _ limit: Limit) {
-        explainer.refusals.blockedQueues[limit] = queue
+        refusals.blockedQueues[limit] = queue
         logRateLimited(
             .warning, "a worker waits for room",
             [

@@ -49,7 +49,8 @@ public final class LiveNode: PeerLinkOwner {
     /// Shows that a peer is still catching up, which can take hours with a large history.
     var blocksSent = 0
     lazy var lastBackupTime = readLastBackupTime()
-    var explainer = FailureExplainer()
+    var refusals = RefusalCounts()
+    private var explanations = PendingExplanations()
     var sourceMonitor = SourceMonitor()
     private var trimmer = HeapTrimmer()
     private var pauses = PauseDetector()
@@ -331,23 +332,29 @@ public final class LiveNode: PeerLinkOwner {
     private func stepNow(_ event: NodeEvent, at now: Instant) {
         counters.steps += 1
         recorder?.record(event, at: now)
-        explainer.observe(event)
+        if case .disconnected(let connection) = event { explanations.forget(connection) }
         node.step(event, at: now, into: &outbox)
         if let recorder, recorder.stepped(outbox.effects) { recorder.endBlock(node) }
         counters.count(outbox.marks)
-        let hits = node.limitHits
-        if outbox.effects.isEmpty, hits.isEmpty { return outbox.removeAll() }
+        let explained = node.explanations
+        if outbox.effects.isEmpty, explained.isEmpty { return outbox.removeAll() }
         let isLocal = outbox.marks.contains(.readAlone)
-        var (recorded, performed) = (0, 0)
+        var recorded = 0
+        var performed = 0
         outbox.drain { effect in
-            while recorded < hits.count, hits[recorded].effectCount == performed {
-                explainer.record(hits[recorded], at: now)
+            while recorded < explained.count, explained[recorded].effectCount == performed {
+                record(explained[recorded], at: now)
                 recorded += 1
             }
             performed += 1
-            perform(effect, during: event, isLocal: isLocal)
+            perform(effect, isLocal: isLocal)
         }
-        for index in recorded..<hits.count { explainer.record(hits[index], at: now) }
+        for explanation in explained[recorded...] { record(explanation, at: now) }
+    }
+
+    private func record(_ explanation: Explanation, at now: Instant) {
+        explanations.add(explanation)
+        if let limit = explanation.cause.limit { refusals.count(limit, at: now) }
     }
 
     private func recordWriteLatency(_ token: PersistToken) {
@@ -400,7 +407,7 @@ public final class LiveNode: PeerLinkOwner {
     }
 
     /// `isLocal` means that the step has answered a read without asking the leader.
-    private func perform(_ effect: consuming NodeEffect, during event: NodeEvent, isLocal: Bool) {
+    private func perform(_ effect: consuming NodeEffect, isLocal: Bool) {
         switch consume effect {
         case .send(let peer, let message): send(message, to: peer)
         case .persist(let write, let token):
@@ -409,7 +416,7 @@ public final class LiveNode: PeerLinkOwner {
         case .saveSnapshot(let snapshot, let token): storage.saveSnapshot(snapshot, token)
         case .compactLog(let index): storage.compact(through: index)
         case .storage(let request): storage.perform(request)
-        case .reply(let id, let message): reply(id, message, during: event, isLocal: isLocal)
+        case .reply(let id, let message): reply(id, message, isLocal: isLocal)
         case .deliver(let receivers, let message):
             counters.deliveries += UInt64(receivers.count)
             clients.deliver(message, to: receivers).forEach(dropSlowClient)
@@ -423,10 +430,7 @@ public final class LiveNode: PeerLinkOwner {
         }
     }
 
-    private func reply(
-        _ id: ConnectionID, _ message: consuming ServerMessage, during event: NodeEvent,
-        isLocal: Bool
-    ) {
+    private func reply(_ id: ConnectionID, _ message: consuming ServerMessage, isLocal: Bool) {
         report(message)
         var info = AnswerInfo(isLocal: isLocal)
         if case .answered(let answer) = message, let query = answer.indexedQuery {
@@ -434,7 +438,7 @@ public final class LiveNode: PeerLinkOwner {
         } else if case .answered(let answer) = message, answer.service == Bulk.service {
             info.indexes = withNode { answer.indexedQueries.map($0.state.fingerprint) }
         }
-        info.causes = explainer.causes(of: message, to: id, during: event, &node)
+        info.causes = explanations.take(for: message, to: id)
         let isHistory = message.isHistory
         guard clients.reply(id, message, info) else { return dropSlowClient(id) }
         // Hold back the next history batch until the loop has reported the client's backlog for

@@ -188,7 +188,7 @@ extension LiveNode {
             writer.value(service.bytes)
         }
         writePools(to: &writer)
-        explainer.refusals.write(to: &writer, at: loop.now)
+        refusals.write(to: &writer, at: loop.now)
         checkSources(loop.now)
         sourceMonitor.write(to: &writer)
         for (name, histogram, _) in histograms {
@@ -242,7 +242,7 @@ extension LiveNode {
         }
         text += poolMetrics
         begin("refusals_total", "counter", "Requests and operations that each limit has refused.")
-        text += explainer.refusals.samples
+        text += refusals.samples
         checkSources(loop.now)
         let sources = sourceMonitor.samples
         begin("source_skipped_total", "counter", "Events that got no job of their own, by source.")

@@ -36,7 +36,7 @@ struct RefusalCounts {
 extension LiveNode {
     /// Counts a refusal that the state machine has not seen.
     func refuse(_ limit: Limit) -> HTTPResponse {
-        explainer.refusals.count(limit, at: loop.now)
+        refusals.count(limit, at: loop.now)
         return HTTPProblem(limit: limit).response
     }
 }

@@ -182,6 +182,7 @@ extension ChatAgent {
         _ node: inout AgentContext
     ) {
         guard let connection = pending.connection, node.clients.isOpen(connection) else { return }
+        node.explain(error, of: RoomUse(pending.command), to: connection)
         switch pending.command {
         case .createRoom(let creation):
             let other = node.state.rooms.room(

@@ -19,31 +19,29 @@ extension ChatAgent: ServiceAgent {
     public mutating func describe(
         _ request: ClientRequest, in info: inout RequestInfo, _ node: inout AgentContext
     ) {
-        guard case .chat(let request) = request else { return }
-        info.validationError = request.validationError
-        switch request {
+        guard let action = info.chat else { return }
+        info.validationError = action.validationError
+        switch action {
         // The cost of a list grows with the number of rooms.
-        case .listRooms, .discoverRooms, .findRooms:
-            let query = request.roomQuery
-            let limit = query?.name == nil ? Int(clamping: query?.limit ?? .max) : 1
+        case .listRooms(let query):
+            let limit = query.name == nil ? Int(clamping: query.limit ?? .max) : 1
             info.cost += min(node.state.rooms.table.count, limit, ChatAgent.maximumList) / 100
-        case .createRoom: info.growth = .full
-        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            guard let message = request.message else { break }
+        case .createRoom(let new):
+            info.growth = .full
+            guard let users = new.users else { break }
+            info.since = new.roles.isEmpty ? RoomCommand.since : InitialRole.since
+            info.size += (users + new.roles.map(\.user)).reduce(0) { $0 + 100 + $1.utf8.count }
+        case .send(let message):
             info.growth = growth(of: message.draft, by: message.user, in: message.room, node)
             info.size += message.draft.payloadBytes
             info.since = message.draft.feature.version
-        case .listenWithPositions: info.since = ClusterFeature.readEvents.version
-        case .listenWithInbox: info.since = ClusterFeature.liveInboxes.version
-        case .joinRoom, .joinWithUpdates: info.growth = .small
-        case .createPrivateRoom(_, _, _, let users):
-            (info.growth, info.since) = (.full, RoomCommand.since)
-            info.size += users.reduce(0) { $0 + 100 + $1.utf8.count }
-        case .createRoomWithRoles(_, _, _, let users, let roles):
-            (info.growth, info.since) = (.full, InitialRole.since)
-            info.size += (users + roles.map(\.user)).reduce(0) { $0 + 100 + $1.utf8.count }
-        case .editMessage, .markRead: (info.growth, info.since) = (.full, RoomCommand.since)
-        case .deleteMessage, .signal, .postSignal: info.since = RoomCommand.since
+        case .listen(_, _, withInbox: true): info.since = ClusterFeature.liveInboxes.version
+        case .listen(_, withPositions: true, _): info.since = ClusterFeature.readEvents.version
+        case .joinRoom: info.growth = .small
+        case .editMessage, .markRead:
+            info.growth = .full
+            info.since = RoomCommand.since
+        case .deleteMessage, .signal: info.since = RoomCommand.since
         case .leaveRoom, .deleteRoom, .call, .watchRoom, .unwatchRoom, .getHistory, .listen,
             .unlisten:
             break
@@ -98,9 +96,7 @@ extension ChatAgent: ServiceAgent {
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) -> Rejection? {
-        if case .chat(let request) = request {
-            return refusal(of: request, from: connection, &node)
-        }
+        if let action = info.chat { return refusal(of: action, from: connection, &node) }
         for message in info.messages where message.service == Chat.number {
             guard let command = message.roomCommand,
                 let error = refusal(
@@ -115,11 +111,10 @@ extension ChatAgent: ServiceAgent {
     /// Lists the rooms that this node knows when there is no leader to confirm that the list is
     /// current.
     public mutating func handleRefused(
-        _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,
+        _ info: RequestInfo, _ refusal: RequestError, from connection: ConnectionID,
         _ node: inout AgentContext
     ) -> Bool {
-        guard refusal == .unavailable, case .chat(let request) = request,
-            let query = request.roomQuery, query.isGlobal,
+        guard refusal == .unavailable, let query = info.chat?.roomQuery, query.isGlobal,
             node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
         else { return false }
         node.adjustPendingLists(1, of: connection)
@@ -131,7 +126,7 @@ extension ChatAgent: ServiceAgent {
         _ request: ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) {
-        if case .chat(let request) = request { onRequest(request, &info, from: connection, &node) }
+        if let action = info.chat { start(action, &info, from: connection, &node) }
     }
 
     public var waitingCount: Int { federation.waitingCount + lists.count }

@@ -1,47 +1,42 @@
 // Turns client requests into commands and reads.
 extension ChatAgent {
     /// Handles a request that has passed admission.
-    mutating func onRequest(
-        _ request: ChatRequest, _ info: inout RequestInfo, from connection: ConnectionID,
+    mutating func start(
+        _ action: ChatAction, _ info: inout RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) {
         let at = node.wallTime
-        switch request {
-        case .listRooms, .discoverRooms, .findRooms:
+        switch action {
+        case .listRooms:
             node.adjustPendingLists(1, of: connection)
-            readList(request, for: connection, &node)
-        case .createRoom(let name, let creator, let description):
+            readList(action, for: connection, &node)
+        case .createRoom(let new) where new.users == nil:
             let creation = RoomCreation(
-                id: UniqueID(drawing: &node.prng), name: name, creator: creator,
-                description: description, admin: node.configuration.id, at: at)
+                id: UniqueID(drawing: &node.prng), name: new.name, creator: new.creator,
+                description: new.description, admin: node.configuration.id, at: at)
             submit(.createRoom(creation), for: connection, &node)
-        case .joinRoom(let room, let user, let since, let limit):
-            let start = DeliveryStart(since: since, limit: limit)
-            join(room, as: user, from: start, wantsUpdates: false, for: connection, &node)
-        case .joinWithUpdates(let room, let user, let start):
-            join(room, as: user, from: start, wantsUpdates: true, for: connection, &node)
+        case .joinRoom(let room, let user, let start, let wantsUpdates):
+            join(room, as: user, from: start, wantsUpdates: wantsUpdates, for: connection, &node)
         case .leaveRoom(let room, let user):
             submit(
                 .leave(room: room, user: user, connection: connection, at: at), for: connection,
                 &node)
         case .deleteRoom(let room, let user): delete(room, as: user, for: connection, &node)
-        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead, .createPrivateRoom,
-            .createRoomWithRoles, .editMessage, .deleteMessage, .markRead:
-            submitAsClient(request, &info, for: connection, &node)
-        case .watchRoom, .getHistory: catchUp(before: request, for: connection, &node)
+        case .send(let message): submit(message, &info, for: connection, &node)
+        case .createRoom, .editMessage, .deleteMessage, .markRead:
+            submitRoomCommand(of: action, &info, for: connection, &node)
+        case .watchRoom, .getHistory: catchUp(before: action, for: connection, &node)
         case .unwatchRoom(let room): unwatch(room, for: connection, &node)
-        case .signal(let signal), .postSignal(let signal):
-            onSignal(signal, of: request, from: connection, &node)
-        case .listen(let user), .listenWithPositions(let user):
-            fanOut.followers.setListening(
-                true, as: TextKey(user), connection, withPositions: request != .listen(user: user))
-            inboxes.setListening(false, as: TextKey(user), connection)
-            node.reply(connection, .listening(user: user))
-        case .listenWithInbox(let user, let withPositions):
+        case .signal(let signal, _): onSignal(signal, of: action, from: connection, &node)
+        case .listen(let user, let withPositions, let withInbox):
             fanOut.followers.setListening(
                 true, as: TextKey(user), connection, withPositions: withPositions)
             node.reply(connection, .listening(user: user))
-            listenForInbox(of: user, connection, &node)
+            if withInbox {
+                listenForInbox(of: user, connection, &node)
+            } else {
+                inboxes.setListening(false, as: TextKey(user), connection)
+            }
         case .unlisten(let user):
             inboxes.setListening(false, as: TextKey(user), connection)
             fanOut.followers.setListening(false, as: TextKey(user), connection)
@@ -50,33 +45,36 @@ extension ChatAgent {
         }
     }
 
-    /// Submits a message or a `RoomCommand`, which the node then treats like one from HTTP.
-    private mutating func submitAsClient(
-        _ request: ChatRequest, _ info: inout RequestInfo, for connection: ConnectionID,
+    /// Submits a member's message, which the node answers without the agent.
+    private mutating func submit(
+        _ message: MemberMessage, _ info: inout RequestInfo, for connection: ConnectionID,
         _ node: inout AgentContext
     ) {
-        if let message = request.message {
-            if message.draft.isPlain, let host = federation.host(of: message.room, node) {
-                return federation.forward(message, to: host, for: connection, &node)
-            }
-            let submission = MessageSubmission(
-                room: message.room, user: message.user, connection: connection,
-                id: UniqueID(drawing: &node.prng), draft: message.draft, at: node.wallTime)
-            // Only messages share an entry: the other answers describe the state right after them.
-            info.claims = EntryClaims()
-            reserveWork(bytes: message.draft.payloadBytes, in: message.room, &info, &node)
-            node.submit(
-                .chat(.send(submission)), info, for: connection,
-                replyForm: .message(message.reference))
-        } else if let (key, command) = request.roomCommand {
-            let message = ServiceMessage.room(
-                key, command.resolved(for: key, from: connection, &node))
-            if case .create = command.action { info.createsRoom = true }
-            reserveWork(for: message, &info, &node)
-            node.submit(.service(message), info, for: connection, replyForm: .chat(request))
-        } else {
-            preconditionFailure("\(request) is not a client's command")
+        if message.draft.isPlain, let host = federation.host(of: message.room, node) {
+            return federation.forward(message, to: host, for: connection, &node)
         }
+        let submission = MessageSubmission(
+            room: message.room, user: message.user, connection: connection,
+            id: UniqueID(drawing: &node.prng), draft: message.draft, at: node.wallTime)
+        // Only messages share an entry: the other answers describe the state right after them.
+        info.claims = EntryClaims()
+        reserveWork(bytes: message.draft.payloadBytes, in: message.room, &info, &node)
+        node.submit(
+            .chat(.send(submission)), info, for: connection, replyForm: .message(message.reference))
+    }
+
+    /// Submits a `RoomCommand`, which the node then treats like one from HTTP.
+    private mutating func submitRoomCommand(
+        of action: ChatAction, _ info: inout RequestInfo, for connection: ConnectionID,
+        _ node: inout AgentContext
+    ) {
+        guard let (key, command) = action.roomCommand else {
+            preconditionFailure("\(action) is not a room command")
+        }
+        let message = ServiceMessage.room(key, command.resolved(for: key, from: connection, &node))
+        if case .create = command.action { info.createsRoom = true }
+        reserveWork(for: message, &info, &node)
+        node.submit(.service(message), info, for: connection, replyForm: .chat(action))
     }
 
     private mutating func join(
@@ -107,10 +105,10 @@ extension ChatAgent {
     /// Room and member limits are checked here rather than when the entry is applied, because nodes
     /// may be configured with different limits but must apply the log identically.
     mutating func refusal(
-        of request: ChatRequest, from connection: ConnectionID, _ node: inout AgentContext
+        of action: ChatAction, from connection: ConnectionID, _ node: inout AgentContext
     ) -> Rejection? {
-        switch request {
-        case .joinRoom(let room, let user, _, _), .joinWithUpdates(let room, let user, _):
+        switch action {
+        case .joinRoom(let room, let user, _, _):
             if fanOut.isExpiring(connection) { return .error(.unavailable) }
             // Joining a room of another cluster copies its history into the state.
             let isNew = node.state.room(room) == nil
@@ -120,26 +118,20 @@ extension ChatAgent {
             let limit = node.configuration.limits.memberLimit
             return node.state.rooms.isFull(room, for: user, limit: limit)
                 ? .limit(.roomMembers) : nil
-        case .send, .sendMessageWithData, .sendAndMarkRead:
-            if let room = request.message?.room,
-                node.state.rooms.table.read(room, { $0.host != nil }) == true
-            {
-                return .error(.invalidState)
-            }
-            fallthrough
-        case .leaveRoom, .sendMessage:
-            return fanOut.isExpiring(connection) ? .error(.unavailable) : nil
-        case .listRooms, .discoverRooms, .findRooms:
+        case .send(let message)
+        where !message.draft.isPlain
+            && node.state.rooms.table.read(message.room, { $0.host != nil }) == true:
+            return .explained(.invalidState, .foreignRoom)
+        case .send, .leaveRoom: return fanOut.isExpiring(connection) ? .error(.unavailable) : nil
+        case .listRooms:
             return node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
                 ? nil : .limit(.connectionRequests)
-        case .createRoom, .createPrivateRoom, .createRoomWithRoles, .deleteRoom, .editMessage,
-            .deleteMessage, .markRead:
-            guard let (key, command) = request.change else { return nil }
+        case .createRoom, .deleteRoom, .editMessage, .deleteMessage, .markRead:
+            guard let (key, command) = action.change else { return nil }
             return refusal(of: command, for: key, among: 1, from: connection, node)
-        case .signal(let signal), .postSignal(let signal):
-            return RoomAuthorizer(of: connection, node).hasValidActingUser(signal.user)
-                ? nil : .error(.invalidRequest)
-        case .listen(let user), .listenWithPositions(let user), .listenWithInbox(let user, _):
+        case .signal(let signal, _):
+            return RoomAuthorizer(of: connection, node).refusal(ofActingUser: signal.user)
+        case .listen(let user, _, _):
             let users = fanOut.followers.listenedUsers(of: connection)
             return users.count < ChatRequest.maxListenedUsers || users.contains(TextKey(user))
                 ? nil : .limit(.listenedUsers)
@@ -152,9 +144,12 @@ extension ChatAgent {
         of command: RoomCommand, for key: String, among count: Int, from connection: ConnectionID,
         _ node: AgentContext
     ) -> Rejection? {
-        let user = command.requester.user
-        guard !command.needsUser || RoomAuthorizer(of: connection, node).hasValidActingUser(user)
-        else { return .error(.invalidRequest) }
+        if command.needsUser,
+            let rejection = RoomAuthorizer(of: connection, node)
+                .refusal(ofActingUser: command.requester.user)
+        {
+            return rejection
+        }
         switch command.action {
         case .create where count > 1, .deleteRoom where count > 1: return .error(.invalidRequest)
         case .create: return refusal(ofRoom: key, by: node.caller(of: connection), node)
@@ -166,22 +161,20 @@ extension ChatAgent {
     }
 }
 
-extension ChatRequest {
+extension ChatAction {
     /// The error for a request that is invalid regardless of the state.
     var validationError: RequestError? {
         switch self {
-        case .listRooms, .discoverRooms, .call, .unwatchRoom: break
-        case .findRooms(let query):
+        case .call, .unwatchRoom: break
+        case .listRooms(let query):
             guard query.invalidFields.isEmpty else { return .invalidRequest }
-        case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _), .listen(let user),
-            .listenWithPositions(let user), .listenWithInbox(let user, _):
+        case .joinRoom(_, let user, _, _), .listen(let user, _, _):
             guard TextRules.isName(user) else { return .invalidRequest }
         case .leaveRoom(_, let user), .unlisten(let user):
             guard TextRules.hasValidNameLength(user) else { return .invalidRequest }
-        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+        case .send(let message):
             // A member's name was validated when it joined.
-            guard let message, TextRules.hasValidNameLength(message.user),
-                message.draft.fieldFault == nil
+            guard TextRules.hasValidNameLength(message.user), message.draft.fieldFault == nil
             else { return .invalidRequest }
             guard message.draft.contentFault == nil else { return .invalidContent }
         case .watchRoom(_, let user, _):
@@ -190,13 +183,12 @@ extension ChatRequest {
             guard range.isValid, user.map(TextRules.hasValidNameLength) ?? true else {
                 return .invalidRequest
             }
-        case .createRoom, .createPrivateRoom, .createRoomWithRoles, .deleteRoom, .editMessage,
-            .deleteMessage, .markRead:
+        case .createRoom, .deleteRoom, .editMessage, .deleteMessage, .markRead:
             guard let (key, command) = change, command.hasValidFields(for: key) else {
                 return .invalidRequest
             }
             guard command.hasValidContent else { return .invalidContent }
-        case .signal(let signal), .postSignal(let signal):
+        case .signal(let signal, _):
             if signal.fault != nil {
                 return signal.hasValidFields ? .invalidContent : .invalidRequest
             }

@@ -3,13 +3,14 @@ extension ChatAgent {
     /// A request that waits for a linearizable read.
     struct RoomRequest: Equatable, Sendable {
         let connection: ConnectionID
-        let request: ChatRequest
+        let request: ChatAction
         /// For a watch: how many `unwatchRoom`s followed it. They are answered after it.
         var unwatchCount = 0
     }
 
     func fail(_ pending: RoomRequest, _ error: RequestError, _ node: inout AgentContext) {
         guard node.clients.isOpen(pending.connection) else { return }
+        node.explain(error, of: RoomUse(pending.request), to: pending.connection)
         node.emit(.reply(pending.connection, pending.request.failure(error)))
     }
 
@@ -17,7 +18,7 @@ extension ChatAgent {
 
     /// Continues with the request once everything committed before it is applied.
     mutating func catchUp(
-        before request: ChatRequest, for connection: ConnectionID, _ node: inout AgentContext
+        before request: ChatAction, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         // The query tells the node which blocks to load first.
         var query: ServiceMessage?

@@ -16,7 +16,7 @@ extension ChatAgent {
     private static let maxHeldSignals = 256
 
     mutating func onSignal(
-        _ signal: Signal, of request: ChatRequest, from connection: ConnectionID,
+        _ signal: Signal, of request: ChatAction, from connection: ConnectionID,
         _ node: inout AgentContext
     ) {
         if case .room(let room) = signal.target,
@@ -29,7 +29,7 @@ extension ChatAgent {
 
     /// Sends the signal of a request to the receivers at all nodes.
     mutating func send(_ pending: RoomRequest, after index: LogIndex, _ node: inout AgentContext) {
-        guard let requested = pending.request.carriedSignal else {
+        guard case .signal(let requested, let overHTTP) = pending.request else {
             preconditionFailure("\(pending.request) is not a signal")
         }
         let connection = pending.connection
@@ -58,7 +58,7 @@ extension ChatAgent {
             }
             deliver(signal, to: listeners, &node)
         }
-        if case .postSignal = pending.request {
+        if overHTTP {
             let message = ServiceMessage(requested).answered(ChatAnswer.room(answer).encoded())
             node.emit(.reply(connection, .answered(message)))
         } else if case .failed(let failure) = answer {
@@ -123,15 +123,5 @@ extension ChatAgent {
             node.clients.table.read(connection) { $0.backlog <= maxBacklog } ?? false
         }
         ChatReply.signal(signal).deliver(to: receivers, &node)
-    }
-}
-
-extension ChatRequest {
-    /// The signal of `signal` or `postSignal`.
-    var carriedSignal: Signal? {
-        switch self {
-        case .signal(let signal), .postSignal(let signal): signal
-        default: nil
-        }
     }
 }

@@ -114,6 +114,9 @@ public struct AgentContext {
     package mutating func refuse(
         _ request: ClientRequest, _ rejection: Rejection, to connection: ConnectionID
     ) { core.refuse(request, rejection, to: connection) }
+    package mutating func explain(
+        _ error: RequestError, of use: @autoclosure () -> RoomUse?, to connection: ConnectionID
+    ) { core.explain(error, of: use(), to: connection) }
     package mutating func emit(_ effect: consuming NodeEffect) { core.emit(effect) }
     package mutating func mark(_ mark: Mark) { core.mark(mark) }
 

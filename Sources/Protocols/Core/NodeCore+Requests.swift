@@ -127,6 +127,7 @@ extension NodeCore {
         }
         charge(work, to: connection)
         answeredBytes += answer.body.count
+        explainFailures(in: answer, to: query, connection)
         emit(.reply(connection, .answered(answer)))
     }
 
@@ -170,7 +171,10 @@ extension NodeCore {
         switch pending.replyForm {
         case .message(let message):
             return emit(.reply(connection, .chat(message.reply(to: outcome))))
-        case .chat(let request): return emit(.reply(connection, request.reply(to: outcome)))
+        case .chat(let action):
+            let reply = action.reply(to: outcome)
+            if let error = reply.reportedError { explain(error, of: RoomUse(action), to: connection) }
+            return emit(.reply(connection, reply))
         case .service: break
         }
         switch (pending.operation, outcome) {
@@ -180,6 +184,7 @@ extension NodeCore {
                 command.answered(answer), at: latestClusterTime(at: now))
             answeredBytes += answer.body.count
             charge(Work.copying(answer.body.count), to: connection)
+            explainFailures(in: answer, to: command, connection)
             emit(.reply(connection, .answered(answer)))
         case (.openClientSession, .sessionOpened(let session)):
             emit(.reply(connection, .sessionOpened(session)))
@@ -192,17 +197,21 @@ extension NodeCore {
     /// Tells the client of a command that it failed, or that its outcome is unknown.
     package mutating func fail(_ pending: PendingCommand, _ error: RequestError) {
         guard let connection = pending.client, clients.isOpen(connection) else { return }
+        let reply: ServerMessage
         switch (pending.replyForm, pending.operation) {
-        case (.message(let message), _): emit(.reply(connection, .chat(message.failure(error))))
-        case (.chat(let request), _): emit(.reply(connection, request.failure(error)))
-        case (.service, .service(let command)): refuse(command, error, to: connection)
-        case (.service, _): emit(.reply(connection, .failed(error)))
+        case (.service, .service(let command)): return refuse(command, error, to: connection)
+        case (.service, _): reply = .failed(error)
+        case (.message(let message), _): reply = .chat(message.failure(error))
+        case (.chat(let action), _): reply = action.failure(error)
         }
+        explain(error, of: nil, to: connection)
+        emit(.reply(connection, reply))
     }
 
     package mutating func refuse(
         _ request: ServiceMessage, _ error: RequestError, to connection: ConnectionID
     ) {
+        explain(error, of: RoomUse(request), to: connection)
         emit(
             .reply(
                 connection,

@@ -19,7 +19,7 @@ public struct NodeCore: Equatable, Sendable {
     package var tokens = TokenDeadlines()
     package var admission: Admission
     /// Those of the last step.
-    package var limitHits: [LimitHit] = []
+    package var explanations: [Explanation] = []
     package var failureDetector = FailureDetector()
     /// The node's exactly-once session, once it is open.
     package var session: SessionID?

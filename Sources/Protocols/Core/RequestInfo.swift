@@ -19,6 +19,8 @@ public struct RequestInfo: Equatable, Sendable {
     package var caller: TextKey?
     /// Why the request is invalid, regardless of the state.
     package var validationError: RequestError?
+    /// The explanation of `validationError`, if it cannot be found from the request.
+    package var validationFault: String?
     /// Its cost for rate limiting; an ordinary request costs 1.
     package var cost = 1
     /// The `Work` that is reserved for it in its caller's budget, until the real amount is known.
@@ -46,6 +48,8 @@ public struct RequestInfo: Equatable, Sendable {
     package var retries: UInt8 = 0
     /// The service messages: one, or all commands of a batch.
     package var messages: [ServiceMessage] = []
+    /// What a chat request asks for; nil for other requests.
+    package var chat: ChatAction?
     /// Those that grant the client something, such as a lock.
     package var grants: [ServiceMessage] = []
     /// It lists all items of a service.

@@ -38,7 +38,10 @@ extension ImageAgent: ServiceAgent {
             else { continue }
             let owner = access.callerKey(of: user).text
             // A longer name could be neither revoked nor erased.
-            if !TextRules.hasValidNameLength(owner) { info.validationError = .invalidRequest }
+            if !TextRules.hasValidNameLength(owner) {
+                info.validationError = .invalidRequest
+                info.validationFault = "parley-user is too long, together with the token's issuer"
+            }
             info.since = max(info.since, ClusterFeature.actingUsers.version)
             info.messages[index] = .image(
                 info.messages[index].key, command.adding(quota: command.quota, owner: owner))

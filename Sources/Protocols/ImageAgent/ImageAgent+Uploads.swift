@@ -91,10 +91,12 @@ extension ImageAgent {
             node.state.images[upload.id]?.isOwned(by: owner) == false,
             ImagePermissions(of: connection, node)?.actingUser(for: upload.id) == nil
         {
-            return end(connection, .failed(.forbidden), &node)
+            let needed = Permission(Images.scope, upload.id, isWrite: true)
+            let rejection = Rejection.explained(.forbidden, FailureCause(missing: "\(needed)"))
+            return end(connection, .failed(node.reject(rejection, connection)), &node)
         }
-        if let error = ImagePermissions(of: connection, node)?.refusal(ofUpload: upload.id) {
-            return end(connection, .failed(error), &node)
+        if let rejection = ImagePermissions(of: connection, node)?.refusal(ofUpload: upload.id) {
+            return end(connection, .failed(node.reject(rejection, connection)), &node)
         }
         switch answer {
         case .taken(let lease)?:
@@ -148,8 +150,8 @@ extension ImageAgent {
         }
         // No member stores a piece of an image that has been removed or has expired.
         guard node.state.images[upload.id] != nil else { return end(connection, .notFound, &node) }
-        if let error = ImagePermissions(of: connection, node)?.refusal(ofUpload: upload.id) {
-            return end(connection, .failed(error), &node)
+        if let rejection = ImagePermissions(of: connection, node)?.refusal(ofUpload: upload.id) {
+            return end(connection, .failed(node.reject(rejection, connection)), &node)
         }
         uploads.update(connection) {
             // Time spent waiting for the client does not count as a stall.

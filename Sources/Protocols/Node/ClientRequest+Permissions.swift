@@ -7,7 +7,7 @@ extension ClientRequest {
         /// depends on the current users of an image's room.
         var hasUnknownRoom = false
         /// The error even for a caller that has all the permissions.
-        var refusal: RequestError?
+        var refusal: Rejection?
     }
 
     /// The permissions that this caller needs, using a narrower image or room permission where
@@ -17,7 +17,7 @@ extension ClientRequest {
         _ info: RequestInfo, _ state: ReplicatedState, for access: Access?, isCaughtUp: Bool
     ) -> Requirements {
         let authorizer = RoomAuthorizer(access, mode: .closed, isCaughtUp: isCaughtUp)
-        if case .chat(let request) = self { return request.requirements(state.rooms, authorizer) }
+        if let action = info.chat { return action.requirements(state.rooms, authorizer) }
         var requirements = imageRequirements(info, state, for: access, isCaughtUp: isCaughtUp)
         if case .service = self { requirements.narrow(toRoomsOf: info, state.rooms, authorizer) }
         return requirements
@@ -42,12 +42,12 @@ extension ClientRequest {
                 requirements.permissions.append(Permission(Permission.user, user, isWrite: true))
             }
         }
-        if permissions.isUserRefused { requirements.refusal = .forbidden }
+        if permissions.isUserRefused { requirements.refusal = .error(.forbidden) }
         requirements.hasUnknownRoom = permissions.hasUnknownRoom
         return requirements
     }
 
-    /// The permissions that suffice for any caller. The list starts with one for each of
+    /// The permissions that suffice for any caller, except for a chat request. The list starts with one for each of
     /// `info.messages`.
     func requirements(_ info: RequestInfo, _ state: ReplicatedState) -> Requirements {
         switch self {
@@ -60,9 +60,7 @@ extension ClientRequest {
         case .images(.append(let id, _, _)):
             return Requirements(permissions: [Permission(Images.scope, id, isWrite: true)])
         case .images: return Requirements()
-        case .chat(let request):
-            return request.requirements(
-                state.rooms, RoomAuthorizer(nil, mode: .closed, isCaughtUp: false))
+        case .chat: preconditionFailure("the permissions of a chat request depend on its caller")
         }
     }
 }

@@ -1,6 +1,9 @@
 /// Refuses membership changes that would cost the cluster its quorum. The leader carries out all
 /// others; see `NodeCore+Members`.
-public struct MemberAgent: Equatable, Sendable {}
+public struct MemberAgent: Equatable, Sendable {
+    static let unknownNode =
+        "The node to remove or replace is unknown; \(HTTPAdvice.listMembers.rawValue)"
+}
 
 extension MemberAgent: ServiceAgent {
     public init(_ configuration: NodeConfiguration, _ now: Instant) {}
@@ -11,25 +14,26 @@ extension MemberAgent: ServiceAgent {
     ) -> Rejection? {
         // A lazy sequence would keep a copy of the whole node.
         for message in info.messages where message.service == Members.number {
-            if let error = refusal(of: message, node) { return .error(error) }
+            if let rejection = refusal(of: message, node) { return rejection }
         }
         return nil
     }
 
     /// The remaining members must have a quorum.
-    private func refusal(of message: ServiceMessage, _ node: AgentContext) -> RequestError? {
+    private func refusal(of message: ServiceMessage, _ node: AgentContext) -> Rejection? {
         let leaver: NodeID?
         switch message.command(to: Members.self) {
         case .remove?, .removeAcceptingLoss?: leaver = NodeID(name: message.key)
         case .add(let replaced)?: leaver = replaced
         // These are only for nodes.
-        case .announce?, .recordDisk?: return .invalidRequest
+        case .announce?, .recordDisk?: return .error(.invalidRequest)
         case .lead?, nil: leaver = nil
         }
         guard let leaver else { return nil }
         guard node.members.contains(leaver) else {
-            return node.state.lastIncarnation(of: leaver) == nil ? .invalidRequest : nil
+            let isUnknown = node.state.lastIncarnation(of: leaver) == nil
+            return isUnknown ? Rejection(.invalidRequest, because: Self.unknownNode) : nil
         }
-        return node.hasQuorum(without: leaver) ? nil : .majorityAtRisk
+        return node.hasQuorum(without: leaver) ? nil : .error(.majorityAtRisk)
     }
 }

@@ -54,18 +54,19 @@ extension Node {
     ) -> Bool {
         guard requirements.hasUnknownRoom else { return false }
         let tokenError = core.refusal(of: requirements.permissions, from: connection)
-        if let error = tokenError ?? requirements.refusal { return error == .forbidden }
+        if let error = tokenError ?? requirements.refusal?.requestError { return error == .forbidden }
         // A moderator counts as one only once the node has learned the cluster's version.
         return !core.state.effectiveVersion.supports(.roomCommands)
             && requirements.permissions.contains { $0.kind == ChatRequest.moderationScope }
     }
 
     /// Why the caller's token does not allow a request; nil if it may proceed.
-    mutating func refusal(
-        of requirements: ClientRequest.Requirements, from connection: ConnectionID
-    ) -> RequestError? {
+    mutating func authorize(
+        _ candidate: Candidate, _ requirements: ClientRequest.Requirements,
+        from connection: ConnectionID
+    ) -> Rejection? {
         let tokenError = core.refusal(of: requirements.permissions, from: connection)
-        guard var error = tokenError ?? requirements.refusal else { return nil }
+        guard var error = tokenError ?? requirements.refusal?.requestError else { return nil }
         // Only a federated cluster could have the room. Without federation, report it as not found.
         if error == .forbidden, requirements.hasUnknownRoom,
             core.configuration.federation.peers.isEmpty
@@ -84,7 +85,11 @@ extension Node {
                         needs: needs.isEmpty ? "a token" : needs.joined(separator: ", "),
                         isRefused: isRefused)))
         }
-        return isRefused ? error : nil
+        guard isRefused else { return nil }
+        guard error == .forbidden, let access = core.clients.access(of: connection),
+            let cause = candidate.cause(ofUnmet: requirements, by: access, core.state)
+        else { return .error(error) }
+        return .explained(error, cause)
     }
 
     /// Judges again the commands that have waited for the node's session. They were admitted against

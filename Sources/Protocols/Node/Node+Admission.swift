@@ -34,8 +34,8 @@ extension Node {
         guard !candidate.request.isContinuation else { return }
         var requirements = candidate.request.requirements(
             candidate.info, core.state, for: access, isCaughtUp: isCaughtUp)
-        if let access, let error = checkUserWrites(of: &candidate, by: access) {
-            requirements.refusal = error
+        if let access, let rejection = checkUserWrites(of: &candidate, by: access) {
+            requirements.refusal = rejection
         }
         candidate.mustCatchUp = !isCaughtUp && mustCatchUp(requirements, connection)
         candidate.requirements = requirements
@@ -56,8 +56,8 @@ extension Node {
         if candidate.mustCatchUp { return .wait }
         let load = core.load(of: candidate.info.caller, agentRequests: agents.chat.waitingCount)
         if let requirements = candidate.requirements {
-            if let error = refusal(of: requirements, from: connection) {
-                return .refuse(.error(error))
+            if let rejection = authorize(candidate, requirements, from: connection) {
+                return .refuse(rejection)
             }
             // First, so that one user's flood does not use up the rate of the backend.
             if !candidate.users.isEmpty,
@@ -103,7 +103,9 @@ extension Node {
         if let limit = core.admission.checkConnection(connection, cost: info.cost, core.now) {
             return .limit(limit)
         }
-        if let validationError = info.validationError { return .error(validationError) }
+        if let error = info.validationError {
+            return Rejection(error, because: request.fault(info, at: core.wallTime))
+        }
         // A pending request with the owner's number would take the owner's answer.
         if case .service(_, let numbering?) = request,
             !core.mayUse(numbering.session, as: info.caller)
@@ -123,7 +125,8 @@ extension Node {
             !core.state.services.hasAnswered(info),
             let limit = checkHeadroom(after: limit, &info, load, from: connection)
         {
-            return .limit(limit)
+            let isWorker = limit == .jobMemory || limit == .jobDisk
+            return isWorker ? rejection(ofBlockedWork: info.messages, at: limit) : .limit(limit)
         }
         if core.needsDamagedBlock(info) { return .limit(.damagedData) }
         if !info.changedBlocks.isEmpty,
@@ -137,7 +140,7 @@ extension Node {
             let rejection = core.withContext({
                 agents.refusal(of: request, info, from: connection, &$0)
             })
-        else { return refusal(ofRemoval: info) }
+        else { return refusal(ofRemoval: info, from: connection) }
         // The image of a repeated request is part of the quota already.
         return rejection == .limit(.imageQuota) && core.state.services.hasAnswered(info)
             ? nil : rejection
@@ -165,7 +168,10 @@ extension Node {
             info.describe(query)
             info.maxWait = wait
             if !query.isQuery || wait > Watches.maxWait { info.validationError = .invalidRequest }
-        default: core.withContext { agents.describe(request, in: &info, &$0) }
+        case .chat(let chat):
+            info.chat = ChatAction(chat)
+            core.withContext { agents.describe(request, in: &info, &$0) }
+        case .images: core.withContext { agents.describe(request, in: &info, &$0) }
         }
     }
 }

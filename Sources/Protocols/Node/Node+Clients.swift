@@ -35,7 +35,7 @@ extension Node {
         case .refuse(let rejection):
             let error = core.reject(rejection, connection)
             let isAnswered = core.withContext {
-                agents.chat.handleRefused(candidate.request, error, from: connection, &$0)
+                agents.chat.handleRefused(candidate.info, error, from: connection, &$0)
             }
             if !isAnswered {
                 core.emit(.reply(connection, candidate.request.failure(error)))

@@ -46,19 +46,6 @@ extension Node {
         return (named + (rest > 0 ? ["and \(rest) more"] : [])).joined(separator: "; ")
     }
 
-    /// Why a removal has reached `Limit.lastCopy`.
-    package func cause(ofRefusedRemoval request: ClientRequest?, from connection: ConnectionID)
-        -> FailureCause
-    {
-        guard case .service(let message, _)? = request, let leaver = message.removedMember,
-            let data = summary(ofDataDependingOn: leaver, for: core.clients.access(of: connection))
-        else { return FailureCause(.lastCopy) }
-        return FailureCause(
-            .lastCopy,
-            text: "\(leaver) is down, and may have the only good copy of: \(data). Start it, and "
-                + "remove it then. If it is lost for good, accept the loss with parley cluster "
-                + "remove \(leaver) --accept-loss\(HTTPAdvice.acceptLoss.rawValue).")
-    }
 }
 
 /// An image without a good copy, as an operator sees it.

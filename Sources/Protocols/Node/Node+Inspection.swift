@@ -92,8 +92,8 @@ extension Node {
         core.withContext { agents.chat.mayNotifyInbox(of: user, about: room, $0) }
     }
 
-    /// The limits that requests hit in the last step.
-    package var limitHits: [LimitHit] { mutating get { core.limitHits } }
+    /// The causes of the errors of the last step.
+    package var explanations: [Explanation] { core.explanations }
 
     /// The size of the next snapshot. Nil while the node still replays its log, because its state
     /// may be much smaller than it will be.

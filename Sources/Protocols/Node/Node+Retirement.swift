@@ -56,10 +56,17 @@ extension Node {
     }
 
     /// A replacement is never refused: the old member retires instead, if data depends on it.
-    mutating func refusal(ofRemoval info: RequestInfo) -> Rejection? {
+    func refusal(ofRemoval info: RequestInfo, from connection: ConnectionID) -> Rejection? {
         for message in info.messages where message.service == Members.number {
-            guard let leaver = message.removedMember else { continue }
-            if !data(dependingOn: leaver).isEmpty { return .limit(.lastCopy) }
+            let access = core.clients.access(of: connection)
+            guard let leaver = message.removedMember,
+                let data = summary(ofDataDependingOn: leaver, for: access)
+            else { continue }
+            return Rejection(
+                .lastCopy,
+                because: "\(leaver) is down, and may have the only good copy of: \(data). Start it, "
+                    + "and remove it then. If it is lost for good, accept the loss with parley "
+                    + "cluster remove \(leaver) --accept-loss\(HTTPAdvice.acceptLoss.rawValue).")
         }
         return nil
     }

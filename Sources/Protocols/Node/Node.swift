@@ -40,7 +40,7 @@ public struct Node: Machine {
     public mutating func step(
         _ event: NodeEvent, at now: Instant, into out: inout Outbox<NodeEffect>
     ) {
-        if !core.limitHits.isEmpty { core.limitHits = [] }
+        if !core.explanations.isEmpty { core.explanations = [] }
         guard core.halted == nil else { return }
         if case .paused(let pause) = event {
             // Any other work would prolong the pause.

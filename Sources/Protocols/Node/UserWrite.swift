@@ -12,15 +12,16 @@ struct UserWrite {
 extension Node {
     /// Applies `no_send`, `no_create` and the revocations of users, and notes whose rate the request
     /// counts toward.
-    mutating func checkUserWrites(of candidate: inout Candidate, by access: Access) -> RequestError?
-    {
-        if access.forbidsCreating, candidate.request.createsOrDeletesRoom { return .forbidden }
+    mutating func checkUserWrites(of candidate: inout Candidate, by access: Access) -> Rejection? {
+        if access.forbidsCreating, candidate.info.createsOrDeletesRoom {
+            return .explained(.forbidden, .noCreate)
+        }
         guard access.forbidsSending || access.mayActForOthers else { return nil }
         let isLimited = core.configuration.limits.userRate > 0
         guard access.forbidsSending || isLimited || core.state.revocations.count > 0 else {
             return nil
         }
-        let writes = candidate.request.userWrites
+        let writes = candidate.info.userWrites
         if isLimited, core.configuration.access == .closed {
             candidate.users = writes.compactMap { access.otherUser($0.user) }
                 .map { access.callerKey(of: $0) }
@@ -28,29 +29,26 @@ extension Node {
         return refusal(ofWrites: writes, by: access)
     }
 
-    /// `mutating` only because a call would otherwise copy the node.
-    mutating func refusal(ofWrites writes: [UserWrite], by access: Access) -> RequestError? {
-        if access.forbidsSending, writes.contains(where: \.isMessage) { return .forbidden }
+    func refusal(ofWrites writes: [UserWrite], by access: Access) -> Rejection? {
+        if access.forbidsSending, writes.contains(where: \.isMessage) {
+            return .explained(.forbidden, .noSend)
+        }
         for write in writes {
             guard let user = access.otherUser(write.user) else { continue }
             if core.state.revocations.isWhollyRevoked(user, of: access.issuer) {
-                return .userRevoked
+                return .error(.userRevoked)
             }
         }
         return nil
     }
 }
 
-extension ClientRequest {
+extension RequestInfo {
     var createsOrDeletesRoom: Bool {
-        let commands: [RoomCommand?] =
-            switch self {
-            case .service(let message, _): (message.batch?.commands ?? [message]).map(\.roomCommand)
-            case .chat(let request) where request.message == nil: [request.change?.command]
-            case .chat, .openSession, .watch, .images: []
-            }
-        return commands.contains {
-            switch $0?.action {
+        if case .createRoom? = chat { return true }
+        if case .deleteRoom? = chat { return true }
+        return messages.contains {
+            switch $0.roomCommand?.action {
             case .create?, .deleteRoom?: true
             default: false
             }
@@ -59,30 +57,25 @@ extension ClientRequest {
 
     /// `ImagePermissions` judges the bytes of an upload, whose user only the state knows.
     var userWrites: [UserWrite] {
-        switch self {
-        case .service(let message, _): return message.userWrites
-        case .chat(.joinRoom(_, let user, _, _)), .chat(.joinWithUpdates(_, let user, _)):
-            return [UserWrite(user: user)]
-        case .chat(.signal(let signal)), .chat(.postSignal(let signal)):
-            return [UserWrite(user: signal.user)]
-        case .chat(let request):
-            // `change` would format the room's ID.
-            if let sent = request.message { return [UserWrite(user: sent.user, isMessage: true)] }
-            return request.change?.command.userWrite.map { [$0] } ?? []
-        case .openSession, .watch, .images: return []
+        switch chat {
+        case nil: messages.compactMap(\.userWrite)
+        case .joinRoom(_, let user, _, _)?: [UserWrite(user: user)]
+        case .signal(let signal, _)?: [UserWrite(user: signal.user)]
+        // `change` would format the room's ID.
+        case .send(let message)?: [UserWrite(user: message.user, isMessage: true)]
+        case let action?: action.change?.command.userWrite.map { [$0] } ?? []
         }
     }
 }
 
 extension ServiceMessage {
-    var userWrites: [UserWrite] {
-        (batch?.commands ?? [self]).compactMap { message -> UserWrite? in
-            if case .signal(let signal)? = message.chatQuery?.subject {
-                return UserWrite(user: signal.user)
-            }
-            return message.roomCommand?.userWrite
-                ?? message.command(to: Images.self)?.newImage.map { UserWrite(user: $0.user) }
-        }
+    /// Those of this message, or of each command of this batch.
+    var userWrites: [UserWrite] { (batch?.commands ?? [self]).compactMap(\.userWrite) }
+
+    fileprivate var userWrite: UserWrite? {
+        if case .signal(let signal)? = chatQuery?.subject { return UserWrite(user: signal.user) }
+        return roomCommand?.userWrite
+            ?? command(to: Images.self)?.newImage.map { UserWrite(user: $0.user) }
     }
 }
 

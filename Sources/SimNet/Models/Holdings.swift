@@ -11,7 +11,7 @@ package enum Holdings {
         "raft.quorum", "raft.others", "raft.latestMembers",
         "raft.memberships", "raft.log", "raft.snapshot", "raft.progress", "raft.repair",
         "federation.peerStatuses", "lists.foreign", "lists.reach", "bully", "zones",
-        "storage.disk", "admission.disks", "limitHits", "maxStateBytes",
+        "storage.disk", "admission.disks", "explanations", "maxStateBytes",
         "maxRequestBytes", "budgets.maxBytes", "storage.survey",
         "storage.summary", "storage.log", "storage.peers", "snapshots.lastBytes",
         "snapshots.logBytes", "snapshots.encodedLogBytes", "snapshots.partLogBytes",

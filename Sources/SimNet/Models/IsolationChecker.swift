@@ -80,7 +80,7 @@ package struct IsolationChecker: Checker {
                 mayHaveTakenReserve = true
             }
         }
-        let isFull = node.pointee.core.limitHits.contains { $0.limit.info.error == .stateFull }
+        let isFull = node.pointee.core.reachedLimits.contains { $0.info.error == .stateFull }
         if isFull, isExhausted(node) { exhaustedSteps[id] += 1 }
         for case .reply(let connection, let message) in effects {
             let known = connections[id, connection]

@@ -62,7 +62,7 @@ import Testing
         #expect(
             net.received(1, connection)
                 == [.reply(.serviceFailed(service: Queues.number, key: "a", .unauthenticated))])
-        let cause = net.nodes[0].cause(of: .unauthenticated, for: nil, from: connection)
+        let cause = net.explanations.last?.cause
         #expect(cause?.text == "The token has expired; get a new one.")
     }
 

@@ -167,7 +167,8 @@ private struct HeadroomTests {
         #expect(node.error(send, for: refused) == nil)
         let complete = QueueCommand.completeIfRoom(refused.receipt, result: FullNode.json(1))
         let batch = ServiceMessage(Batch([.queue("a", complete), send]))
-        let text = node.net[1].cause(ofBlockedWork: .service(batch, request: nil), .jobMemory).text
+        #expect(node.error(batch, for: refused) == Limit.jobMemory.info.error)
+        let text = try #require(node.net.explanations.last?.cause.text)
         #expect(text.contains("\(count) finished jobs that are kept. The queue d holds"))
         #expect(text.hasSuffix("1 dedup IDs, of which the first expires in 300 s"))
     }

@@ -43,8 +43,10 @@ struct NodeNet {
     var hasEffectsAfterHalt = false
     /// The marks of all nodes.
     private(set) var marks = MarkSet()
-    /// The limits for which any node has refused a request, in order.
-    private(set) var reachedLimits: [Limit] = []
+    /// The causes that any node has given for its errors, in order.
+    private(set) var explanations: [Explanation] = []
+    /// The limits among them.
+    var reachedLimits: [Limit] { explanations.compactMap(\.cause.limit) }
     /// The node whose writes complete only with `finishWrites`.
     var slowDisk: UInt32?
     /// The image files of each node.
@@ -160,7 +162,7 @@ struct NodeNet {
         let slot = Int(id) - 1
         nodes[slot].step(event, at: now, into: &out)
         marks.formUnion(out.marks)
-        reachedLimits += nodes[slot].limitHits.map(\.limit)
+        explanations += nodes[slot].explanations
         maxEffectsPerStep = max(maxEffectsPerStep, out.effects.count)
         var completions: [NodeEvent] = []
         for effect in out.effects {

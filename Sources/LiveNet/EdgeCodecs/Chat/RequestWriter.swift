@@ -46,34 +46,25 @@ struct RequestWriter {
 
     /// Appends a request that has `data`, without its two closing braces.
     mutating func append(_ request: ChatRequest) {
-        switch request {
-        case .listRooms, .discoverRooms: preconditionFailure("\(request) has no data")
-        case .call, .postSignal: preconditionFailure("\(request) travels over XML-RPC or HTTP")
-        case .findRooms(let query):
+        switch ChatAction(request) {
+        case .call, .signal(_, overHTTP: true):
+            preconditionFailure("\(request) travels over XML-RPC or HTTP")
+        case .listRooms(let query):
             begin(query.isGlobal ? "discover_rooms" : "list_rooms", nil, query.user)
             add(Fields.wantedName, query.name)
             add(Fields.roomCursor, query.after)
             add(Fields.listLimit, query.limit)
-        case .createRoom(let name, let creator, let description):
+        case .createRoom(let new):
             begin("create_room")
-            addRoom(name, creator, description)
-        case .createPrivateRoom(let name, let creator, let description, let users):
-            begin("create_room")
-            addRoom(name, creator, description, users)
-        case .createRoomWithRoles(let name, let creator, let description, let users, let roles):
-            begin("create_room")
-            addRoom(name, creator, description, users, roles)
-        case .joinRoom(let room, let user, let since, let limit):
-            begin("join_room", room, user, DeliveryStart(since: since, limit: limit))
-        case .joinWithUpdates(let room, let user, let start):
+            addRoom(new.name, new.creator, new.description, new.users, new.roles)
+        case .joinRoom(let room, let user, let start, let wantsUpdates):
             begin("join_room", room, user, start)
-            add(Fields.updates, true)
+            add(Fields.updates, if: wantsUpdates)
         case .watchRoom(let room, let user, let start): begin("watch_room", room, user, start)
         case .leaveRoom(let room, let user): begin("leave_room", room, user)
         case .unwatchRoom(let room): begin("unwatch_room", room)
         case .deleteRoom(let room, let user): begin("delete_room", room, user)
-        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            guard let message = request.message else { preconditionFailure("it has a message") }
+        case .send(let message):
             begin("send_message", message.room, message.user)
             add(message.draft)
         case .getHistory(let room, let user, let range):
@@ -90,15 +81,11 @@ struct RequestWriter {
         case .markRead(let room, let user, let sequence):
             begin("mark_read", room, user)
             add(positions: (Fields.sequence, sequence))
-        case .signal(let signal): ChatJSON.append(signal, &json)
-        case .listen(let user): begin("listen", nil, user)
-        case .listenWithPositions(let user):
+        case .signal(let signal, overHTTP: false): ChatJSON.append(signal, &json)
+        case .listen(let user, let withPositions, let withInbox):
             begin("listen", nil, user)
-            add(Fields.readPositions, true)
-        case .listenWithInbox(let user, let wantsPositions):
-            begin("listen", nil, user)
-            add(Fields.readPositions, if: wantsPositions)
-            add(Fields.inbox, true)
+            add(Fields.readPositions, if: withPositions)
+            add(Fields.inbox, if: withInbox)
         case .unlisten(let user): begin("unlisten", nil, user)
         }
     }

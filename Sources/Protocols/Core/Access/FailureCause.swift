@@ -24,6 +24,20 @@ public struct FailureCause: Equatable, Sendable {
     }
 }
 
+extension FailureCause {
+    package static let noSend = FailureCause(
+        "The token has `no_send`, so it cannot send or edit messages; nothing was done.")
+    package static let noCreate = FailureCause(
+        "The token has `no_create`, so it cannot create or delete rooms; nothing was done.")
+    package static let foreignRoom = FailureCause("Another cluster hosts the room")
+    static let closedRoom = FailureCause("The room is closed")
+
+    /// `legend` explains a placeholder in the permission.
+    package init(missing permission: String, legend: String = "") {
+        self.init("This needs a token with `\(permission)`\(legend); nothing was done.")
+    }
+}
+
 extension RequestError {
     /// Distinguishes errors that share their code.
     public var cause: RefusalCause? {

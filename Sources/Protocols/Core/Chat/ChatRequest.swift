@@ -1,4 +1,7 @@
-/// A client's request to the chat service.
+/// A client's request to the chat service, as drivers and recordings carry it.
+///
+/// Programs and recordings depend on these cases, so some requests have several forms. A node
+/// converts a request to a `ChatAction` when it arrives, and works only with that.
 public enum ChatRequest: Wire {
     /// The rooms that this node administers.
     case listRooms
@@ -162,101 +165,9 @@ extension ChatRequest {
     package static let maxWatchedRooms = 1_000
     /// The maximum number of users as whom one connection may listen.
     package static let maxListenedUsers = 100
-
-    /// The reply to a `roomCommand` that has this outcome.
-    func reply(to outcome: Outcome) -> ServerMessage {
-        switch (self, outcome.ofChat) {
-        case (_, .failure(let refusal)): return failure(RequestError(refusal))
-        case (_, .success(.room(.failed(.nameTaken(let room))))):
-            return .chat(.createFailed(.nameTaken, room: room))
-        case (_, .success(.room(.failed(let reason)))): return failure(RequestError(reason))
-        case (_, .success(.room(.room(let room)))):
-            return .chat(.roomCreated(RoomSummary(room), createdAt: room.creation.at, members: []))
-        case (.editMessage(let room, _, _, _), .success(.room(.changed(let receipt)))),
-            (.deleteMessage(let room, _, _), .success(.room(.changed(let receipt)))):
-            return .chat(.changeDone(room: room, receipt))
-        case (.markRead(let room, _, _), .success(.room(.readPosition(let position)))):
-            return .chat(.readPosition(room: room, position))
-        case (_, .success): break
-        }
-        preconditionFailure("\(outcome) is not an answer to \(self)")
-    }
-
-    /// The reply that reports this error.
-    package func failure(_ error: RequestError) -> ServerMessage {
-        switch self {
-        case .createRoom, .createPrivateRoom, .createRoomWithRoles: .chat(.createFailed(error))
-        case .joinRoom(let room, _, _, _), .joinWithUpdates(let room, _, _):
-            .chat(.joinFailed(room: room, error))
-        case .leaveRoom(let room, _): .chat(.leaveFailed(room: room, error))
-        case .deleteRoom(let room, _):
-            .chat(.deletionFailed(room: room, transaction: nil, error, reason: nil))
-        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            message.map { .chat($0.reference.failure(error)) } ?? .failed(error)
-        case .watchRoom(let room, _, _), .unwatchRoom(let room):
-            .chat(.requestFailed(.watch(room: room), error))
-        case .getHistory(let room, _, _): .chat(.requestFailed(.history(room: room), error))
-        case .editMessage(let room, _, let sequence, _):
-            .chat(.requestFailed(.edit(room: room, sequence: sequence), error))
-        case .deleteMessage(let room, _, let sequence):
-            .chat(.requestFailed(.delete(room: room, sequence: sequence), error))
-        case .markRead(let room, _, _): .chat(.requestFailed(.markRead(room: room), error))
-        case .signal(let signal): .chat(.requestFailed(.signal(signal.target), error))
-        case .postSignal: .serviceFailed(service: Chat.number, key: "", error)
-        case .listen(let user), .listenWithPositions(let user), .listenWithInbox(let user, _),
-            .unlisten(let user):
-            .chat(.requestFailed(.listen(user: user), error))
-        case .listRooms, .discoverRooms, .findRooms, .call: .failed(error)
-        }
-    }
 }
 
 extension ChatRequest {
-    /// The query of a request for rooms; nil for other requests.
-    public var roomQuery: RoomQuery? {
-        switch self {
-        case .listRooms: RoomQuery(isGlobal: false)
-        case .discoverRooms: RoomQuery()
-        case .findRooms(let query): query
-        default: nil
-        }
-    }
-
-    /// The command that this request stands for, with its key; nil if only the agent has one.
-    public var roomCommand: (key: String, command: RoomCommand)? {
-        switch self {
-        case .createPrivateRoom(let name, let creator, let description, let users):
-            (name, RoomCommand(.create(description: description, users: users), by: creator))
-        case .createRoomWithRoles(let name, let creator, let description, let users, let roles):
-            (
-                name,
-                .creation(
-                    description: description, users: users, roles: roles.map { ($0.user, $0.role) },
-                    by: creator)
-            )
-        case .editMessage(let room, let user, let sequence, let edit):
-            (room.description, RoomCommand(.edit(sequence: sequence, edit), by: user))
-        case .deleteMessage(let room, let user, let sequence):
-            (room.description, RoomCommand(.deleteMessage(sequence: sequence), by: user))
-        case .markRead(let room, let user, let sequence):
-            (room.description, RoomCommand(.markRead(sequence: sequence), by: user))
-        default: nil
-        }
-    }
-
-    /// The same change as an HTTP client requests it. Unlike `roomCommand`, this includes the
-    /// changes that the agent logs with commands of its own.
-    package var change: (key: String, command: RoomCommand)? {
-        switch self {
-        case .createRoom(let name, let creator, let description):
-            (name, RoomCommand(.create(description: description, users: nil), by: creator))
-        case .deleteRoom(let room, let user): (room.description, RoomCommand(.deleteRoom, by: user))
-        default:
-            message.map { ($0.room.description, RoomCommand(.publish($0.draft), by: $0.user)) }
-                ?? roomCommand
-        }
-    }
-
     /// Sends a member's message. A plain one becomes `sendMessage`, which needs no allocation.
     public init(sending draft: MessageDraft, to room: UniqueID, as user: String) {
         let id = draft.clientMessageID
@@ -268,19 +179,12 @@ extension ChatRequest {
 
     /// The message of `send` or one of its shorthands; nil for other requests.
     public var message: MemberMessage? {
-        switch self {
-        case .send(let message): return message
-        case .sendMessage(let room, let user, let text, let id):
-            let draft = MessageDraft(content: text, clientMessageID: id)
-            return MemberMessage(room: room, user: user, draft: draft)
-        case .sendMessageWithData(let room, let user, let text, let id, let data):
-            let draft = MessageDraft(content: text, data: data, clientMessageID: id)
-            return MemberMessage(room: room, user: user, draft: draft)
-        case .sendAndMarkRead(let room, let user, let text, let id, let data):
-            let draft = MessageDraft(
-                content: text, data: data, clientMessageID: id, marksRead: true)
-            return MemberMessage(room: room, user: user, draft: draft)
-        default: return nil
-        }
+        if case .send(let message) = ChatAction(self) { message } else { nil }
     }
+
+    /// The query of a request for rooms; nil for other requests.
+    public var roomQuery: RoomQuery? { ChatAction(self).roomQuery }
+
+    /// The command that this request stands for, with its key; nil if only the agent has one.
+    public var roomCommand: (key: String, command: RoomCommand)? { ChatAction(self).roomCommand }
 }

@@ -39,10 +39,14 @@ package struct RoomAuthorizer {
     /// The user whom a request acts for.
     package func actingUser(_ named: String?) -> String? { named ?? access?.user }
 
-    /// True if the request or its token names a user that can appear in chat. A token's `sub` may
-    /// be any string.
-    package func hasValidActingUser(_ named: String?) -> Bool {
-        actingUser(named).map(TextRules.isName) ?? false
+    /// Nil if the request or its token names a user that can appear in chat. A token's `sub` may be
+    /// any string.
+    package func refusal(ofActingUser named: String?) -> Rejection? {
+        let user = actingUser(named)
+        guard user.map(TextRules.isName) != true else { return nil }
+        let field = named == nil ? "The token's user" : "username"
+        let fault = user == nil ? "The request names no user" : TextRules.fault(ofName: user, in: field)
+        return Rejection(.invalidRequest, because: fault)
     }
 
     /// The permission to act as the user, if a request names one.

@@ -170,25 +170,28 @@ package struct ImagePermissions {
     }
 
     /// Why the caller may not send the next bytes of its upload, if at all.
-    package func refusal(ofUpload id: String) -> RequestError? {
+    package func refusal(ofUpload id: String) -> Rejection? {
         let user = actingUser(for: id)
-        if let user, revocations.isWhollyRevoked(user, of: access.issuer) { return .userRevoked }
-        guard let room = images[id]?.room else { return nil }
-        return permission(to: .write, in: room, as: user) == nil ? .forbidden : nil
+        if let user, revocations.isWhollyRevoked(user, of: access.issuer) { return .error(.userRevoked) }
+        guard let room = images[id]?.room, permission(to: .write, in: room, as: user) == nil
+        else { return nil }
+        return obstacle(toImage: id, new: nil).map { .explained(.forbidden, $0) } ?? .error(.forbidden)
     }
 
     /// Why a room that the token covers refuses a request about an attachment; nil if the reason is
     /// the token.
     package func obstacle(to request: ClientRequest) -> FailureCause? {
-        let (id, new): (String, NewImage?)
         switch request {
         case .service(let sent, _):
             guard let message = sent.imageRequest else { return nil }
-            (id, new) = (message.key, message.command(to: Images.self)?.newImage)
-        case .images(.append(let image, _, _)), .images(.appendFirst(let image, _, _)):
-            (id, new) = (image, nil)
+            return obstacle(toImage: message.key, new: message.command(to: Images.self)?.newImage)
+        case .images(.append(let id, _, _)), .images(.appendFirst(let id, _, _)):
+            return obstacle(toImage: id, new: nil)
         default: return nil
         }
+    }
+
+    private func obstacle(toImage id: String, new: NewImage?) -> FailureCause? {
         guard let room = new?.room ?? images[id]?.room else { return nil }
         let user = access.otherUser(new?.user) ?? actingUser(for: id)
         let decision = decide(.read, in: room, as: user)
@@ -199,7 +202,7 @@ package struct ImagePermissions {
         }
         guard access.allows(permission(toAppendTo: id)) else { return nil }
         switch rooms.failure(ofPostBy: decision.requester, in: room) {
-        case .invalidState?: return FailureCause("The room is closed")
+        case .invalidState?: return .closedRoom
         case .unauthorized?: return FailureCause("The user's role in this room is reader")
         case .muted?: return FailureCause(like: .muted)
         default: return nil

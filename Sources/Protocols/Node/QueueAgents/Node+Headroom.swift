@@ -53,12 +53,10 @@ extension Node {
     }
 
     /// Tells a worker that waits for room what holds the shares to which its request adds.
-    package func cause(ofBlockedWork request: ClientRequest?, _ limit: Limit) -> FailureCause {
-        guard case .service(let message, _)? = request,
-            let queues = core.state.services.state(of: Queues.self)
-        else { return FailureCause(limit) }
+    func rejection(ofBlockedWork commands: [ServiceMessage], at limit: Limit) -> Rejection {
+        guard let queues = core.state.services.state(of: Queues.self) else { return .limit(limit) }
         var holders: [String] = []
-        for command in message.operations.flatMap({ $0.batch?.commands ?? [$0] }) {
+        for command in commands {
             let holder: String
             switch command.command(to: Queues.self) {
             case .send?, .completeIfRoom?:
@@ -70,7 +68,7 @@ extension Node {
             }
             if holders.count < 3, !holders.contains(holder) { holders.append(holder) }
         }
-        return FailureCause(limit, text: ([limit.message] + holders).joined(separator: ". "))
+        return Rejection(limit, because: ([limit.message] + holders).joined(separator: ". "))
     }
 }
 

@@ -162,7 +162,7 @@ package struct ModelChecker: Checker {
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
         localTime now: Instant
     ) throws(Violation) {
-        if node.pointee.core.limitHits.contains(where: { $0.limit.info.error == .rateLimited }) {
+        if node.pointee.core.reachedLimits.contains(where: { $0.info.error == .rateLimited }) {
             clientViews.update(id) { $0.hasHitRateLimit = true }
         }
         let before = self.applied[id]

@@ -208,9 +208,10 @@ extension World {
             lines += entryTrace.lines(for: index, of: nodes[host])
         }
         entryTrace.recordRequests(of: nodes[host], after: event, connectionNames)
-        for hit in nodes[host].core.limitHits {
-            let client = Trace.name(connectionNames.toWorld(hit.connection, hosts[host].id))
-            lines.append("refuses \(client) at the limit \(hit.limit.rawValue)")
+        for refusal in nodes[host].explanations {
+            guard let limit = refusal.cause.limit else { continue }
+            let client = Trace.name(connectionNames.toWorld(refusal.connection, hosts[host].id))
+            lines.append("refuses \(client) at the limit \(limit.rawValue)")
         }
         for line in lines + effects.map(Trace.text) {
             trace?.append("          -> \(Trace.readable(line))")

@@ -1,18 +1,17 @@
-extension ChatRequest {
+extension ChatAction {
     func requirements(_ rooms: Rooms, _ authorizer: RoomAuthorizer) -> ClientRequest.Requirements {
         typealias Requirements = ClientRequest.Requirements
         switch self {
         // The answer only includes the rooms that the caller may read.
-        case .listRooms, .discoverRooms, .findRooms:
-            return Requirements(permissions: authorizer.permissions(toActAs: roomQuery?.user))
-        case .joinRoom(let room, let user, _, _), .joinWithUpdates(let room, let user, _):
+        case .listRooms(let query):
+            return Requirements(permissions: authorizer.permissions(toActAs: query.user))
+        case .joinRoom(let room, let user, _, _):
             return Requirements(
                 authorizer.decide(.read, of: room, as: user, in: rooms, mayBeForeign: true))
         case .deleteRoom(let room, let user):
             return Requirements(
                 authorizer.decide(.write, of: room, as: user, in: rooms, mayBeForeign: true))
-        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            guard let message else { preconditionFailure("\(self) sends no message") }
+        case .send(let message):
             let (room, user) = (message.room, message.user)
             // A membership proves that the user is listed, unless a moderator has joined.
             let isUnlistedModerator =
@@ -22,19 +21,17 @@ extension ChatRequest {
             let use: RoomAuthorizer.Use = isUnlistedModerator ? .moderate : .write
             return Requirements(
                 authorizer.decide(use, of: room, as: user, in: rooms, mayBeForeign: true))
-        case .leaveRoom(_, let user), .listen(let user), .listenWithPositions(let user),
-            .listenWithInbox(let user, _):
+        case .leaveRoom(_, let user), .listen(let user, _, _):
             return Requirements(permissions: authorizer.permissions(toActAs: user))
         case .unwatchRoom, .unlisten: return Requirements()
         case .watchRoom(let room, let user, _), .getHistory(let room, let user, _):
             return Requirements(authorizer.decide(.read, of: room, as: user, in: rooms))
-        case .createRoom, .createPrivateRoom, .createRoomWithRoles, .editMessage, .deleteMessage,
-            .markRead:
+        case .createRoom, .editMessage, .deleteMessage, .markRead:
             guard let (key, command) = change else {
                 preconditionFailure("\(self) is not a room command")
             }
             return Requirements(authorizer.decide(command, for: key, in: rooms))
-        case .signal(let signal), .postSignal(let signal):
+        case .signal(let signal, _):
             return Requirements(authorizer.decide(signal, in: rooms))
         case .call(let call, let context):
             let names = Set([context.caller, call.caller].compactMap { $0?.text }).sorted()

@@ -1,0 +1,102 @@
+/// What a request of any protocol does with one room. It finds the words for that request's errors.
+package struct RoomUse {
+    /// The room's ID, or the name of a new room.
+    package private(set) var key = ""
+    private var user: String?
+    /// Nil if the request changes nothing in the room.
+    private var command: RoomCommand?
+    private var signal: Signal?
+
+    /// Nil unless this is one chat command or query, alone or in a batch.
+    package init?(_ message: ServiceMessage) {
+        let commands = message.batch?.commands ?? [message]
+        guard commands.count == 1, commands[0].service == Chat.number else { return nil }
+        key = commands[0].key
+        command = commands[0].roomCommand
+        user = (command?.requester ?? message.chatQuery?.requester)?.user
+    }
+
+    package init?(_ action: ChatAction) {
+        switch action {
+        case .joinRoom(let room, let name, _, _), .leaveRoom(let room, let name):
+            self.init(room, name)
+        case .watchRoom(let room, let name, _), .getHistory(let room, let name, _):
+            self.init(room, name)
+        case .listen(let name, _, _), .unlisten(let name): self.init(nil, name)
+        case .signal(let sent, _):
+            self.init(nil, sent.user)
+            if case .room(let room) = sent.target { key = "\(room)" }
+            signal = sent
+        default:
+            guard let (room, change) = action.change else { return nil }
+            self.init(nil, change.requester.user)
+            key = room
+            command = change
+        }
+    }
+
+    /// For a command that the chat agent has submitted for a client.
+    package init?(_ logged: ChatCommand) {
+        switch logged {
+        case .join(let room, let name, _, _), .leave(let room, let name, _, _): self.init(room, name)
+        case .deleteRoom(let deletion):
+            self.init(ChatAction.deleteRoom(room: deletion.room, user: deletion.user))
+        default: return nil
+        }
+    }
+
+    private init(_ room: UniqueID?, _ user: String?) {
+        key = room?.description ?? ""
+        self.user = user
+    }
+
+    /// The rule that the request breaks regardless of the state.
+    package var fault: String? {
+        signal?.fault ?? command?.fault(for: key) ?? TextRules.fault(ofName: user, in: "username")
+    }
+
+    /// Why the room has answered with this error; nil if there is nothing more to say.
+    func cause(of error: RequestError, in state: ReplicatedState, tokenUser: String?)
+        -> FailureCause?
+    {
+        guard let id = UniqueID(key) else { return nil }
+        var name = user ?? tokenUser
+        guard error == .muted || error == .banned else {
+            return state.room(id).flatMap { cause(of: error, in: $0, for: name) }
+        }
+        if case .subscribe(let subscriber)? = command?.action { name = subscriber }
+        guard let details = state.rooms.restrictionDetails(of: name, in: id) else { return nil }
+        var cause = FailureCause("\(error.explanation)", name: error.cause)
+        cause.restriction = details
+        return cause
+    }
+
+    private func cause(of error: RequestError, in room: Room, for user: String?) -> FailureCause? {
+        switch (error, command?.action) {
+        case (.unauthorized, _) where room.isPrivate && !room.lists(user):
+            return FailureCause(error.explanation(of: nil))
+        case (.unauthorized, .publish?), (.unauthorized, .edit?), (.unauthorized, .deleteMessage?),
+            (.unauthorized, .deleteRoom?):
+            let role = room.role(of: user)
+            return role == .editor ? nil : FailureCause("The user's role in this room is \(role)")
+        case (.invalidState, _) where room.host != nil: return .foreignRoom
+        case (.invalidState, .deleteRoom?) where room.deletion != nil || !room.isClosed:
+            return FailureCause("The room is already being deleted")
+        case (.invalidState, .publish?), (.invalidState, .edit?), (.invalidState, .deleteMessage?),
+            (.invalidState, .deleteRoom?):
+            return .closedRoom
+        case (.invalidState, _) where signal != nil: return .closedRoom
+        case (.invalidState, .subscribe?), (.invalidState, .unsubscribe?),
+            (.invalidState, .restrict?):
+            return FailureCause(
+                "The room is private; change its list of users or their roles instead")
+        case (.invalidState, _) where !room.isPrivate:
+            return FailureCause("The room is public, so it has no list of users")
+        case (.messageNotFound, .edit(let number, _)?),
+            (.messageNotFound, .deleteMessage(let number)?):
+            let isDeleted = room.history.isDeleted(room.history.resolving(number))
+            return isDeleted ? FailureCause("The message was deleted") : nil
+        default: return nil
+        }
+    }
+}

@@ -1,0 +1,81 @@
+/// Explains the errors that no `Rejection` does: those in outcomes and in answers to queries.
+///
+/// These are replicated and part of the digest, so they have only a code. The cause is looked up in
+/// the state just before the reply. It reveals nothing that the caller may not read.
+extension NodeCore {
+    /// Call it before the reply that reports the error.
+    package mutating func explain(
+        _ error: RequestError, of use: @autoclosure () -> RoomUse?, to connection: ConnectionID,
+        at position: Int = 0
+    ) {
+        let access = clients.access(of: connection)
+        let cause: FailureCause? =
+            switch error {
+            case .unauthenticated: self.cause(ofEnded: access)
+            case .muted, .banned, .unauthorized, .invalidState, .messageNotFound:
+                use()?.cause(of: error, in: state, tokenUser: access?.user)
+            default: nil
+            }
+        if let cause { record(cause, of: error, connection, at: position) }
+    }
+
+    /// Why a token that the driver has accepted is no longer valid.
+    package func cause(ofEnded access: Access?) -> FailureCause? {
+        guard let access else { return nil }
+        if state.isRevoked(access) { return FailureCause(revoked: access) }
+        // Between steps, the node's wall clock is too old to confirm this.
+        return FailureCause("The token has expired; get a new one.")
+    }
+
+    /// Explains the failed chat operations in the answer to a single request, a batch or a bulk.
+    mutating func explainFailures(
+        in answer: ServiceMessage, to request: ServiceMessage, _ connection: ConnectionID
+    ) {
+        guard answer.service == Bulk.service else {
+            if answer.isRoomFailure { explainFailure(answer, of: request, connection, at: 0) }
+            return
+        }
+        guard case .results(let results)? = answer.bulkAnswer else { return }
+        explainFailures(among: results.items, of: request, connection)
+    }
+
+    mutating func explainFailures(
+        among results: [Bulk.Item], of request: ServiceMessage, _ connection: ConnectionID
+    ) {
+        guard results.contains(where: { $0.message?.isRoomFailure == true }) else { return }
+        for (position, (result, item)) in zip(results, request.bulk?.items ?? []).enumerated() {
+            guard let answer = result.message, answer.isRoomFailure, let operation = item.message
+            else { continue }
+            explainFailure(answer, of: operation, connection, at: position)
+        }
+    }
+
+    private mutating func explainFailure(
+        _ answer: ServiceMessage, of request: ServiceMessage, _ connection: ConnectionID,
+        at position: Int
+    ) {
+        if case .failed(let failure)? = answer.roomAnswer {
+            explain(RequestError(failure), of: RoomUse(request), to: connection, at: position)
+        } else if case .stopped(let index, let inner)? = answer.batchAnswer,
+            let command = request.batch?.commands.dropFirst(index).first
+        {
+            explainFailure(inner, of: command, connection, at: position)
+        }
+    }
+}
+
+extension ServiceMessage {
+    private static let batchDoneKind = BatchAnswer.done([]).encoded().first
+
+    /// Avoids decoding a successful answer, which may be a long page.
+    fileprivate var isRoomFailure: Bool {
+        if service == Chat.number {
+            guard body.count <= 64, case .failed? = roomAnswer else { return false }
+            return true
+        }
+        guard service == 0, body.first != Self.batchDoneKind,
+            case .stopped(_, let inner)? = batchAnswer
+        else { return false }
+        return inner.isRoomFailure
+    }
+}
