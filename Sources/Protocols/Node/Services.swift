@@ -25,29 +25,6 @@ public enum Services {
     }
 }
 
-/// The agents of every node, in the order in which they are called.
-typealias Agents = AgentPair<
-    ChatAgent, AgentPair<ImageAgent, AgentPair<MemberAgent, QueueAgents>>
->
-typealias QueueAgents = AgentPair<
-    RepackAgent, AgentPair<ScheduleAgent, AgentPair<JobAgent, QueueReviewAgent>>
->
-
-extension Agents {
-    @inline(__always) var chat: ChatAgent {
-        _read { yield first }
-        _modify { yield &first }
-    }
-    @inline(__always) var images: ImageAgent {
-        _read { yield rest.first }
-        _modify { yield &rest.first }
-    }
-    @inline(__always) var repacking: RepackAgent {
-        _read { yield rest.rest.rest.first }
-        _modify { yield &rest.rest.rest.first }
-    }
-}
-
 extension ServiceMessage: CustomStringConvertible {
     public var description: String {
         if let bulk { return "bulk \(bulk.items)" }

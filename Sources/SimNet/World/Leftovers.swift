@@ -60,7 +60,7 @@ extension World {
         if hasUnfinishedUpload || !environment.hosts.allSatisfy(\.isCore)
             || hosts.contains(where: { !$0.images.lost.isEmpty })
         {
-            found.removeAll { $0.name == "copies" || $0.name.hasPrefix("node.agents.rest.first.") }
+            found.removeAll { $0.name == "copies" || $0.name.hasPrefix("node.agents.images.") }
         }
         let connected = hosts[host].connected.count { $0 != 0 }
         if connected > 0 { found.append(("connections of the world", connected)) }

@@ -398,7 +398,7 @@ struct FederationTests {
         var net = FederationNet.ready([1, 1])
         net.lostCalls = [(0, 1)]
         func heartbeat() -> CallID? {
-            net.nets[0][1].agents.first.federation.calls.first { $0.value.purpose == .heartbeat }?
+            net.nets[0][1].agents.chat.federation.calls.first { $0.value.purpose == .heartbeat }?
                 .key
         }
         for _ in 0..<70 where heartbeat() == nil { net.run(500) }
@@ -411,7 +411,7 @@ struct FederationTests {
             visit: nil)
         net.nets[0].step(1, .called(call, .answered(.heartbeat(answer))))
         #expect(net.nets[0].notes[0].contains(.clusterMisnamed(net.names[1], net.names[0])))
-        #expect(net.nets[0][1].agents.first.federation.peerStatuses[net.names[1]]?.misses == 1)
+        #expect(net.nets[0][1].agents.chat.federation.peerStatuses[net.names[1]]?.misses == 1)
     }
 
     @Test("a message forwarded through a follower is safe to retry")
@@ -573,7 +573,7 @@ struct FederationTests {
         net.deliverCalls()
         net.run(20)
         // A legacy host answers a join with only its newest messages.
-        let call = net.nets[1][1].agents.first.federation.calls.first {
+        let call = net.nets[1][1].agents.chat.federation.calls.first {
             if case .outbox = $0.value.purpose { true } else { false }
         }
         guard let call else {

@@ -40,8 +40,8 @@ struct GuestPresenceTests {
         let (node, after, _, bob, now) = bobLeaves()
         let told = effects(of: node, at: now) { node in
             let before = exchange(&node.core.state, with: after)
-            node.core.withContext { node.agents.first.onStateReplaced(from: before, &$0) }
-            node.core.withContext { node.agents.first.afterStateReplaced(&$0) }
+            node.core.withContext { node.agents.chat.onStateReplaced(from: before, &$0) }
+            node.core.withContext { node.agents.chat.afterStateReplaced(&$0) }
         }
         #expect(told == [.close(bob, .serviceRestart)])
     }
@@ -51,10 +51,10 @@ struct GuestPresenceTests {
         let (node, after, tea, bob, now) = bobLeaves()
         let seats = node.state.rooms.memberships(of: try #require(node.core.session))
         let told = effects(of: node, at: now) { node in
-            node.agents.first.fanOut.beginExpiring(seats, of: bob)
+            node.agents.chat.fanOut.beginExpiring(seats, of: bob)
             node.core.state = after
             node.core.withContext {
-                node.agents.first.onRoomEvent(
+                node.agents.chat.onRoomEvent(
                     .guestLeft(room: tea, host: ClusterName("a"), user: "bob", reason: .inactive),
                     &$0)
             }

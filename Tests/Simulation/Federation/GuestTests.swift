@@ -249,16 +249,16 @@ struct GuestTests {
         let waiting = Federation.WaitingJoin(
             pending: ChatAgent.PendingChange(connection: bob, command: join),
             deadline: net.now + .seconds(5))
-        node.agents.first.federation.joins = [waiting, waiting]
+        node.agents.chat.federation.joins = [waiting, waiting]
         var out = Outbox<NodeEffect>()
         node.core.begin(net.now, &out)
-        node.core.withContext { node.agents.first.answerJoinsInState(&$0) }
+        node.core.withContext { node.agents.chat.answerJoinsInState(&$0) }
         node.core.end(&out)
         let answers = out.effects.count {
             if case .reply(bob, .chat(.joined)) = $0 { true } else { false }
         }
         #expect(answers == 2)
-        #expect(node.agents.first.federation.joins == [])
-        #expect(node.agents.first.pendingCommands.isEmpty, "the node takes the client out")
+        #expect(node.agents.chat.federation.joins == [])
+        #expect(node.agents.chat.pendingCommands.isEmpty, "the node takes the client out")
     }
 }

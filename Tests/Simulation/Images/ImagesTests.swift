@@ -416,7 +416,7 @@ struct ImagesTests {
         #expect(net.send(id, reader, read, for: 6_000) == [.reply(.images(.bytes(content)))])
         #expect(net.send(id, reader, read) == [.reply(.images(.bytes(content)))])
         // The image agent is the second in the node's list of agents.
-        let agent = net[id].agents.rest.first
+        let agent = net[id].agents.images
         let checks = agent.fileOperations.filter {
             if case .probe = $0.value { true } else { false }
         }
