@@ -27,7 +27,6 @@ final class ClientLoops {
             self.mailbox = mailbox
         }
 
-        @inline(__always)
         func write(_ message: consuming LoopMessage, bytes: Int = 0) {
             outgoing.append(consume message)
             outgoing.bytes += bytes
@@ -198,8 +197,8 @@ final class ClientLoops {
     }
 
     /// Sends the cluster view to all loops if it has changed.
-    func publishView(of node: inout Node) {
-        guard view.update(from: &node) else { return }
+    func publishView(of node: Node) {
+        guard view.update(from: node) else { return }
         let view = view
         for link in links { link.write(.run { $0.view = view }) }
     }

@@ -5,7 +5,7 @@ extension LiveNode {
     /// Captures what the node has applied. Sorting a million blocks takes a thread of its own.
     func backup(then completion: @escaping (Backup) -> Void) {
         let (storage, log) = (storage, log)
-        let (backup, state) = withNode { (storage.backup(of: &$0, log: log), $0.state) }
+        let (backup, state) = withNode { (storage.backup(of: $0, log: log), $0.state) }
         let call = BackgroundCall("backup") { backup.orderedByAge(in: state) }
         func poll() {
             if let ordered = call.result { completion(ordered) } else { soon(poll) }

@@ -256,7 +256,7 @@ public final class LiveNode: PeerLinkOwner {
     private func publishClusterView() {
         guard publishedSteps != counters.steps else { return }
         publishedSteps = counters.steps
-        clients.publishView(of: &node)
+        withNode { clients.publishView(of: $0) }
     }
 
     /// Reloads the certificate. Existing connections are not affected.
@@ -384,7 +384,7 @@ public final class LiveNode: PeerLinkOwner {
                 addressesUpdatedAt = now
                 updatePeerAddresses()
             }
-            for event in timeZones.changes(for: &node, at: now) { step(event) }
+            for event in withNode({ timeZones.changes(for: $0, at: now) }) { step(event) }
             let proposes = withNode { $0.hasBufferedCommands }
             step(.tick)
             // A leader sends the new entry in this iteration, together with its other messages.
@@ -453,9 +453,9 @@ public final class LiveNode: PeerLinkOwner {
         step(.backlog(id, bytes: settings.limits.clientBacklog + 1))
     }
 
-    /// Reads computed properties of the node. Without `inout`, each access would first copy the
-    /// node, which takes longer than most requests.
-    func withNode<Answer>(_ body: (inout Node) -> Answer) -> Answer { body(&node) }
+    /// Reads the node in place. Any other access would first copy it, which takes longer than most
+    /// requests.
+    func withNode<Answer>(_ body: (Node) -> Answer) -> Answer { lend(&node, to: body) }
 
     // MARK: Exiting
 

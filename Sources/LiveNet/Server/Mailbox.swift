@@ -57,7 +57,6 @@ struct MessageBatch<Message> {
     }
 
     /// Removes and returns the oldest message of a collected batch, which must not be empty.
-    @inline(__always)
     mutating func removeFirst() -> Message {
         defer { if all.isEmpty { reset() } }
         return all.removeLast()

@@ -82,13 +82,11 @@ final class Recorder {
     // MARK: Steps
 
     /// Records an event. Call it before its step, with the same time.
-    @inline(__always)
     func record(_ event: NodeEvent, at now: Instant) {
         if !isStopped { writer.write(event, at: now) }
     }
 
     /// Records the effects of the step. Returns true if `endBlock` is due.
-    @inline(__always)
     func stepped(_ effects: [NodeEffect]) -> Bool {
         guard !isStopped else { return false }
         writer.addEffects(effects)

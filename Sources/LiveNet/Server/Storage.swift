@@ -297,7 +297,7 @@ public final class Storage {
     func release(_ pin: BackupPin) { if failure == nil { perform(writer.release(pin)) } }
 
     /// A backup of what the node has applied. The files that it needs stay for as long as it exists.
-    func backup(of node: inout Node, log: Log) -> Backup {
+    func backup(of node: Node, log: Log) -> Backup {
         let files = PinnedFiles(DirectoryReader(path: executor.path))
         backups.append(PinnedFiles.Reference(pin: pin(node), files: files))
         return node.backup(writer.files, in: files) {

@@ -37,7 +37,7 @@ struct TimeZoneMonitor {
     private static let maxFilesPerSecond = 16
 
     /// The events for the files that the node does not know yet.
-    mutating func changes(for node: inout Node, at now: Instant) -> [NodeEvent] {
+    mutating func changes(for node: Node, at now: Instant) -> [NodeEvent] {
         guard now >= checkAt, node.isReady,
             let used = node.state.services.state(of: Queues.self)?.schedules.zoneCounts
         else { return [] }

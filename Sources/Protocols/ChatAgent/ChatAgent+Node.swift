@@ -1,6 +1,5 @@
 // The `ServiceAgent` requirements that the other files do not implement.
 extension ChatAgent: ServiceAgent {
-    @inline(__always)
     public func deadline(_ node: AgentContext) -> Instant? {
         inboxes.hasWork ? earliest(federation.wakeAt, inboxDeadline) : federation.wakeAt
     }
@@ -16,8 +15,8 @@ extension ChatAgent: ServiceAgent {
         return true
     }
 
-    public mutating func describe(
-        _ request: ClientRequest, in info: inout RequestInfo, _ node: inout AgentContext
+    public func describe(
+        _ request: ClientRequest, in info: inout RequestInfo, _ node: AgentContext
     ) {
         guard let action = info.chat else { return }
         info.validationError = action.validationError
@@ -49,7 +48,6 @@ extension ChatAgent: ServiceAgent {
     }
 
     /// A retry needs no space. Looking for its original pays only if the state is nearly full.
-    @inline(__always)  // A call would copy the node.
     private func growth(
         of draft: MessageDraft, by user: String, in room: @autoclosure () -> UniqueID?,
         _ node: AgentContext
@@ -92,11 +90,11 @@ extension ChatAgent: ServiceAgent {
         request = .service(resolved ?? info.messages[0], request: numbering)
     }
 
-    public mutating func refusal(
+    public func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
-        _ node: inout AgentContext
+        _ node: AgentContext
     ) -> Rejection? {
-        if let action = info.chat { return refusal(of: action, from: connection, &node) }
+        if let action = info.chat { return refusal(of: action, from: connection, node) }
         for message in info.messages where message.service == Chat.number {
             guard let command = message.roomCommand,
                 let error = refusal(

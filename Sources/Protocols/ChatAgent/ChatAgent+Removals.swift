@@ -111,7 +111,6 @@ extension Room {
 
 extension ChatReply {
     /// The notification that a user joined or left, which names a ban as one.
-    @inline(__always)  // A call would copy the node.
     init(_ event: MemberEvent, in room: UniqueID, _ node: AgentContext) {
         var event = event
         if event.reason == .removed, !node.state.rooms.isPrivate(room) { event.reason = .banned }

@@ -104,8 +104,8 @@ extension ChatAgent {
     ///
     /// Room and member limits are checked here rather than when the entry is applied, because nodes
     /// may be configured with different limits but must apply the log identically.
-    mutating func refusal(
-        of action: ChatAction, from connection: ConnectionID, _ node: inout AgentContext
+    func refusal(
+        of action: ChatAction, from connection: ConnectionID, _ node: AgentContext
     ) -> Rejection? {
         switch action {
         case .joinRoom(let room, let user, _, _):

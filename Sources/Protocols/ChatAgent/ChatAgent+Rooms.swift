@@ -143,7 +143,6 @@ extension ChatAgent {
 
 extension RoomAuthorizer {
     /// For a request that has been admitted. If that took catching up, the node has done so.
-    @inline(__always)  // A call would copy the node.
     init(of connection: ConnectionID, _ node: AgentContext) {
         let access = node.clients.access(of: connection)
         self.init(access, mode: node.configuration.access, isCaughtUp: true)

@@ -37,6 +37,7 @@ public struct ChatAgent: Equatable, Sendable {
     var idleCheckedAt: Instant
     /// When the node last proposed new history limits.
     private var limitsProposedAt: Instant?
+    private let layout = PassedByAddress()
 
     private static let lateLeaveLimit = 1_024
 

@@ -1,36 +1,32 @@
 /// All that an agent can see of its node, and do with it. Raft, snapshots and storage are out of reach,
 /// and the state is read-only. See `NodeCore` for the members of the same names.
-///
-/// What runs for every request is `public` or `mutating`, because any other call would copy the core.
-public struct AgentContext {
-    /// The only stored property, which `withContext` relies on.
-    @usableFromInline var core: NodeCore
+public struct AgentContext: InPlaceWrapper {
+    public typealias Wrapped = NodeCore
 
-    /// A copy, for inspection.
-    @inlinable public init(_ core: NodeCore) { self.core = core }
+    @usableFromInline var core: NodeCore
 
     // MARK: The state and the time
 
     @inlinable public var configuration: NodeConfiguration { _read { yield core.configuration } }
     @inlinable public var state: ReplicatedState { _read { yield core.state } }
-    @inline(__always) public var now: Instant { core.now }
-    @inline(__always) public var wallTime: WallTime { core.wallTime }
+    public var now: Instant { core.now }
+    public var wallTime: WallTime { core.wallTime }
     package var clusterTime: ClusterTime { core.clusterTime(at: now) }
     /// The exact cluster time; nil unless this node leads.
     package var leaderTime: ClusterTime? { core.raft.clusterTime(at: now) }
     package mutating func scheduleResume(_ time: Instant) { core.maintenance.scheduleResume(time) }
     package var prng: Prng {
-        mutating get { core.prng }
+        get { core.prng }
         set { core.prng = newValue }
     }
 
     // MARK: The cluster
 
-    @inline(__always) public var session: SessionID? { core.session }
-    @inline(__always) public var isLeader: Bool { core.raft.role == .leader }
-    @inline(__always) public var hasLeader: Bool { core.raft.leader != nil }
-    @inline(__always) public var isVoter: Bool { core.raft.isVoter }
-    @inline(__always) public var isHalted: Bool { core.halted != nil }
+    public var session: SessionID? { core.session }
+    public var isLeader: Bool { core.raft.role == .leader }
+    public var hasLeader: Bool { core.raft.leader != nil }
+    public var isVoter: Bool { core.raft.isVoter }
+    public var isHalted: Bool { core.halted != nil }
     package var isDraining: Bool { core.maintenance.isDraining }
     /// True if this node leads, has applied the entries of earlier terms, and may begin new work.
     package var isActiveLeader: Bool {
@@ -55,7 +51,6 @@ public struct AgentContext {
     ///
     /// A node without a session or a leader may have missed an upgrade, and would hold the reduced
     /// command until it has caught up. It leaves the command intact, so that admission refuses it.
-    @inline(__always)
     public func clusterLacks(_ feature: ClusterFeature) -> Bool {
         !state.effectiveVersion.supports(feature) && session != nil && hasLeader
     }
@@ -86,7 +81,7 @@ public struct AgentContext {
     package func isWaitingForBlocks(_ waiter: BlockWaiter) -> Bool {
         core.storage.isWaiting(waiter)
     }
-    package mutating func isDamaged(payloadBlock number: UInt64) -> Bool {
+    package func isDamaged(payloadBlock number: UInt64) -> Bool {
         core.storage.damagedBlockCount > 0
             && state.payloadBlock(number).map { core.storage.isDamaged($0.name) } == true
     }
@@ -96,8 +91,7 @@ public struct AgentContext {
 
     // MARK: Clients
 
-    @inline(__always) public var clients: Clients { _read { yield core.clients } }
-    @inline(__always)
+    public var clients: Clients { _read { yield core.clients } }
     public func caller(of connection: ConnectionID?) -> TextKey? { core.caller(of: connection) }
     package func hasLostAccess(_ connection: ConnectionID) -> Bool {
         core.hasLostAccess(connection)
@@ -122,7 +116,7 @@ public struct AgentContext {
 
     // MARK: Limits
 
-    @inline(__always) public var stateLimit: Int { core.stateLimit }
+    public var stateLimit: Int { core.stateLimit }
     /// The limit that a full state has reached.
     package var storageLimit: Limit {
         stateLimit < configuration.limits.stateBytes ? .disk : .state
@@ -135,13 +129,13 @@ public struct AgentContext {
     package func admitsSources(of creator: TextKey?) -> Bool {
         core.admission.admitsSources(of: creator, stateBytes: state.byteCount)
     }
-    package mutating func checkGrowth(_ info: RequestInfo) -> Limit? { core.checkGrowth(info) }
-    @inline(__always) public var pendingCount: Int { core.requests.count }
+    package func checkGrowth(_ info: RequestInfo) -> Limit? { core.checkGrowth(info) }
+    public var pendingCount: Int { core.requests.count }
     package var pendingBytes: Int { core.requests.bytes }
     package func pendingRoomCount(of caller: TextKey) -> Int {
         core.requests.commands.count { $1.createsRoom && $1.caller == caller }
     }
-    @inline(__always) public var chargesCallers: Bool { core.chargesCallers }
+    public var chargesCallers: Bool { core.chargesCallers }
     package mutating func charge(_ work: Int, to connection: ConnectionID) {
         core.charge(work, to: connection)
     }
@@ -150,11 +144,15 @@ public struct AgentContext {
 }
 
 extension NodeCore {
-    /// Lends the core to an agent in place. A struct with one stored property has its layout.
+    /// Lends the core to an agent.
     @inlinable @inline(__always)
     public mutating func withContext<Result>(_ body: (inout AgentContext) -> Result) -> Result {
-        withUnsafeMutablePointer(to: &self) {
-            $0.withMemoryRebound(to: AgentContext.self, capacity: 1) { body(&$0.pointee) }
-        }
+        AgentContext.modify(&self, body)
+    }
+
+    /// Lends the core to an agent that only reads it.
+    @inlinable @inline(__always)
+    public func inspect<Result>(_ body: (AgentContext) -> Result) -> Result {
+        AgentContext.read(self, body)
     }
 }

@@ -65,7 +65,6 @@ package struct Maintenance: Equatable, Sendable {
         return true
     }
 
-    @inline(__always)
     var deadline: Instant {
         var earliest = nextPeriodAt
         if let resumeAt { earliest = min(earliest, resumeAt) }

@@ -1,6 +1,5 @@
 extension NodeCore {
     /// Who is charged for the requests of a connection; nil without a token.
-    @inline(__always)
     public func caller(of connection: ConnectionID?) -> TextKey? {
         configuration.access == .open ? nil : connection.flatMap(clients.caller)
     }
@@ -26,7 +25,7 @@ extension NodeCore {
     }
 
     /// False if the node enforces tokens and the session belongs to another caller.
-    package mutating func mayUse(_ session: SessionID, as caller: TextKey?) -> Bool {
+    package func mayUse(_ session: SessionID, as caller: TextKey?) -> Bool {
         configuration.access != .closed || !state.sessions.isForeign(session, to: caller)
     }
 

@@ -65,7 +65,7 @@ extension NodeCore {
     }
 
     /// False for most outcomes, because they belong to the requests of other nodes.
-    package mutating func mayAwait(_ ticket: Ticket) -> Bool {
+    package func mayAwait(_ ticket: Ticket) -> Bool {
         ticket.session == session || requests.numberedCount > 0 || requests.waiting.contains(ticket)
     }
 
@@ -96,7 +96,6 @@ extension NodeCore {
         guard raft.leader != nil else { return }
         requests.readIndexRequested(number, at: now)
         let query = requests.reads.read(number) { $0.query } ?? nil
-        // A closure would copy the node.
         let isLocal = if let query { state.allowsLocalReads(query) } else { false }
         stepRaft(.read(ReadID(boot: configuration.boot, sequence: number), alone: isLocal))
     }
@@ -173,7 +172,9 @@ extension NodeCore {
             return emit(.reply(connection, .chat(message.reply(to: outcome))))
         case .chat(let action):
             let reply = action.reply(to: outcome)
-            if let error = reply.reportedError { explain(error, of: RoomUse(action), to: connection) }
+            if let error = reply.reportedError {
+                explain(error, of: RoomUse(action), to: connection)
+            }
             return emit(.reply(connection, reply))
         case .service: break
         }

@@ -51,6 +51,7 @@ public struct NodeCore: Equatable, Sendable {
     package var workSinceTick = TickWork()
     /// Scratch space, empty between steps; kept for its storage.
     private var raftOut = Outbox<Raft.Effect>()
+    private let layout = PassedByAddress()
 
     /// Throws if the durable state is unreadable or belongs to another incarnation. May free the
     /// chunks of its snapshot.
@@ -126,11 +127,10 @@ public struct NodeCore: Equatable, Sendable {
         emit(.halt(reason))
     }
 
-    /// Like other queries that `Node` makes in each step, this is `mutating` only to get the core by
-    /// reference: a call from another module would copy its 3 kB.
-    package mutating func nextDeadline() -> Instant {
+    /// When the core next needs a tick.
+    package var deadline: Instant {
         var earliest = maintenance.deadline
-        if let time = raft.nextDeadline() { earliest = min(earliest, time) }
+        if let time = raft.deadline { earliest = min(earliest, time) }
         if let time = storage.nextPartAt { earliest = min(earliest, time) }
         if let time = requests.deadline { earliest = min(earliest, time) }
         if let time = proposals.since { earliest = min(earliest, time) }

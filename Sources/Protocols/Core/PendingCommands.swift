@@ -29,8 +29,8 @@ package struct PendingCommands: Sequence, Equatable, Sendable {
 
     /// Accesses a command in place.
     subscript(existing number: UInt64) -> PendingCommand {
-        @inline(__always) _read { yield values[existingSlot(of: number)] }
-        @inline(__always) _modify { yield &values[existingSlot(of: number)] }
+        _read { yield values[existingSlot(of: number)] }
+        _modify { yield &values[existingSlot(of: number)] }
     }
 
     /// The lowest number above this one.
@@ -81,7 +81,6 @@ package struct PendingCommands: Sequence, Equatable, Sendable {
     }
 
     /// The first link whose number is at least this one.
-    @inline(__always)
     private func position(of number: UInt64) -> Int {
         guard head < links.count, number > links[head].number else { return head }
         let newest = links[links.count - 1].number

@@ -41,7 +41,6 @@ package struct ProposalBuffer: Equatable, Sendable {
     }
 
     /// Nil if the command needs an entry to itself.
-    @inline(__always)
     static func claims(of command: PendingCommand) -> EntryClaims? {
         command.operation.estimatedSize <= maxCommandBytes ? command.claims : nil
     }

@@ -130,7 +130,7 @@ package struct Requests: Equatable, Sendable {
     package var count: Int { commands.count + reads.count }
 
     /// The number below which every outcome in the node's own session is known.
-    @inline(__always) var acknowledgedBelow: UInt64 { oldestInSession ?? lastNumber + 1 }
+    var acknowledgedBelow: UInt64 { oldestInSession ?? lastNumber + 1 }
 
     /// Holds a command back and returns false if it is `limit` or more ahead of the oldest one
     /// without an outcome. The session keeps only `limit` outcomes, and would evict one that is
@@ -155,16 +155,13 @@ package struct Requests: Equatable, Sendable {
     package var numberedCount: Int { numbers.count }
 
     /// When the next request times out.
-    @inline(__always)
     var deadline: Instant? { earliest(pendingDeadline, waiting.deadline) }
 
     /// Like `deadline`, but excluding `waiting`.
-    @inline(__always)
     package var pendingDeadline: Instant? {
         earliest(commandDeadline, reads.readFirst { $0.deadline })
     }
 
-    @inline(__always)
     private var commandDeadline: Instant? {
         guard let oldest = commands.number(after: noTimeoutThrough) else { return nil }
         return commands[existing: oldest].deadline
@@ -175,7 +172,6 @@ package struct Requests: Equatable, Sendable {
         commandDeadline ?? .distantFuture <= now ? commands.number(after: noTimeoutThrough) : nil
     }
 
-    @inline(__always)
     mutating func add(_ command: consuming PendingCommand) -> UInt64 {
         lastNumber += 1
         if command.endsWait { endingWaits += 1 }
@@ -195,7 +191,6 @@ package struct Requests: Equatable, Sendable {
     }
 
     /// Lends a pending command. Its caller and its sizes must not change.
-    @inline(__always)
     mutating func withCommand<Result>(_ number: UInt64, _ body: (inout PendingCommand) -> Result)
         -> Result
     {
@@ -215,7 +210,7 @@ package struct Requests: Equatable, Sendable {
     }
 
     /// The request number of the command with this ticket.
-    package mutating func number(of ticket: Ticket, nodeSession: SessionID?) -> UInt64? {
+    package func number(of ticket: Ticket, nodeSession: SessionID?) -> UInt64? {
         ticket.session == nodeSession ? ticket.sequence : numbers[ticket]
     }
 
@@ -236,7 +231,6 @@ package struct Requests: Equatable, Sendable {
         return command
     }
 
-    @inline(__always)
     private func sessionCommand(after number: UInt64) -> UInt64? {
         var next = commands.number(after: number)
         while !numbers.isEmpty, let found = next, commands[existing: found].numbering.isSome {

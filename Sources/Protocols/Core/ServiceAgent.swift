@@ -27,10 +27,8 @@ public protocol ServiceAgent: Equatable, Sendable {
     mutating func handleIfExempt(
         _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) -> Bool
-    /// Describes a request that only this agent handles. Like `refusal`, it changes neither
-    /// the agent nor the node; `mutating` and `inout` avoid copies.
-    mutating func describe(
-        _ request: ClientRequest, in info: inout RequestInfo, _ node: inout AgentContext)
+    /// Describes a request that only this agent handles.
+    func describe(_ request: ClientRequest, in info: inout RequestInfo, _ node: AgentContext)
     /// Completes an authorized request with what depends on this node or on the caller's token, so
     /// that applying its entry does not. Keeps `info` in agreement with it.
     mutating func resolve(
@@ -38,9 +36,9 @@ public protocol ServiceAgent: Equatable, Sendable {
         _ node: inout AgentContext
     )
     /// Why a valid request is refused now.
-    mutating func refusal(
+    func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
-        _ node: inout AgentContext
+        _ node: AgentContext
     ) -> Rejection?
     /// Handles an accepted request that only this agent understands.
     mutating func onRequest(
@@ -76,7 +74,6 @@ public protocol ServiceAgent: Equatable, Sendable {
 }
 
 extension ServiceAgent {
-    @inline(__always)
     public func deadline(_ node: AgentContext) -> Instant? { nil }
     public func afterStep(_ node: inout AgentContext) {}
     public func runPeriodicWork(_ node: inout AgentContext) {}
@@ -86,7 +83,7 @@ extension ServiceAgent {
         _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) -> Bool { false }
     public func describe(
-        _ request: ClientRequest, in info: inout RequestInfo, _ node: inout AgentContext
+        _ request: ClientRequest, in info: inout RequestInfo, _ node: AgentContext
     ) {}
     public func resolve(
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
@@ -94,7 +91,7 @@ extension ServiceAgent {
     ) {}
     public func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
-        _ node: inout AgentContext
+        _ node: AgentContext
     ) -> Rejection? { nil }
     public func onRequest(
         _ request: ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,

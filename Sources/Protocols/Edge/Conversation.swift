@@ -57,7 +57,6 @@ public struct Conversation: Equatable, Sendable {
         updateStatus()
     }
 
-    @inline(__always)
     private var readingDeadline: Instant? {
         // A closure would copy the conversation.
         if let lastReadAt { lastReadAt + edge.limits.bodyTimeout } else { nil }
@@ -133,7 +132,6 @@ public struct Conversation: Equatable, Sendable {
     }
 
     /// An incomplete message is longer than any that a client without a token needs to send.
-    @inline(__always)
     private var holdsLongMessage: Bool {
         status.isOpen && status.heldBytes > edge.limits.maximumAnonymousBytes
     }

@@ -1,6 +1,5 @@
 // The `ServiceAgent` requirements that the other files do not implement.
 extension ImageAgent: ServiceAgent {
-    @inline(__always)
     public func deadline(_ node: AgentContext) -> Instant? { isActive(node) ? bully.deadline : nil }
 
     public mutating func resume(_ node: inout AgentContext) {
@@ -18,8 +17,8 @@ extension ImageAgent: ServiceAgent {
         return true
     }
 
-    public mutating func describe(
-        _ request: ClientRequest, in info: inout RequestInfo, _ node: inout AgentContext
+    public func describe(
+        _ request: ClientRequest, in info: inout RequestInfo, _ node: AgentContext
     ) {
         if case .images = request { info.since = Images.since }
     }
@@ -50,9 +49,9 @@ extension ImageAgent: ServiceAgent {
         }
     }
 
-    public mutating func refusal(
+    public func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
-        _ node: inout AgentContext
+        _ node: AgentContext
     ) -> Rejection? {
         var length: UInt64?
         for message in info.messages where message.service == Images.number {

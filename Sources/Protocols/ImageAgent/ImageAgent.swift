@@ -218,7 +218,6 @@ public struct ImageAgent: Equatable, Sendable {
     }
 
     /// True for a voter, once the cluster version supports images.
-    @inline(__always)
     func isActive(_ node: AgentContext) -> Bool {
         node.state.effectiveVersion.supports(.images) && node.isVoter
     }

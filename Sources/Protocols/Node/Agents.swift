@@ -66,7 +66,9 @@ struct Agents: ServiceAgent {
 
     // MARK: Requests
 
-    mutating func handleIfExempt(_ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext) -> Bool {
+    mutating func handleIfExempt(
+        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
+    ) -> Bool {
         chat.handleIfExempt(request, from: connection, &node)
             || images.handleIfExempt(request, from: connection, &node)
             || members.handleIfExempt(request, from: connection, &node)
@@ -86,7 +88,10 @@ struct Agents: ServiceAgent {
         reviews.describe(request, in: &info, node)
     }
 
-    mutating func resolve(_ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID, _ node: inout AgentContext) {
+    mutating func resolve(
+        _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
+        _ node: inout AgentContext
+    ) {
         chat.resolve(&request, &info, from: connection, &node)
         images.resolve(&request, &info, from: connection, &node)
         members.resolve(&request, &info, from: connection, &node)
@@ -96,7 +101,10 @@ struct Agents: ServiceAgent {
         reviews.resolve(&request, &info, from: connection, &node)
     }
 
-    func refusal(of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID, _ node: AgentContext) -> Rejection? {
+    func refusal(
+        of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
+        _ node: AgentContext
+    ) -> Rejection? {
         chat.refusal(of: request, info, from: connection, node)
             ?? images.refusal(of: request, info, from: connection, node)
             ?? members.refusal(of: request, info, from: connection, node)
@@ -106,7 +114,10 @@ struct Agents: ServiceAgent {
             ?? reviews.refusal(of: request, info, from: connection, node)
     }
 
-    mutating func onRequest(_ request: ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID, _ node: inout AgentContext) {
+    mutating func onRequest(
+        _ request: ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
+        _ node: inout AgentContext
+    ) {
         chat.onRequest(request, &info, from: connection, &node)
         images.onRequest(request, &info, from: connection, &node)
         members.onRequest(request, &info, from: connection, &node)

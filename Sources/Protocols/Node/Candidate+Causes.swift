@@ -2,7 +2,8 @@
 extension Node.Candidate {
     /// Why a token does not meet the request's `requirements`; nil if the edge's text says it best.
     func cause(
-        ofUnmet requirements: ClientRequest.Requirements, by access: Access, _ state: ReplicatedState
+        ofUnmet requirements: ClientRequest.Requirements, by access: Access,
+        _ state: ReplicatedState
     ) -> FailureCause? {
         if let obstacle = ImagePermissions(access, state, isCaughtUp: true).obstacle(to: request) {
             return obstacle
@@ -48,6 +49,10 @@ extension ClientRequest {
     }
 
     fileprivate func roomUse(_ info: RequestInfo) -> RoomUse? {
-        if case .service(let message, _) = self { RoomUse(message) } else { info.chat.flatMap(RoomUse.init) }
+        if case .service(let message, _) = self {
+            RoomUse(message)
+        } else {
+            info.chat.flatMap(RoomUse.init)
+        }
     }
 }

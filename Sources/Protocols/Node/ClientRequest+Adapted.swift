@@ -5,7 +5,7 @@ extension ClientRequest {
     /// `remove`. On a closed node, the command for a new image carries the node's quota, so that
     /// uploads started at several nodes at once cannot exceed it together. So it does on any node if
     /// the disks allow less than the quota.
-    mutating func adapt(to node: inout AgentContext) {
+    mutating func adapt(to node: AgentContext) {
         if node.clusterLacks(.retirement), case .service(let message, let numbering) = self,
             message.command(to: Members.self) == .removeAcceptingLoss
         {

@@ -15,8 +15,8 @@ public struct ClusterView: Sendable {
 
     public init() {}
 
-    /// Returns true if the view may have changed. The node does not; `inout` avoids copying it.
-    public mutating func update(from node: inout Node) -> Bool {
+    /// Returns true if the view may have changed.
+    public mutating func update(from node: Node) -> Bool {
         var isChanged = leader != node.core.raft.leader
         leader = node.core.raft.leader
         if applied == nil || voters != node.core.state.members

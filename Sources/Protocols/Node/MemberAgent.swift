@@ -10,9 +10,8 @@ extension MemberAgent: ServiceAgent {
 
     public func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
-        _ node: inout AgentContext
+        _ node: AgentContext
     ) -> Rejection? {
-        // A lazy sequence would keep a copy of the whole node.
         for message in info.messages where message.service == Members.number {
             if let rejection = refusal(of: message, node) { return rejection }
         }

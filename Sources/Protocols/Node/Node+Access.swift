@@ -49,12 +49,14 @@ extension Node {
     }
 
     /// True if the request may be forbidden only because this node does not know its room yet.
-    mutating func mustCatchUp(
+    func mustCatchUp(
         _ requirements: ClientRequest.Requirements, _ connection: ConnectionID
     ) -> Bool {
         guard requirements.hasUnknownRoom else { return false }
         let tokenError = core.refusal(of: requirements.permissions, from: connection)
-        if let error = tokenError ?? requirements.refusal?.requestError { return error == .forbidden }
+        if let error = tokenError ?? requirements.refusal?.requestError {
+            return error == .forbidden
+        }
         // A moderator counts as one only once the node has learned the cluster's version.
         return !core.state.effectiveVersion.supports(.roomCommands)
             && requirements.permissions.contains { $0.kind == ChatRequest.moderationScope }

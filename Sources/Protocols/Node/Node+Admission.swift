@@ -25,7 +25,7 @@ extension Node {
     mutating func prepare(
         _ candidate: inout Candidate, from connection: ConnectionID, isCaughtUp: Bool
     ) {
-        core.withContext { candidate.request.adapt(to: &$0) }
+        core.inspect { candidate.request.adapt(to: $0) }
         describe(candidate.request, in: &candidate.info)
         candidate.info.changedBlocks = core.state.changedBlocks(of: candidate.request)
         guard core.configuration.access != .open else { return }
@@ -137,8 +137,8 @@ extension Node {
             return .limit(.rewrites)
         }
         guard
-            let rejection = core.withContext({
-                agents.refusal(of: request, info, from: connection, &$0)
+            let rejection = core.inspect({
+                agents.refusal(of: request, info, from: connection, $0)
             })
         else { return refusal(ofRemoval: info, from: connection) }
         // The image of a repeated request is part of the quota already.
@@ -160,7 +160,7 @@ extension Node {
         core.submitRead(.retry(request, from: connection), by: info.caller)
     }
 
-    private mutating func describe(_ request: ClientRequest, in info: inout RequestInfo) {
+    private func describe(_ request: ClientRequest, in info: inout RequestInfo) {
         switch request {
         case .openSession: info.growth = .full
         case .service(let message, let numbering): info.describe(message, numbering: numbering)
@@ -170,8 +170,8 @@ extension Node {
             if !query.isQuery || wait > Watches.maxWait { info.validationError = .invalidRequest }
         case .chat(let chat):
             info.chat = ChatAction(chat)
-            core.withContext { agents.describe(request, in: &info, &$0) }
-        case .images: core.withContext { agents.describe(request, in: &info, &$0) }
+            core.inspect { agents.describe(request, in: &info, $0) }
+        case .images: core.inspect { agents.describe(request, in: &info, $0) }
         }
     }
 }

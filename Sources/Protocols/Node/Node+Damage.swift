@@ -2,7 +2,7 @@
 extension Node {
     /// The state of this node's image files.
     package func imageReport(limit: Int) -> ImageReport {
-        agents.images.report(limit: limit, AgentContext(core))
+        core.inspect { agents.images.report(limit: limit, $0) }
     }
 
     package func isDamaged(image id: String) -> Bool { agents.images.isDamaged(id) }

@@ -6,7 +6,6 @@ extension Node {
     /// Why the node halted; nil while it runs.
     @inlinable public var halted: HaltReason? { core.halted }
     /// The number of unanswered requests, excluding those that wait in a service.
-    @inline(__always)  // A call would copy the node.
     public var pendingCount: Int { core.requests.count + agents.chat.waitingCount }
     /// The number of client requests to services that are in flight or waiting, including watches.
     public var servedCount: Int {
@@ -84,12 +83,9 @@ extension Node {
         return state.answer(query, at: core.clusterTime(at: now), work: &work)
     }
 
-    // The next members are read after most steps. They are `mutating` only to get the node by
-    // reference: their callers would copy it.
-
     /// False if no notice about the room can follow without a further change.
-    package mutating func mayNotifyInbox(of user: TextKey, about room: UniqueID) -> Bool {
-        core.withContext { agents.chat.mayNotifyInbox(of: user, about: room, $0) }
+    package func mayNotifyInbox(of user: TextKey, about room: UniqueID) -> Bool {
+        core.inspect { agents.chat.mayNotifyInbox(of: user, about: room, $0) }
     }
 
     /// The causes of the errors of the last step.
@@ -98,7 +94,7 @@ extension Node {
     /// The size of the next snapshot. Nil while the node still replays its log, because its state
     /// may be much smaller than it will be.
     package var expectedSnapshotBytes: Int? {
-        mutating get { core.session == nil ? nil : core.storage.nextSnapshotBytes }
+        core.session == nil ? nil : core.storage.nextSnapshotBytes
     }
 
     /// How stale the local state may be. Nil until the node first catches up.
@@ -107,19 +103,15 @@ extension Node {
     }
 
     /// When the oldest pending request arrived; `nil` if there is none.
-    ///
-    /// The simulator calls this after each step, so it takes a pointer: `self` would be copied.
-    public static func waitingSince(_ node: UnsafePointer<Node>) -> Instant? {
-        node.pointee.core.requests.pendingDeadline.map {
-            $0 - node.pointee.core.configuration.limits.requestTimeout
-        }
+    package var waitingSince: Instant? {
+        core.requests.pendingDeadline.map { $0 - core.configuration.limits.requestTimeout }
     }
 
     /// Describes work that the node still does for a disconnected client; nil if there is none.
     public var orphanedWork: StaticString? {
         let isOpen = core.clients.isOpen
         if !core.requests.waiting.hasOnlyClients(where: isOpen) { return "a wait queue entry" }
-        return agents.images.orphanedWork(AgentContext(core))
+        return core.inspect { agents.images.orphanedWork($0) }
     }
 
     /// The node's resources by name, for leak checks. All counts return to zero once all clients
@@ -138,7 +130,7 @@ extension Node {
             ),
             ("tickets", state.sessions.tickets.waitingCount),
             ("client sessions", state.sessions.clientCount),
-        ] + agents.resourceCounts(AgentContext(core)) + raft.resourceCounts
+        ] + core.inspect { agents.resourceCounts($0) } + raft.resourceCounts
     }
 
     /// Hashes the whole state.

@@ -1,6 +1,5 @@
 extension Node {
     /// Why the node cannot serve; `nil` when it can.
-    @inline(__always)  // A call would copy the node.
     public var notReady: NotReady? {
         if core.maintenance.drain.isSome { return .draining }
         if let obstacle = core.splitBrain.obstacle { return obstacle }

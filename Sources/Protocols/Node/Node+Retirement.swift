@@ -64,7 +64,8 @@ extension Node {
             else { continue }
             return Rejection(
                 .lastCopy,
-                because: "\(leaver) is down, and may have the only good copy of: \(data). Start it, "
+                because:
+                    "\(leaver) is down, and may have the only good copy of: \(data). Start it, "
                     + "and remove it then. If it is lost for good, accept the loss with parley "
                     + "cluster remove \(leaver) --accept-loss\(HTTPAdvice.acceptLoss.rawValue).")
         }
@@ -78,8 +79,9 @@ extension Node {
         else { return DependentData() }
         return DependentData(
             blocks: core.storage.blocks(dependingOn: absent, state),
-            images: agents.images.images(
-                dependingOn: absent, searchesLog: searchesLog, AgentContext(core)))
+            images: core.inspect {
+                agents.images.images(dependingOn: absent, searchesLog: searchesLog, $0)
+            })
     }
 }
 

@@ -17,11 +17,12 @@ extension Node {
         core.state.services.state(of: Queues.self)?.checkInvariants(&check)
         core.state.services.state(of: Cache.self)?.checkInvariants(&check)
         core.checkTableInvariants(&check, wakeAt: deadline ?? .distantFuture)
-        let node = AgentContext(core)
-        agents.images.checkInvariants(&check, node)
-        agents.chat.checkInvariants(&check, node)
-        agents.schedules.checkInvariants(&check, node)
-        agents.reviews.checkInvariants(&check, node)
+        core.inspect { node in
+            agents.images.checkInvariants(&check, node)
+            agents.chat.checkInvariants(&check, node)
+            agents.schedules.checkInvariants(&check, node)
+            agents.reviews.checkInvariants(&check, node)
+        }
     }
 
     /// Limits the blocks of the log, sessions, rooms, queues and cache to `length` items, from 2 to
@@ -34,9 +35,4 @@ extension Node {
         core.state.services.change(Queues.self) { $0.shrinkBlocks(to: length) }
         core.state.services.change(Cache.self) { $0.shrinkBlocks(to: length) }
     }
-}
-
-extension Agents {
-    fileprivate var schedules: ScheduleAgent { rest.rest.rest.rest.first }
-    fileprivate var reviews: QueueReviewAgent { rest.rest.rest.rest.rest.rest }
 }

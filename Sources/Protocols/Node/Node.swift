@@ -63,10 +63,10 @@ public struct Node: Machine {
         updateDeadline()
     }
 
-    /// The deadline is stored because a computed property would copy the node after each step.
+    /// The deadline is stored because drivers read it several times after each step.
     private mutating func updateDeadline() {
         guard core.halted == nil else { return deadline = nil }
-        deadline = earliest(core.nextDeadline(), core.withContext { agents.deadline($0) })
+        deadline = earliest(core.deadline, core.inspect { agents.deadline($0) })
     }
 
     private mutating func handle(_ event: NodeEvent) {
@@ -245,7 +245,7 @@ public struct Node: Machine {
 
     private mutating func onMembersChanged() {
         core.membersChanged()
-        agents.images.onMembersChanged(AgentContext(core))
+        core.inspect { agents.images.onMembersChanged($0) }
     }
 
     private mutating func onStateEffect(_ effect: EntryEffects.Effect, _ events: inout [RoomEvent])

@@ -62,7 +62,6 @@ extension Raft {
     /// As long as a majority keeps its data, every leader has all committed entries (Raft section
     /// 5.4.3). A conflict means that the majority that elected this leader has lost data or was
     /// restored from older data.
-    @inline(__always)
     private func contradiction(in request: AppendRequest) -> LogIndex? {
         guard request.previous.index <= commitIndex else { return nil }
         if hasConflict(request.previous) { return request.previous.index }

@@ -279,7 +279,6 @@ extension Raft {
     // MARK: Commitment
 
     /// The highest index that is durable on a majority.
-    @inline(__always)
     var quorumMatchIndex: LogIndex {
         quorum.reached { peer in
             peer == id ? durability.durableIndex : progress.read(peer) { $0.match } ?? .zero

@@ -42,7 +42,6 @@ extension Raft {
     /// True until the change that makes this voter a learner is committed. It gets no entries
     /// meanwhile: with that one it would no longer campaign, and would refuse its vote to the voters
     /// that lack it and still need that vote.
-    @inline(__always)
     func isBeingDemoted(_ peer: NodeID) -> Bool {
         let last = memberships.count - 1
         return last > 0 && memberships[last].index > commitIndex

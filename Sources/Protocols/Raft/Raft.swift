@@ -167,6 +167,7 @@ public struct Raft: Machine {
     /// from earlier leaders do not count, because they may be committed without this leader knowing
     /// it yet.
     public internal(set) var uncommittedBytes = 0
+    private let layout = PassedByAddress()
 
     /// Creates a node from its durable state.
     ///
@@ -273,7 +274,6 @@ public struct Raft: Machine {
 
     /// The earliest of the election, heartbeat, CheckQuorum, transfer, lease, disk and flush
     /// timers.
-    @inline(__always)
     public var deadline: Instant? {
         guard !quorum.voters.isEmpty else { return nil }
         // A learner never campaigns.
@@ -287,9 +287,6 @@ public struct Raft: Machine {
         }
         return earliest
     }
-
-    /// `deadline`, without the copy that another module makes to call a getter.
-    package mutating func nextDeadline() -> Instant? { deadline }
 
     /// The cluster time by the leader's clock; nil in other roles.
     public func clusterTime(at now: Instant) -> ClusterTime? {

@@ -51,7 +51,6 @@ public struct RaftLog: Equatable, Sendable {
     }
 
     /// The entry at a zero-based position from `firstIndex`.
-    @inline(__always)
     private func storedEntry(_ position: Int) -> Entry {
         let offset = skipped + position
         return blocks[offset &>> blockBits][offset & (blockLength &- 1)]
@@ -163,7 +162,6 @@ public struct RaftLog: Equatable, Sendable {
         }
     }
 
-    @inline(__always)
     private mutating func replace(_ old: Entry, with new: Entry) {
         residentBytes += new.residentSize - old.residentSize
         let offset = skipped + (old.index - firstIndex)

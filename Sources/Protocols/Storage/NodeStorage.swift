@@ -49,6 +49,7 @@ public struct NodeStorage: Equatable, Sendable {
     var entryStall: Stall?
     package internal(set) var scrub: Scrub
     private var survey = BlockSurvey()
+    private let layout = PassedByAddress()
 
     /// `state` is that of the node's snapshot, which has this size.
     package init(_ configuration: StorageConfiguration, state: some StoredState, snapshotBytes: Int)
@@ -94,8 +95,7 @@ public struct NodeStorage: Equatable, Sendable {
         self.now = .zero
     }
 
-    /// Like `hasSpace`, this is `mutating` only because a call would otherwise copy the machine.
-    package mutating func isDue(_ duty: Duty, applied: LogIndex, at now: Instant) -> Bool {
+    package func isDue(_ duty: Duty, applied: LogIndex, at now: Instant) -> Bool {
         switch duty {
         case .purge: purge.checkAt <= now
         case .snapshotPart: nextPartAt ?? .distantFuture <= now
@@ -107,9 +107,7 @@ public struct NodeStorage: Equatable, Sendable {
     }
 
     /// True if the `blocks` duty has no work that the passing of time could continue between ticks.
-    package var isIdle: Bool {
-        mutating get { !damage.hasWork && eviction.laps == nil && !loads.hasQueue }
-    }
+    package var isIdle: Bool { !damage.hasWork && eviction.laps == nil && !loads.hasQueue }
 
     private mutating func run(_ duty: Duty, _ state: inout some StoredState) {
         switch duty {

@@ -78,7 +78,6 @@ package struct AccessChecker: Checker {
     package mutating func crashed(_ id: NodeID) { nodes[id] = NodeView() }
 
     /// `now` is the time on the node's clock.
-    @inline(__always)
     package mutating func stepped(
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
         at now: Instant

@@ -24,7 +24,6 @@ public struct Ablation: Equatable, Sendable {
         if !checkers.contains(checker) { checkers = (checkers + [checker]).sorted() }
     }
 
-    @inline(__always)
     public func excludes(_ fault: Fault) -> Bool { faultBits >> UInt64(fault.rawValue) & 1 == 1 }
 }
 

@@ -22,7 +22,6 @@ public protocol Checker: Sendable {
 
 extension Checker {
     /// Throws a violation with this message unless the condition holds.
-    @inline(__always)
     public static func require(_ condition: Bool, _ message: @autoclosure () -> String)
         throws(Violation)
     {

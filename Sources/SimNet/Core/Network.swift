@@ -109,7 +109,6 @@ package struct Network: Sendable {
 
     /// True if a host still receives what the other end sent in this epoch of their link: it knows
     /// of the link, and the link is open or its last messages are in the host's kernel.
-    @inline(__always)
     func canReceive(_ host: Int, _ other: Int, _ epoch: UInt32) -> Bool {
         guard paths[path(host, other)].knownEpoch == epoch else { return false }
         return between(host, other).epoch == epoch
@@ -117,7 +116,6 @@ package struct Network: Sendable {
     }
 
     /// True if a host can send to another one: their link is open, and the host knows it.
-    @inline(__always)
     func canSend(_ host: Int, _ other: Int) -> Bool {
         let link = between(host, other)
         return link.isUp && paths[path(host, other)].knownEpoch == link.epoch
@@ -193,7 +191,6 @@ package struct Network: Sendable {
         return .arrives(arrival)
     }
 
-    @inline(__always)
     private func boostIfRare(_ chance: UInt64, _ isRare: Bool) -> UInt64 {
         isRare ? max(chance, min(chance * 16, 1 << 14)) : chance
     }

@@ -35,7 +35,6 @@ package struct Scheduled: Sendable {
     /// dropped.
     package var epoch: UInt32 = 0
 
-    @inline(__always)
     func precedes(_ other: Scheduled) -> Bool {
         time != other.time ? time < other.time : sequence < other.sequence
     }
@@ -52,7 +51,6 @@ struct StallDetector: Sendable {
     private var windowStart: Int64 = 0
 
     /// Counts an event; true if it completes a window that took less than `minDuration`.
-    @inline(__always)
     mutating func isStalled(at now: Int64) -> Bool {
         events += 1
         guard events == StallDetector.windowSize else { return false }

@@ -26,11 +26,8 @@ package struct NodeRef: Replica {
 }
 
 extension UnsafePointer<Node> {
-    /// Reads a computed property of the node without copying it. Access through `pointee` would
-    /// copy the whole node first, because the compiler cannot rule out a concurrent mutation.
-    /// `body` must not modify the node.
-    @inline(never)
-    public func withNode<Answer>(_ body: (inout Node) -> Answer) -> Answer {
-        body(&UnsafeMutablePointer(mutating: self).pointee)
+    /// Reads the node in place. A call through `pointee` would copy it first.
+    @inlinable public func withNode<Answer>(_ body: (Node) -> Answer) -> Answer {
+        lend(&UnsafeMutablePointer(mutating: self).pointee, to: body)
     }
 }

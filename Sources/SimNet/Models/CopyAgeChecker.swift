@@ -22,20 +22,19 @@ package struct CopyAgeChecker: Checker {
     package mutating func crashed(_ id: NodeID) { nodes[id] = Contacts() }
 
     /// `localTime` is the time on the node's clock. Only some steps are checked.
-    @inline(__always)
     package mutating func stepped(
         _ id: NodeID, _ node: UnsafePointer<Node>, localTime: Instant
     ) throws(Violation) {
         steps += 1
         // The node may forget the leader's commit index for a single step.
         guard steps % 11 == 0 || nodes[id].behind != nil,
-            let problem = node.withNode({ check(id, &$0, localTime) })
+            let problem = node.withNode({ check(id, $0, localTime) })
         else { return }
         throw Violation(Self.name, "\(id) reports that its copy is \(problem)")
     }
 
     /// Describes what is wrong with the node's age, if anything.
-    private mutating func check(_ id: NodeID, _ node: inout Node, _ now: Instant) -> StaticString? {
+    private mutating func check(_ id: NodeID, _ node: Node, _ now: Instant) -> StaticString? {
         guard node.halted == nil else { return nil }
         exercised += 1
         let asOf = node.copyAge(at: now).map { now - $0 }

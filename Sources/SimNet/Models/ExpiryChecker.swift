@@ -13,7 +13,6 @@ package struct ExpiryChecker: Checker {
 
     /// Call this after a leader has handled a tick or applied entries. `localTime` is the time on
     /// its clock.
-    @inline(__always)
     package mutating func stepped(
         _ id: NodeID, _ node: UnsafePointer<Node>, localTime: Instant
     ) throws(Violation) {

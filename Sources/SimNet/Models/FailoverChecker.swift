@@ -32,7 +32,6 @@ package struct FailoverChecker: Checker {
     }
 
     /// `localTime` is the time on the node's clock.
-    @inline(__always)
     package mutating func stepped(
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, localTime: Instant
     ) throws(Violation) {

@@ -18,7 +18,7 @@ package struct InvariantChecker: Checker {
         return steps % 7 == 0 && result.failure == nil
     }
 
-    /// The arguments are `inout` only to avoid copies.
+    /// Changes neither argument. They are elements of arrays, which any other call would copy.
     package mutating func check(_ node: inout Node, _ writer: inout LogWriter?) throws(Violation) {
         guard node.halted == nil else { return }
         node.checkInvariants(&result)

@@ -37,7 +37,6 @@ package struct IsolationChecker: Checker {
 
     package init() {}
 
-    @inline(__always)
     package mutating func willStep(_ id: NodeID, _ event: NodeEvent) {
         if case .access = event { isActive = true }
         if isActive { record(id, event) }

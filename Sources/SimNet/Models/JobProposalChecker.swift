@@ -33,7 +33,6 @@ package struct JobProposalChecker: Checker {
     package init() {}
 
     /// `didApply` is true if the step has changed the node's state.
-    @inline(__always)
     package mutating func stepped(
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, isLeader: Bool,
         didApply: Bool, localTime: Instant

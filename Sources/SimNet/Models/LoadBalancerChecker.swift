@@ -53,7 +53,7 @@ package struct LoadBalancerChecker: Checker {
         if let arrival = record.oldestRequest, now - arrival >= timeout, record.failure == nil {
             record.failure = record.commits.last { $0.at <= arrival }.map { (now, $0.index) }
         }
-        record.oldestRequest = Node.waitingSince(node)
+        record.oldestRequest = node.withNode { $0.waitingSince }
         if record.commits.last.map({ now - $0.at >= .milliseconds(40) }) ?? true {
             record.commits.removeAll { now - $0.at > timeout + Self.maxGap }
             record.commits.append((now, committed))

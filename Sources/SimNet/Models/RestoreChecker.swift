@@ -23,12 +23,10 @@ package struct RestoreChecker: Checker {
 
     package init() {}
 
-    @inline(__always)
     package func isDue(_ applied: LogIndex) -> Bool { applied.rawValue >= nextCheck }
 
     /// True once per run, when several commands wait. Most states have none, and the indexes of waiters would
     /// otherwise rarely be compared.
-    @inline(__always)
     package mutating func isDueForWaiters(_ node: UnsafePointer<Node>, _ applied: LogIndex) -> Bool
     {
         guard !hasSeenWaiters, applied.rawValue % 8 == 0 else { return false }

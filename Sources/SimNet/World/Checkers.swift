@@ -122,7 +122,6 @@ public struct Checkers: Sendable {
 
     // MARK: Nodes
 
-    @inline(__always)
     mutating func willStep(_ id: NodeID, _ event: NodeEvent, localTime: Instant) {
         messages.count(event)
         isolation.willStep(id, event)
@@ -147,7 +146,6 @@ public struct Checkers: Sendable {
         }
     }
 
-    @inline(__always)
     mutating func marked(_ id: NodeID, _ event: NodeEvent, _ marks: MarkSet) {
         modelChecker?.marked(id, event, marks)
         access.isRequestDelayed = marks.delaysRequest

@@ -90,17 +90,14 @@ extension Digest {
         }
     }
 
-    @inline(__always)
     private mutating func combine(_ kind: UInt64, _ peer: NodeID) {
         combine(kind << 32 | UInt64(peer.rawValue))
     }
 
-    @inline(__always)
     private mutating func combine(_ kind: UInt64, _ token: PersistToken) {
         combine(kind << 48 ^ token.boot.rawValue << 40 ^ token.sequence)
     }
 
-    @inline(__always)
     private mutating func combine(_ kind: UInt64, _ connection: ConnectionID) {
         combine(kind << 56 ^ UInt64(connection.slot) << 32 ^ UInt64(connection.generation))
     }

@@ -10,7 +10,6 @@ struct MutedCheckers: Sendable {
     func contains(_ name: String) -> Bool { names.contains(name) }
 
     /// Runs a check, muted or not, and rethrows its violation unless its checker is muted.
-    @inline(__always)
     func filter(_ check: @autoclosure () throws(Violation) -> Void?) throws(Violation) {
         do { _ = try check() } catch { if !contains(error.checker) { throw error } }
     }

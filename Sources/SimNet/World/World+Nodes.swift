@@ -303,7 +303,6 @@ extension World {
         closeLink(from, to, detectedWithin: .milliseconds(500), lingers: false)
     }
 
-    @inline(__always)
     private mutating func post(
         _ message: PeerMessage, _ from: Int, _ to: Int, _ time: Int64, _ epoch: UInt32
     ) {

@@ -338,7 +338,6 @@ public struct World: Sendable {
     }
 
     /// Schedules an event at a virtual time.
-    @inline(__always)
     mutating func push(
         _ kind: ScheduledKind, at time: Int64, host: Int = 0, other: Int = 0,
         payload: UInt32 = 0, epoch: UInt32 = 0

@@ -1,7 +1,6 @@
 // Forwards messages from local clients to rooms that other clusters host.
 extension Federation {
     /// The other cluster that hosts the room; `nil` for a room of this cluster.
-    @inline(__always)  // A call would copy the node.
     func host(of room: UniqueID, _ node: AgentContext) -> ClusterName? {
         guard isActive else { return nil }
         return node.state.rooms.table.read(room) { $0.host } ?? nil

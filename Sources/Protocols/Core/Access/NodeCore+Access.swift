@@ -1,6 +1,5 @@
 extension NodeCore {
     /// True if the token of an open connection has expired or was revoked since its request was admitted.
-    @inline(__always)  // A call would copy the node.
     public func hasLostAccess(_ connection: ConnectionID) -> Bool {
         guard configuration.access == .closed, let access = clients.access(of: connection) else {
             return false
@@ -10,7 +9,7 @@ extension NodeCore {
 
     /// Whether the client may receive the command's outcome. A command that may wait still needs a
     /// valid token.
-    package mutating func mayAnswer(_ command: PendingCommand, _ connection: ConnectionID) -> Bool {
+    package func mayAnswer(_ command: PendingCommand, _ connection: ConnectionID) -> Bool {
         clients.isOpen(connection) && (command.maxWait == .zero || !hasLostAccess(connection))
     }
 
@@ -25,14 +24,13 @@ extension NodeCore {
         }
     }
 
-    package mutating func refusal(of permissions: [Permission], from connection: ConnectionID)
+    package func refusal(of permissions: [Permission], from connection: ConnectionID)
         -> RequestError?
     {
         refusal(of: permissions, by: clients.access(of: connection))
     }
 
     /// The error for a caller that lacks a valid token or one of these permissions; otherwise nil.
-    @inline(__always)
     package func refusal(of permissions: [Permission], by access: Access?) -> RequestError? {
         guard let access, !access.isExpired(at: wallTime), !state.isRevoked(access) else {
             return .unauthenticated

@@ -12,7 +12,6 @@ package struct TokenDeadlines: Equatable, Sendable {
     /// How long a chat client has to present its first token.
     package static let authenticationTimeout = Interval.seconds(10)
 
-    @inline(__always)
     var deadline: Instant? { earliest(tokenDeadlines.next, waitDeadlines.next) }
 
     /// True if the connection is closed when its token expires.

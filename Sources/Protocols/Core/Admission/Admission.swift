@@ -13,6 +13,7 @@ package struct Admission: Equatable, Sendable {
     private var headroom = Headroom()
     var budgets: WorkBudgets
     var disks = DiskLimits.unlimited
+    private let layout = PassedByAddress()
 
     /// More than the memory of a job that a source sends.
     private static let sourceJobBytes = 1_024
@@ -24,7 +25,7 @@ package struct Admission: Equatable, Sendable {
         (rates, budgets) = (RateLimits(limits), WorkBudgets(limits, access: access))
     }
 
-    @inline(__always) var stateLimit: Int { min(maxStateBytes, disks.state) }
+    var stateLimit: Int { min(maxStateBytes, disks.state) }
 
     // MARK: Rates and requests
 
@@ -52,7 +53,7 @@ package struct Admission: Equatable, Sendable {
         return rates.take(info.cost, from: caller, hourlyRuns: hourlyRuns, now)
     }
 
-    package mutating func admitsWrites(for users: [TextKey], _ now: Instant) -> Bool {
+    package func admitsWrites(for users: [TextKey], _ now: Instant) -> Bool {
         rates.admitsWrites(for: users, now)
     }
     package mutating func chargeWrites(to users: [TextKey], _ now: Instant) {
@@ -66,9 +67,7 @@ package struct Admission: Equatable, Sendable {
     }
 
     /// Waiting requests have their own limit, so that they cannot crowd out immediate ones.
-    ///
-    /// Like the checks of space, this is `mutating` only because a call would otherwise copy the value.
-    package mutating func checkRequests(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    package func checkRequests(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         let all = load.all
         if all.pending >= maxRequests || all.pendingBytes >= maxRequestBytes {
             return .pendingRequests
@@ -87,11 +86,11 @@ package struct Admission: Equatable, Sendable {
 
     // MARK: Space
 
-    package mutating func checkSpace(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    package func checkSpace(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         checkGrowth(info, load) ?? checkDisks(info, load) ?? checkOvershoot(info, load)
     }
 
-    mutating func checkGrowth(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    func checkGrowth(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         guard info.growth != .none else { return nil }
         let used = withoutHeadroom(load.stateBytes)
         // Unlike the configured limit, that of the disks can drop far below the state's size. The
@@ -126,7 +125,7 @@ package struct Admission: Equatable, Sendable {
 
     /// Assumes that each member admits as much at this moment. This slows clients down to the pace of
     /// compaction, even if they only overwrite data.
-    private mutating func checkDisks(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    private func checkDisks(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         guard disks.allowance != nil else { return nil }
         var room = disks.log
         if info.growth == .full {
@@ -139,7 +138,7 @@ package struct Admission: Equatable, Sendable {
         return checkLog(info, load, room: room)
     }
 
-    private mutating func checkLog(_ info: RequestInfo, _ load: NodeLoad, room: Int) -> Limit? {
+    private func checkLog(_ info: RequestInfo, _ load: NodeLoad, room: Int) -> Limit? {
         guard let allowance = disks.allowance,
             (load.all.pendingBytes + info.precedingSize) * load.members + info.size > room,
             info.growth != .none || info.messages.contains(where: { !$0.isQuery })
@@ -153,7 +152,7 @@ package struct Admission: Equatable, Sendable {
     ///
     /// Each entry carries all remaining operations, so a bulk can take many times the space in the log
     /// for which it was admitted.
-    mutating func checkRest(of bulk: Bulk, by caller: TextKey?, _ load: NodeLoad, _ now: Instant)
+    func checkRest(of bulk: Bulk, by caller: TextKey?, _ load: NodeLoad, _ now: Instant)
         -> Limit?
     {
         if let caller, budgets.availableWork(of: caller, now) < 0 { return .callerWork }
@@ -198,13 +197,13 @@ package struct Admission: Equatable, Sendable {
     }
 
     /// What workers have added does not count against the reserve.
-    private mutating func withoutHeadroom(_ used: Int) -> Int {
+    private func withoutHeadroom(_ used: Int) -> Int {
         headroom.isEmpty || !isClosed ? used : max(used - headroom.taken(used: used, bounds), 0)
     }
 
     /// Without tokens, the requests that are in flight when the state becomes full would take the
     /// headroom.
-    private mutating func checkOvershoot(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    private func checkOvershoot(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         guard info.growth == .full, load.stateBytes > Reserve.start(limit: maxStateBytes),
             load.hasJobs
         else { return nil }
@@ -270,7 +269,6 @@ package struct Admission: Equatable, Sendable {
 
     package var largestHolder: String? { ledger.largestHolder }
 
-    @inline(__always)
     func needsLedger(stateBytes: Int, storedBytes: @autoclosure () -> Int) -> Bool {
         guard isClosed else { return stateBytes >= stateLimit }
         // Evicting a block shrinks the state, but the disk stays as full. A byte in a pack takes a

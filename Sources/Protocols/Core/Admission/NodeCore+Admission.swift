@@ -4,15 +4,13 @@ extension NodeCore {
     package static let commandOverhead = 400
 
     /// `NodeLimits.stateBytes`, or less if a member's disk cannot hold that.
-    @inline(__always)
     public var stateLimit: Int { admission.stateLimit }
 
     /// The number of requests that count against `WaitingCommands.limit`.
-    @inline(__always)
     public var waitCount: Int { requests.waiting.count + requests.endingWaits + watches.count }
 
     /// `agentRequests` are the unanswered requests that the core does not track.
-    package mutating func load(of caller: TextKey?, agentRequests: Int = 0) -> NodeLoad {
+    package func load(of caller: TextKey?, agentRequests: Int = 0) -> NodeLoad {
         var load = NodeLoad(
             stateBytes: state.byteCount, members: state.members.count,
             knowsCallers: state.effectiveVersion.supports(.callers), hasJobs: state.services.hasJobs
@@ -29,13 +27,13 @@ extension NodeCore {
     }
 
     /// For growth that an agent can leave out, such as the result of a job.
-    package mutating func checkGrowth(_ info: RequestInfo) -> Limit? {
+    package func checkGrowth(_ info: RequestInfo) -> Limit? {
         let load = load(of: info.caller)
         return admission.checkGrowth(info, load)
     }
 
     /// True if the next entry must be recorded in the ledger or the headroom.
-    package mutating func needsLedger(adding bytes: Int) -> Bool {
+    package func needsLedger(adding bytes: Int) -> Bool {
         admission.needsLedger(
             stateBytes: state.byteCount + bytes, storedBytes: state.services.blockSizes.stored)
     }

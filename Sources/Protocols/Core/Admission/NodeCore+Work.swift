@@ -5,12 +5,12 @@
 extension NodeCore {
     /// After this much work, entries and reads wait for the next tick, so that the driver can deliver
     /// the messages of other members.
-    @inline(__always) public var workPerTick: Int { admission.budgets.work(in: .milliseconds(5)) }
+    public var workPerTick: Int { admission.budgets.work(in: .milliseconds(5)) }
 
-    @inline(__always) public var chargesCallers: Bool { admission.budgets.isEnabled }
+    public var chargesCallers: Bool { admission.budgets.isEnabled }
 
     /// Catching up on old entries uses up nobody's budget.
-    @inline(__always) var isApplyingRecentEntries: Bool {
+    var isApplyingRecentEntries: Bool {
         session != nil && latestClusterTime(at: now) - state.stamp < WorkBudgets.burst
     }
 
@@ -101,7 +101,7 @@ extension NodeCore {
     }
 
     /// True if requests of the connection's caller wait for its budget, or its own for rewrites.
-    package mutating func isDelayed(_ connection: ConnectionID) -> Bool {
+    package func isDelayed(_ connection: ConnectionID) -> Bool {
         clients.caller(of: connection).map(admission.budgets.hasDelayed) == true
             || rewrites.isDelayed(connection)
     }

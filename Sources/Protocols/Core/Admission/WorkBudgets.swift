@@ -51,10 +51,10 @@ package struct WorkBudgets: Equatable, Sendable {
         (lends, unit, maxBytes) = (limits.lendsSpareWork, limits.workUnit, limits.pendingBytes)
     }
 
-    @inline(__always) var isEnabled: Bool { percent > 0 }
-    @inline(__always) var deadline: Instant? { retries.next }
+    var isEnabled: Bool { percent > 0 }
+    var deadline: Instant? { retries.next }
 
-    @inline(__always) func work(in time: Interval) -> Int {
+    func work(in time: Interval) -> Int {
         Int(time.nanoseconds / max(unit.nanoseconds, 1))
     }
 

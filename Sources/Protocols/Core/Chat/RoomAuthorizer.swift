@@ -45,7 +45,8 @@ package struct RoomAuthorizer {
         let user = actingUser(named)
         guard user.map(TextRules.isName) != true else { return nil }
         let field = named == nil ? "The token's user" : "username"
-        let fault = user == nil ? "The request names no user" : TextRules.fault(ofName: user, in: field)
+        let fault =
+            user == nil ? "The request names no user" : TextRules.fault(ofName: user, in: field)
         return Rejection(.invalidRequest, because: fault)
     }
 

@@ -38,7 +38,8 @@ package struct RoomUse {
     /// For a command that the chat agent has submitted for a client.
     package init?(_ logged: ChatCommand) {
         switch logged {
-        case .join(let room, let name, _, _), .leave(let room, let name, _, _): self.init(room, name)
+        case .join(let room, let name, _, _), .leave(let room, let name, _, _):
+            self.init(room, name)
         case .deleteRoom(let deletion):
             self.init(ChatAction.deleteRoom(room: deletion.room, user: deletion.user))
         default: return nil

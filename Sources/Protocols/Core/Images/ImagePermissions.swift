@@ -172,10 +172,13 @@ package struct ImagePermissions {
     /// Why the caller may not send the next bytes of its upload, if at all.
     package func refusal(ofUpload id: String) -> Rejection? {
         let user = actingUser(for: id)
-        if let user, revocations.isWhollyRevoked(user, of: access.issuer) { return .error(.userRevoked) }
+        if let user, revocations.isWhollyRevoked(user, of: access.issuer) {
+            return .error(.userRevoked)
+        }
         guard let room = images[id]?.room, permission(to: .write, in: room, as: user) == nil
         else { return nil }
-        return obstacle(toImage: id, new: nil).map { .explained(.forbidden, $0) } ?? .error(.forbidden)
+        return obstacle(toImage: id, new: nil).map { .explained(.forbidden, $0) }
+            ?? .error(.forbidden)
     }
 
     /// Why a room that the token covers refuses a request about an attachment; nil if the reason is

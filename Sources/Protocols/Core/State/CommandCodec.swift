@@ -46,7 +46,6 @@ extension Command {
     }
 
     /// Reads the mark of `isJobWork`, if one precedes the operation.
-    @inline(__always)
     static func isJobWork(in reader: inout ByteReader) -> Bool {
         guard !reader.isAtEnd, reader.bytes[reader.offset] == jobWorkTag else { return false }
         try? reader.skip(1)
@@ -101,7 +100,6 @@ extension Command {
     }
 
     /// Visits the commands of a shared entry. Throws at the first that is not a service command.
-    @inline(__always)
     static func forEach(
         sharing payload: [UInt8],
         _ body: (RequestNumbering, _ caller: String?, _ isJobWork: Bool, EncodedCommand) -> Void

@@ -89,7 +89,6 @@ public struct OutcomeWindow: Equatable, Sendable {
         }
     }
 
-    @inline(__always)
     private mutating func store(_ outcome: PackedOutcome, from buffer: [UInt8]) -> PackedOutcome {
         guard case .answer(let range) = outcome else { return outcome }
         guard range.count <= Self.maxPackedBytes else {

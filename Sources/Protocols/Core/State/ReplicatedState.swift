@@ -64,6 +64,7 @@ public struct ReplicatedState: Equatable, Sendable {
 
     /// Scratch space for `updateRollingDigest`, empty between entries; kept for its storage.
     private var scratch = ByteWriter()
+    private let layout = PassedByAddress()
 
     /// How many checkpoints are remembered.
     public static let checkpointLimit = 64
@@ -239,7 +240,6 @@ public struct ReplicatedState: Equatable, Sendable {
     }
 
     /// Runs the command of the entry's ticket, charges for it, and emits its outcome.
-    @inline(__always)
     private mutating func run(
         _ entry: inout AppliedEntry, _ command: (inout Self, inout AppliedEntry) -> PackedOutcome
     ) {
@@ -441,7 +441,6 @@ public struct ReplicatedState: Equatable, Sendable {
 
 extension SessionVerdict {
     /// The outcome of a request that is not executed now.
-    @inline(__always)
     fileprivate func outcome(marking marks: inout MarkSet) -> Outcome? {
         switch self {
         case .execute: return nil

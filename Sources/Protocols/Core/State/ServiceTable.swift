@@ -58,25 +58,21 @@ public struct ServiceTable: Sendable {
 
     private var all: [any Service] { [chat] + others }
 
-    @inline(__always)
     private func index(of number: UInt8) -> Int? {
         summaries.firstIndex { $0.number == number }
     }
 
-    @inline(__always)
     public func type(of number: UInt8) -> (any Service.Type)? {
         number == Chat.number ? Chat.self : index(of: number).map { summaries[$0].type }
     }
 
     /// The first cluster version that supports the service; `.max` for an unknown one.
-    @inline(__always)
     public func since(_ service: UInt8) -> UInt32 {
         if service == Chat.number { return Chat.since }
         return index(of: service).map { summaries[$0].since }
             ?? (service == Bulk.service ? Bulk.since : .max)
     }
 
-    @inline(__always)
     public func traits(of request: ServiceMessage) -> CommandTraits {
         type(of: request.service)?.traits(ofEncoded: request) ?? CommandTraits(isValid: false)
     }
@@ -101,7 +97,6 @@ public struct ServiceTable: Sendable {
     }
 
     /// See `Service.finalize`.
-    @inline(__always)
     func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         index(of: answer.service).map { others[$0].finalize(answer, at: time) } ?? answer
     }
@@ -272,7 +267,6 @@ public struct ServiceTable: Sendable {
         entry.meter(summaries[index].values.byteCount - expected, of: before.number, keys: keys)
     }
 
-    @inline(__always)
     private mutating func meteringChat(
         _ entry: inout AppliedEntry, _ change: (inout Chat, inout AppliedEntry) -> Void
     ) {

@@ -69,7 +69,7 @@ extension NodeCore {
     }
 
     /// True if the request needs a damaged block that is not worth waiting for.
-    package mutating func needsDamagedBlock(_ info: RequestInfo) -> Bool {
+    package func needsDamagedBlock(_ info: RequestInfo) -> Bool {
         guard storage.damagedBlockCount > 0 else { return false }
         func hasFailed(_ block: BlockReference) -> Bool { storage.hasRepairFailed(block, state) }
         if state.storedPayloads(info.payloadBlocks).contains(where: hasFailed) { return true }

@@ -76,7 +76,6 @@ extension NodeCore {
         storage.peers = storagePeers
     }
 
-    @inline(__always)
     var storagePeers: StoragePeers {
         var peers = StoragePeers()
         peers.voters = state.members

@@ -60,7 +60,7 @@ extension ReplicatedState {
     }
 
     /// The stored blocks that a request changes, each once. Pass a bulk's operations one by one.
-    package mutating func changedBlocks(of request: ClientRequest) -> [BlockName] {
+    package func changedBlocks(of request: ClientRequest) -> [BlockName] {
         guard rooms.blockSizes.stored > 0 else { return [] }
         switch request {
         case .service(let message, _): return changedBlocks(of: CollectionOfOne(message))
@@ -71,7 +71,7 @@ extension ReplicatedState {
         }
     }
 
-    mutating func changedBlocks(of operations: some Sequence<ServiceMessage>) -> [BlockName] {
+    func changedBlocks(of operations: some Sequence<ServiceMessage>) -> [BlockName] {
         var (names, known) = ([BlockName](), Set<BlockName>())
         for operation in operations where operation.service == 0 || operation.mayChangeMessage {
             for command in operation.batch?.commands ?? [operation] where command.mayChangeMessage {

@@ -1,5 +1,4 @@
 extension ReplicatedState: StoredState {
-    @inline(__always)
     package var summary: StateSummary {
         var summary = StateSummary()
         (summary.applied, summary.stamp, summary.version) = (applied, stamp, effectiveVersion)

@@ -1,7 +1,6 @@
 // The blocks of chat history and of the `PayloadStore`, as one set. Moving them between memory and
 // packs does not change the replicated content.
 extension ServiceTable {
-    @inline(__always)
     package var blockSizes: BlockSizes {
         var sizes = chat.rooms.blockSizes
         sizes.replace(with: payloadSizes)

@@ -25,7 +25,6 @@ extension Node {
 
     /// Submits a receive again if its queue has moved on to other blocks. In a bulk, or in a batch
     /// with other commands, the client gets that answer and retries.
-    @inline(__always)
     mutating func retryIfUnread(_ pending: PendingCommand, _ outcome: Outcome) -> Bool {
         guard case .answered(let answer) = outcome, answer.last == Self.unread.last else {
             return false

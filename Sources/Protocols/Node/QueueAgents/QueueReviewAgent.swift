@@ -22,7 +22,6 @@ struct QueueReviewAgent: ServiceAgent {
 
     init(_ configuration: NodeConfiguration, _ now: Instant) {}
 
-    @inline(__always)
     func deadline(_ node: AgentContext) -> Instant? { wakeAt }
 
     mutating func runPeriodicWork(_ node: inout AgentContext) {

@@ -28,7 +28,6 @@ public struct ScheduleAgent: Equatable, Sendable {
 extension ScheduleAgent: ServiceAgent {
     public init(_ configuration: NodeConfiguration, _ now: Instant) {}
 
-    @inline(__always)
     public func deadline(_ node: AgentContext) -> Instant? { wakeAt }
 
     /// Notices new schedules, a new term and jumps of the wall clock, so that other steps need not.

@@ -26,7 +26,7 @@ struct BlockDamage: Equatable, Sendable {
 
     var count: Int { repairs.count + locator.count }
     var isLocating: Bool { locator.count > 0 }
-    @inline(__always) var hasWork: Bool { count > 0 || needsSnapshot }
+    var hasWork: Bool { count > 0 || needsSnapshot }
 
     func contains(_ name: BlockName) -> Bool { repairs.contains(name) || locator.contains(name) }
 

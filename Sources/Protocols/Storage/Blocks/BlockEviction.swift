@@ -49,7 +49,6 @@ extension NodeStorage {
     }
 
     /// True if applying must wait for the disk, or the resident blocks would grow without bound.
-    @inline(__always)
     var isEvictionBehind: Bool {
         !writes.isEmpty
             && summary.blocks.resident
@@ -58,7 +57,6 @@ extension NodeStorage {
 
     /// The limit for resident blocks. It shrinks as the rest of the state grows, so that readers
     /// cannot cause writes to be refused.
-    @inline(__always)
     private var residentLimit: Int {
         max(
             min(cacheLimit, Reserve.meteringStart(limit: stateLimit) - bytesOutsideBlocks),
@@ -66,13 +64,11 @@ extension NodeStorage {
     }
 
     /// Resident blocks also count against the limit that the disks set.
-    @inline(__always)
     private var cacheLimit: Int {
         let configured = configuration.blockCacheBytes
         return min(configured, max(stateLimit / 2, configured / 64))
     }
 
-    @inline(__always)
     private var bytesOutsideBlocks: Int { summary.byteCount - summary.blocks.resident }
 
     /// How much one request may load beyond the cache, without causing writes to be refused.
@@ -81,7 +77,6 @@ extension NodeStorage {
         return max(min(cacheLimit / 2, spare / 3), 2 * configuration.historyBlockBytes)
     }
 
-    @inline(__always)
     func exceedsCache(besides bytes: Int) -> Bool {
         summary.blocks.resident - bytes > residentLimit + cacheLimit / 8
     }

@@ -44,7 +44,6 @@ struct BlockExchange: Equatable, Sendable {
 
 extension NodeStorage {
     /// True while the node lacks blocks of its snapshot, and is getting them from its peers.
-    @inline(__always)
     public var isFetchingBlocks: Bool { fetching.lacksBlocks }
 
     private var followsLiveLeader: Bool {

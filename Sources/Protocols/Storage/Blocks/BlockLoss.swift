@@ -39,7 +39,7 @@ package struct DamagedBlock: Equatable, Sendable {
 
 // Reports damage to the operator, and gives up what no member has.
 extension NodeStorage {
-    @inline(__always) public var damagedBlockCount: Int { damage.count }
+    public var damagedBlockCount: Int { damage.count }
 
     /// The committed entry that waits for a block which the connected members could not supply.
     package func stalledEntry(_ state: some StoredState) -> LogIndex? {

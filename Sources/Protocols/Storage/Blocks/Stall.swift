@@ -19,11 +19,9 @@ struct Stall: Equatable, Sendable {
 
 extension NodeStorage {
     /// True while the node cannot apply an entry that a peer has applied.
-    @inline(__always)
     public var awaitsSnapshot: Bool { entryStall?.overtakenAt != nil }
 
     /// True if the node has waited in vain for a peer that can help it with the next entry.
-    @inline(__always)
     public var isEntryStalled: Bool { entryStall?.isReported == true }
 
     /// Call it whenever a block that the next entry needs could not be read.
@@ -34,7 +32,6 @@ extension NodeStorage {
     }
 
     /// Call it after each step, or Raft could install a snapshot that the state has passed.
-    @inline(__always)
     mutating func updateStall() {
         let applied = summary.applied.index
         if entryStall?.applied != applied || log.isRestoring { entryStall = nil }

@@ -11,7 +11,6 @@ struct DeadBlocks: Equatable, Sendable {
 // Reclaims the space of dead blocks with a snapshot. Unlike a purge, that needs no further entry, so
 // it also works in the middle of a replay, and it leaves followers the log that they need.
 extension NodeStorage {
-    @inline(__always)
     var deadBlockBytes: Int { max(disk.dead.packedBytes - summary.blocks.stored, 0) }
 
     /// The last snapshot may also contain blocks that have been evicted since.
@@ -19,13 +18,12 @@ extension NodeStorage {
         deadBlockBytes + max(snapshots.lastBytes - nextSnapshotBytes, 0)
     }
 
-    @inline(__always)
     var hasEnoughToReclaim: Bool {
         disk.dead.threshold < .max && reclaimableBytes >= disk.dead.threshold
     }
 
     /// Stays true until that snapshot is saved.
-    @inline(__always) var isReclaimDue: Bool { hasEnoughToReclaim && canReclaim }
+    var isReclaimDue: Bool { hasEnoughToReclaim && canReclaim }
 
     /// A transfer keeps its snapshot and the blocks of that, until a purge ends it.
     private var canReclaim: Bool {

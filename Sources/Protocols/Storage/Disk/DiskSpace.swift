@@ -231,7 +231,7 @@ extension NodeStorage {
 
     // MARK: Admission
 
-    @inline(__always) var stateLimit: Int { min(configuration.stateBytes, disk.limits.state) }
+    var stateLimit: Int { min(configuration.stateBytes, disk.limits.state) }
 
     /// The configured quota, or less if a member's disk cannot hold that; 0 means no limit.
     package func imageQuota(configured: UInt64) -> UInt64 {
@@ -250,7 +250,6 @@ extension NodeStorage {
     }
 
     /// Like `DiskBudget.logRoom`, for the current state.
-    @inline(__always)
     // Not `map(logRoom)`: a reference to a method captures a copy of the machine.
     var localLogRoom: Int { if let usage = disk.usage { logRoom(usage) } else { .max } }
 
@@ -347,7 +346,7 @@ extension NodeStorage {
 
     /// False for entries and chunks that would take the space of the compaction in progress. Admission
     /// control does not slow down a follower that is catching up. The leader sends them again.
-    package mutating func hasSpace(for message: RaftMessage, at now: Instant) -> Bool {
+    package func hasSpace(for message: RaftMessage, at now: Instant) -> Bool {
         guard let budget = disk.reports[configuration.id]?.budget else { return true }
         let isDeleting = now < disk.deletingUntil
         switch message.body {

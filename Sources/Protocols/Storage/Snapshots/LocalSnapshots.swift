@@ -87,7 +87,6 @@ extension NodeStorage {
     package var encoder: StateEncoder? { snapshots.encoder.first }
 
     /// False if no snapshot is due, whatever the status of the log is.
-    @inline(__always)
     var mayNeedSnapshot: Bool {
         snapshots.logBytes >= logBytesPerSnapshot || hasEnoughToReclaim || snapshots.encoded != nil
             || purge.needsSnapshot
@@ -112,7 +111,6 @@ extension NodeStorage {
     }
 
     /// With packs, messages are already written twice, so small snapshots are taken less often.
-    @inline(__always)
     private var logBytesPerSnapshot: Int {
         let (least, last) = (configuration.snapshotLogBytes, snapshots.lastBytes)
         let stored = summary.blocks.stored

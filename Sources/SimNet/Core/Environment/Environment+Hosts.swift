@@ -59,7 +59,6 @@ extension Environment {
         return reading
     }
 
-    @inline(__always)
     private func reading(_ host: Int) -> Instant {
         max(hosts[host].clock.monotonic(at: now), hosts[host].lastNow)
     }
@@ -172,7 +171,7 @@ extension Environment {
     }
 
     /// An event that is due now, in the host's current epoch.
-    mutating func event(_ kind: ScheduledKind, _ host: Int, payload: UInt32) -> Scheduled {
+    func event(_ kind: ScheduledKind, _ host: Int, payload: UInt32) -> Scheduled {
         Scheduled(
             time: now, kind: kind, host: UInt8(host), payload: payload,
             epoch: hosts[host].processEpoch)

@@ -2,7 +2,7 @@
 extension Environment {
     /// The epoch of the link on which a host can send to another one; nil if it knows of no open
     /// link.
-    package mutating func sendingEpoch(_ from: Int, _ to: Int) -> UInt32? {
+    package func sendingEpoch(_ from: Int, _ to: Int) -> UInt32? {
         network.canSend(from, to) ? network.between(from, to).epoch : nil
     }
 
@@ -20,7 +20,7 @@ extension Environment {
     }
 
     /// True if the event's host still receives what the other host sent in the event's epoch.
-    package mutating func canReceive(_ event: Scheduled) -> Bool {
+    package func canReceive(_ event: Scheduled) -> Bool {
         network.canReceive(Int(event.host), Int(event.other), event.epoch)
     }
 

@@ -8,9 +8,6 @@
 /// The plan says which faults are injected when. Every other choice, such as the delay or loss of a
 /// message, is drawn from the random stream of one host, link or disk. So a run can be repeated
 /// exactly, and a change to one part leaves the others alone.
-///
-/// Some frequent queries are `mutating`, because a call from another module would otherwise copy
-/// the environment.
 package struct Environment: Sendable {
     package enum Phase: Equatable, Sendable {
         /// Faults can hit any host.
@@ -49,6 +46,7 @@ package struct Environment: Sendable {
     /// Counts how often all cuts were ended at once.
     var cutEpoch: UInt32 = 0
     private var stallDetector = StallDetector()
+    private let layout = PassedByAddress()
 
     /// Creates an environment whose hosts are down and whose queue is empty.
     package init(seed: UInt64, options: FaultOptions, plan: Plan) {
