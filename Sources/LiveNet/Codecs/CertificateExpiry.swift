@@ -22,7 +22,10 @@ package struct CertificateExpiry: CustomStringConvertible {
 
     /// A chain is valid only as long as all its certificates are.
     mutating func include(issuer: CertificateExpiry) {
-        if issuer.time < time { (time, isIssuer) = (issuer.time, true) }
+        if issuer.time < time {
+            time = issuer.time
+            isIssuer = true
+        }
         renewalTime = min(renewalTime, issuer.renewalTime)
     }
 

@@ -145,7 +145,8 @@ package enum FieldNames {
         func isCompound(_ word: String) -> Bool {
             word.utf8.count <= 20
                 && word.indices.dropFirst(2).contains { index in
-                    let (head, tail) = (String(word[..<index]), String(word[index...]))
+                    let head = String(word[..<index])
+                    let tail = String(word[index...])
                     return isListed(head)
                         ? isListed(tail) || companionWords.contains(tail)
                         : companionWords.contains(head) && isListed(tail)

@@ -15,7 +15,9 @@ struct FrameBuffer {
     mutating func fill(atMost count: Int, _ body: (UnsafeMutableRawBufferPointer) -> Int?) -> Int? {
         if end + count > bytes.count {
             bytes.removeFirst(start)
-            (start, complete, end) = (0, complete - start, end - start)
+            complete -= start
+            end -= start
+            start = 0
             if end + count > bytes.count { bytes += repeatElement(0, count: count) }
         }
         let space = end..<end + count
@@ -29,7 +31,8 @@ struct FrameBuffer {
         bytes.removeLast(bytes.count - end)
         appendBigEndian(UInt32(payload.count), to: &bytes)
         bytes += payload
-        (complete, end) = (bytes.count, bytes.count)
+        complete = bytes.count
+        end = bytes.count
     }
 
     /// Finds the frames that `fill` has completed. Rejects an oversized one without waiting for its
@@ -52,7 +55,9 @@ struct FrameBuffer {
         let reader = ByteReader(bytes, in: payload(at: start))
         start = reader.end
         if start == end {
-            (start, complete, end) = (0, 0, 0)
+            start = 0
+            complete = 0
+            end = 0
             if bytes.capacity > Self.idleCapacity { bytes = [] }
         }
         return reader

@@ -83,7 +83,8 @@ package struct JSONScanner {
     package mutating func objects(limit: Int) throws(SyntaxError) -> ([[Member]], count: Int)? {
         skipSpace()
         guard next == UInt8(ascii: "[") else { return nil }
-        var (objects, count) = ([[Member]](), 0)
+        var objects = [[Member]]()
+        var count = 0
         while try nextElement(isFirst: count == 0) {
             guard let members = try members() else { return nil }
             if count < limit { objects.append(members) }

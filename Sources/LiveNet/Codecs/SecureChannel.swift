@@ -164,7 +164,8 @@ public final class SecureChannel {
             return newPeer.take()
         } catch {
             state = .failed(error)
-            (partial, received) = ([], FrameBuffer())
+            partial = []
+            received = FrameBuffer()
             throw error
         }
     }

@@ -54,7 +54,8 @@ public final class TLSContext {
     /// That of a server's certificate, together with the intermediate ones that it presents.
     package var expiry: CertificateExpiry? {
         guard let own = SSL_CTX_get0_certificate(raw) else { return nil }
-        var (expiry, index) = (CertificateExpiry(of: own), Int32(0))
+        var expiry = CertificateExpiry(of: own)
+        var index = Int32(0)
         while let issuer = parley_chain_certificate(raw, index) {
             expiry.include(issuer: CertificateExpiry(of: issuer))
             index += 1

@@ -140,7 +140,8 @@ package final class FileExecutor {
         let file = try openFile(name, 0, "open", mode: mode)
         let isComplete = bytes.withUnsafeBytes { bytes in
             transferAll(bytes.count) { done in
-                let (start, rest) = (bytes.baseAddress! + done, bytes.count - done)
+                let start = bytes.baseAddress! + done
+                let rest = bytes.count - done
                 return withSpace(rest) {
                     mode == 0
                         ? pwrite(file, start, rest, off_t(done)) : Glibc.write(file, start, rest)
@@ -176,7 +177,8 @@ package final class FileExecutor {
     /// Repeats a system call for as long as it lacks space and `makeSpace` allows.
     private func withSpace<Result: SignedInteger>(_ bytes: Int, _ call: () -> Result) -> Result {
         while true {
-            let (result, code) = (call(), errno)
+            let result = call()
+            let code = errno
             if result < 0, code == ENOSPC || code == EDQUOT, let makeSpace {
                 // Closing a deleted file frees it, and is safe before the deletion is durable.
                 if let file = deleted.popLast() {

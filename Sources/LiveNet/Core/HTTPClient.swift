@@ -27,10 +27,8 @@ public struct HTTPClient {
     /// versions, as localhost does, so only one version is used.
     package func eachServer() -> [HTTPClient] {
         let all = eachAddress()
-        let (v4, v6) = (
-            all.filter { !$0.address.host.contains(":") },
-            all.filter { $0.address.host.contains(":") }
-        )
+        let v4 = all.filter { !$0.address.host.contains(":") }
+        let v6 = all.filter { $0.address.host.contains(":") }
         let prefersV6 =
             v4.isEmpty
             || !v6.isEmpty
@@ -161,7 +159,8 @@ public struct HTTPClient {
         }
         var piece = parser.takeBody(if: isBinary)
         if let whole = response, isBinary(whole.status, whole.fields) {
-            (piece, response!.body) = (whole.body, [])
+            piece = whole.body
+            response!.body = []
         }
         if !piece.isEmpty { try onBinaryBody(piece, exchange(&isFirst, with: false)) }
     }

@@ -209,7 +209,10 @@ package final class PeerLinks {
                 retry(peer, "\(error)")
             }
         }
-        dialing.update(peer) { ($0.retryAt, $0.connector) = (nil, connector) }
+        dialing.update(peer) {
+            $0.retryAt = nil
+            $0.connector = connector
+        }
     }
 
     private func begin(_ link: PeerLink, leftover: [UInt8] = []) {
@@ -303,7 +306,8 @@ package final class PeerLinks {
         for (number, host) in hints.hosts {
             dialing.update(NodeID(number)) { dial in
                 guard dial.named != nil, dial.hint != host else { return }
-                (dial.hint, dial.attempt) = (host, 0)
+                dial.hint = host
+                dial.attempt = 0
                 // An attempt at the old address may take seconds to fail.
                 let isHandshaking = dial.retryAt == nil && dial.connector == nil
                 if number > settings.node.number, !isHandshaking { dial.retryAt = loop.now }

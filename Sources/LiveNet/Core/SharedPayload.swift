@@ -28,7 +28,8 @@ package final class SharedPayload {
         guard ticket == payer else { return }
         stream?.charge(-bytes.count)
         guard let next = holders[payer...].firstIndex(where: { $0 != nil }) else {
-            (holders, payer) = ([], 0)
+            holders = []
+            payer = 0
             return
         }
         payer = next

@@ -600,8 +600,12 @@ public final class Stream: Handle {
     package func discard() {
         close()
         for part in parts + deferredParts { uncharge(part) }
-        (parts, deferredParts, tail, plaintext) = ([], [], [], [])
-        (partBytes, deferredBytes) = (0, 0)
+        parts = []
+        deferredParts = []
+        tail = []
+        plaintext = []
+        partBytes = 0
+        deferredBytes = 0
     }
 
     override func didClose() {

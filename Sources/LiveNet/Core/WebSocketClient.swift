@@ -153,7 +153,8 @@ public final class WebSocketClient: StreamHandler {
 
     private func releaseConnector() {
         guard let connector else { return }
-        (triedAddresses, hasUntriedAddress) = (connector.tried, connector.hasUntriedAddress)
+        triedAddresses = connector.tried
+        hasUntriedAddress = connector.hasUntriedAddress
         self.connector = nil
     }
 

@@ -7,7 +7,8 @@ extension ServiceRequest {
         guard !message.isQuery else {
             let nodeRequest = Self.nodeRequest(message, request)
             let known = request[CommonFields.knownTags]
-            let (required, ignored) = (request[CommonFields.requiredTags], request.unusedNames)
+            let required = request[CommonFields.requiredTags]
+            let ignored = request.unusedNames
             if case .service? = nodeRequest, known == nil, required == nil, ignored.isEmpty {
                 self.init(plain: message, service: edge.service, waits: waits)
                 return

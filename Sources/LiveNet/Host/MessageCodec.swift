@@ -33,7 +33,8 @@ extension MessageCodec where Message: Wire {
 
 extension MessageCodec where Message: Codable {
     static var json: Self {
-        let (encoder, decoder) = (JSONEncoder(), JSONDecoder())
+        let encoder = JSONEncoder()
+        let decoder = JSONDecoder()
         encoder.nonConformingFloatEncodingStrategy = .convertToString(
             positiveInfinity: "inf", negativeInfinity: "-inf", nan: "nan")
         decoder.nonConformingFloatDecodingStrategy = .convertFromString(

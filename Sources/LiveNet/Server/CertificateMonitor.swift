@@ -12,8 +12,11 @@ final class CertificateMonitor {
     init?(_ settings: NodeSettings, log: Log) throws(SettingError) {
         let version = Self.fileVersion(settings)
         guard let context = try settings.loadCertificate() else { return nil }
-        (self.context, self.settings, self.log) = (context, settings, log)
-        (loadedVersion, lastVersion) = (version, version)
+        self.context = context
+        self.settings = settings
+        self.log = log
+        loadedVersion = version
+        lastVersion = version
     }
 
     func check(_ now: Instant) {

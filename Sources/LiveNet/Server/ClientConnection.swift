@@ -453,7 +453,8 @@ final class ClientConnection: BaseConnection, StreamHandler {
             step(.resume)
         }
         guard isDeferred else { return authenticate(token) }
-        (deferredMessages, deferredTokenBytes) = ([], token.utf8.count)
+        deferredMessages = []
+        deferredTokenBytes = token.utf8.count
     }
 
     private func authenticate(_ token: String) {

@@ -2,7 +2,10 @@ import Synchronization
 
 /// The port on which a connection was accepted.
 enum ClientPort {
-    case webSocket, http, xmlRPC, frames
+    case webSocket
+    case http
+    case xmlRPC
+    case frames
 }
 
 /// Serves the clients of one event loop: TLS, parsing, JSON, compression, timeouts and writing.

@@ -28,7 +28,8 @@ enum ControlGroups {
                     isVersion2 ? $0[1].isEmpty : hasController($0[1])
                 })
             else { continue }
-            let (root, path) = (fields[3].split(separator: "/"), group[2].split(separator: "/"))
+            let root = fields[3].split(separator: "/")
+            let path = group[2].split(separator: "/")
             let below = path.starts(with: root) ? path.dropFirst(root.count) : []
             for depth in 0...below.count {
                 let directory = ([fields[4]] + below.prefix(depth)).joined(separator: "/")

@@ -107,7 +107,8 @@ package enum CrashReporter {
                 line[count] = byte
                 if byte == placeholder { append(Int(clamping: entry)) } else { count += 1 }
             }
-            let (length, time) = (count, CivilTime(WallTime.now))
+            let length = count
+            let time = CivilTime(WallTime.now)
             // Overwrite the fields of 1970-01-01T00:00:00.000Z, and keep its separators.
             count = template.firstIndex(of: UInt8(ascii: "1")) ?? 0
             func overwrite(_ value: Int, width: Int = 2) {

@@ -4,7 +4,8 @@ import Glibc
 extension LiveNode {
     /// Captures what the node has applied. Sorting a million blocks takes a thread of its own.
     func backup(then completion: @escaping (Backup) -> Void) {
-        let (storage, log) = (storage, log)
+        let storage = storage
+        let log = log
         let (backup, state) = withNode { (storage.backup(of: $0, log: log), $0.state) }
         let call = BackgroundCall("backup") { backup.orderedByAge(in: state) }
         func poll() {

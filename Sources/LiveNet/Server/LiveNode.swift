@@ -467,7 +467,8 @@ public final class LiveNode: PeerLinkOwner {
     }
 
     private func halt(_ reason: HaltReason) {
-        let (node, directory) = (settings.node, settings.dataDirectory)
+        let node = settings.node
+        let directory = settings.dataDirectory
         let line: String
         switch reason {
         case .drained: return end(.stopped)

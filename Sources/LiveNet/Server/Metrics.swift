@@ -82,7 +82,8 @@ extension LiveNode {
     }
 
     private var quorumMetrics: [Metric] {
-        let (voters, connected) = (node.members.count, node.liveMembers.count)
+        let voters = node.members.count
+        let connected = node.liveMembers.count
         return [
             Metric("voters", voters, "The members that count for a majority."),
             Metric(

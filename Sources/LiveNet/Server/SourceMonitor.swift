@@ -56,10 +56,8 @@ struct SourceMonitor {
     var samples: (skipped: String, skipping: String) {
         let all = skipping + reports.map(\.value).filter { $0.reason == nil }
         return all.prefix(Self.maxExported).reduce(into: ("", "")) { text, report in
-            let (queue, id) = (
-                QueueMetrics.label(report.key.first.text),
-                QueueMetrics.label(report.key.second.text)
-            )
+            let queue = QueueMetrics.label(report.key.first.text)
+            let id = QueueMetrics.label(report.key.second.text)
             let labels = "queue=\"\(queue)\",source=\"\(id)\""
             text.0 += "parley_source_skipped_total{\(labels)} \(report.skipped)\n"
             if let reason = report.reason {

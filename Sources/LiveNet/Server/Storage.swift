@@ -271,7 +271,8 @@ public final class Storage {
 
     /// Reads the undamaged blocks of the packs on this thread, until `consume` returns false.
     func readBlocks(_ consume: (DataBlock) -> Bool) {
-        let (packs, files) = (writer.files.packs, DirectoryReader(path: executor.path))
+        let packs = writer.files.packs
+        let files = DirectoryReader(path: executor.path)
         _ = packs.names.allSatisfy {
             packs.read([$0]).perform(on: files).blocks.allSatisfy(consume)
         }

@@ -104,7 +104,8 @@ public struct Cache: Service {
         }
         switch command {
         case .put(let bytes, _, let lifetime):
-            let (version, stamp) = (nextVersion(entry), entry.stamp)
+            let version = nextVersion(entry)
+            let stamp = entry.stamp
             table.set(key, CachedValue(bytes, version: version, end: lifetime.map { stamp + $0 }))
             return .done(.written(version: version))
         case .remove:
@@ -121,14 +122,16 @@ public struct Cache: Service {
         _ key: TextKey, by amount: Int, lifetime: Interval?, _ entry: inout AppliedEntry
     ) -> CacheAnswer {
         let stamp = entry.stamp
-        var (sum, end) = (amount, lifetime.map { stamp + $0 })
+        var sum = amount
+        var end = lifetime.map { stamp + $0 }
         // An expired value that is not removed yet must not swallow a count of the next window.
         if let value = table[key], value.end.map({ $0 > stamp }) ?? true {
             guard let result = value.integer?.addingReportingOverflow(amount) else {
                 return .notInteger
             }
             guard !result.overflow else { return .overflow }
-            (sum, end) = (result.partialValue, value.end)
+            sum = result.partialValue
+            end = value.end
         }
         let version = nextVersion(entry)
         table.set(key, CachedValue(Array(String(sum).utf8), version: version, end: end))
@@ -184,7 +187,10 @@ public struct Cache: Service {
     // MARK: - Snapshots
 
     /// The first byte of a part.
-    private enum PartKind: UInt8 { case value = 1, lastVersion }
+    private enum PartKind: UInt8 {
+        case value = 1
+        case lastVersion
+    }
 
     /// Writes the last version if there is one, then one value per part, in key order.
     public struct Parts: SnapshotParts {

@@ -16,11 +16,14 @@ struct CacheTable: Equatable, Sendable {
         let end: ClusterTime?
 
         init(_ key: TextKey, _ value: CachedValue) {
-            (keyBytes, valueBytes, end) = (key.text.utf8.count, value.bytes.count, value.end)
+            keyBytes = key.text.utf8.count
+            valueBytes = value.bytes.count
+            end = value.end
         }
 
         init(_ key: TextKey, _ value: PackedValue) {
-            (keyBytes, end) = (key.text.utf8.count, value.expiry)
+            keyBytes = key.text.utf8.count
+            end = value.expiry
             valueBytes = value.afterVersion.reader.remaining
         }
 
@@ -132,7 +135,9 @@ struct CacheTable: Equatable, Sendable {
 
 extension CacheTable {
     func checkInvariants(_ check: inout Invariants, lastVersion: UInt64) {
-        var (sums, items, timers) = (CacheTable(), 0, 0)
+        var sums = CacheTable()
+        var items = 0
+        var timers = 0
         var firstEnd: ClusterTime?
         func add(_ shape: Shape, version: UInt64) {
             check("versions are not reused", version > 0 && version <= lastVersion)

@@ -48,7 +48,8 @@ extension Chat {
     private mutating func execute(
         _ command: RoomCommand, in room: UniqueID, _ entry: inout AppliedEntry
     ) throws(RoomFailure) -> RoomAnswer {
-        let (user, origin) = (command.requester.user ?? "", command.origin)
+        let user = command.requester.user ?? ""
+        let origin = command.origin
         let initiator = command.initiator(in: entry)
         switch command.action {
         case .create: preconditionFailure("a new room has no ID yet")
@@ -101,7 +102,8 @@ extension Chat {
         named name: String, _ description: String, _ users: [String]?, _ command: RoomCommand,
         _ entry: inout AppliedEntry
     ) throws(RoomFailure) -> RoomAnswer {
-        let (requester, origin) = (command.requester, command.origin)
+        let requester = command.requester
+        let origin = command.origin
         guard let creator = requester.user else { throw .invalidRequest }
         guard users == nil || requester.role == .moderator else { throw .unauthorized }
         guard rooms.room(named: name) == nil else {

@@ -77,7 +77,8 @@ extension Chat {
             return .rooms(page, next: isComplete ? nil : cursor.description)
         }
         // So many rooms are visible that filtering all rooms in order is cheaper than sorting them.
-        var (scanned, lastIndex) = (0, start.first)
+        var scanned = 0
+        var lastIndex = start.first
         defer { examined += scanned }
         for (position, _) in rooms.positions.elements(from: start) where position != start {
             if scanned >= Self.maxExaminedRooms, position.first > lastIndex {
@@ -85,7 +86,8 @@ extension Chat {
                 cursor.hosted = RoomPosition(position.first, .minimum)
                 return .rooms(page, next: cursor.description)
             }
-            (scanned, lastIndex) = (scanned + 1, position.first)
+            scanned = scanned + 1
+            lastIndex = position.first
             let isVisible = rooms.table.read(position.second) { visibility.includes($0, for: user) }
             if isVisible == true, !add(position) { return .rooms(page, next: cursor.description) }
         }
@@ -140,8 +142,11 @@ extension Room {
             readSequence: user.map(readSequence))
         details.unreadableCount =
             details.readSequence.map { history.unreadableCount(after: $0) } ?? 0
-        (details.isClosed, details.role, details.data) = (isClosed, role(of: user), data)
-        (details.isSubscribed, details.restriction) = (isSubscribed(user), restriction(of: user))
+        details.isClosed = isClosed
+        details.role = role(of: user)
+        details.data = data
+        details.isSubscribed = isSubscribed(user)
+        details.restriction = restriction(of: user)
         details.restrictionDetails = restrictionDetails(of: user)
         return details
     }
@@ -160,7 +165,8 @@ extension History {
     /// logarithmically on that of the history.
     public func page(_ range: HistoryRange) -> HistoryPage {
         let bounds = bounds(of: range)
-        let (start, end) = (bounds.lowerBound, bounds.upperBound)
+        let start = bounds.lowerBound
+        let end = bounds.upperBound
         let count = UInt64(min(bounds.count, range.limit))
         let isForward = range.after != nil
         var result = page(

@@ -4,7 +4,8 @@
 extension Chat {
     private enum Part: UInt8 {
         case header = 1
-        case room, memberships
+        case room
+        case memberships
         /// The owner of the preceding room. Rooms have owners from cluster version 11 on.
         case owner
         /// Follows the header, unless it is 0. The numbers in between are `RoomSupplement`'s.

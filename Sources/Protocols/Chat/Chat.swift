@@ -52,7 +52,8 @@ public struct Chat: Service {
 
     public static func identity(of message: ServiceMessage) -> ServiceMessage {
         guard var identity = message.roomCommand else { return message }
-        (identity.requester.role, identity.origin) = (.user, RoomCommand.Origin())
+        identity.requester.role = .user
+        identity.origin = RoomCommand.Origin()
         identity.draft?.marksRead = false
         return .room(message.key, identity)
     }

@@ -99,7 +99,8 @@ public enum ChatCommand: Wire {
             self = .room(command)
         case 16:
             var command = try RoomCommand(from: &reader)
-            (command.roles, command.data) = (try reader.read(), try reader.read())
+            command.roles = try reader.read()
+            command.data = try reader.read()
             guard case .create = command.action, command.data != nil else { throw .malformed }
             self = .room(command)
         case let tag:

@@ -27,7 +27,8 @@ extension ChatMessage {
 
     @inline(__always)
     init(record reader: inout ByteReader, sequence: UInt64) throws(DecodeError) {
-        let (id, at) = (try reader.uniqueID(), try WallTime(from: &reader))
+        let id = try reader.uniqueID()
+        let at = try WallTime(from: &reader)
         let marker = try reader.changeMarker()
         let hasData = try reader.skipExtensionMarker()
         self.init(
@@ -41,7 +42,10 @@ extension ChatMessage {
             editedAt: try reader.read())
         change.apply(to: &self)
         if isByAnother { changedBy = try reader.string() }
-        if isLost { (user, content) = (Self.lostContent, Self.lostContent) }
+        if isLost {
+            user = Self.lostContent
+            content = Self.lostContent
+        }
     }
 }
 

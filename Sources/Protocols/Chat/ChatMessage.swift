@@ -50,7 +50,8 @@ public struct ChatMessage: Equatable, Sendable {
         _ id: UniqueID, _ at: WallTime, _ user: UnsafeRawBufferPointer,
         _ content: UnsafeRawBufferPointer
     ) {
-        (userLength, contentLength) = (UInt32(user.count), UInt32(content.count))
+        userLength = UInt32(user.count)
+        contentLength = UInt32(content.count)
         record = []
         record.append(atMost: Self.headerBytes + ByteCursor.varintLimit + textBytes) {
             $0.put(id)
@@ -202,7 +203,8 @@ extension ChatMessage: Wire {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        let (id, sequence) = (try reader.uniqueID(), try reader.number())
+        let id = try reader.uniqueID()
+        let sequence = try reader.number()
         let hasDetails = try reader.skipExtensionMarker()
         self.init(
             id: id, sequence: sequence, user: try TextSlice(from: &reader),

@@ -80,7 +80,9 @@ public struct ChatQuery: Wire {
         case 7: subject = try reader.read(Subject.message)
         case 8: subject = try reader.read(Subject.changes)
         case 9: subject = try reader.read(Subject.inbox)
-        case 10: (subject, isListedOnly) = (try reader.read(Subject.inbox), true)
+        case 10:
+            subject = try reader.read(Subject.inbox)
+            isListedOnly = true
         case 11: subject = try reader.read(Subject.roster)
         case 12: subject = try reader.read(Subject.badge)
         default: throw .malformed

@@ -71,7 +71,8 @@ public struct History: Equatable, Sendable {
     /// Changes a block, and keeps the sizes up to date.
     @inline(__always)
     mutating func update(_ index: Int, _ body: (inout HistoryBlock) -> Void) {
-        let (bytes, sizes) = (blocks[index].byteCount, blocks[index].sizes)
+        let bytes = blocks[index].byteCount
+        let sizes = blocks[index].sizes
         body(&blocks[index])
         byteCount += blocks[index].byteCount - bytes
         blockSizes.replace(sizes, with: blocks[index].sizes)
@@ -209,9 +210,8 @@ public struct History: Equatable, Sendable {
     mutating func replace(
         _ old: ChatMessage, with new: ChatMessage, at stamp: ClusterTime, limits: StateLimits
     ) {
-        let (index, number) = (
-            blockIndex(of: new.sequence), History.numberInEpoch(of: new.sequence)
-        )
+        let index = blockIndex(of: new.sequence)
+        let number = History.numberInEpoch(of: new.sequence)
         revision = new.revision
         removeChanges(of: number..<number + 1, in: index)
         revisions.remove(revision: old.revision)
@@ -389,8 +389,10 @@ extension ChatMessage {
     var unchanged: ChatMessage {
         guard revision > 0 || editedAt != nil || isDeleted || changedBy != nil else { return self }
         var message = self
-        (message.revision, message.editedAt) = (0, nil)
-        (message.isDeleted, message.changedBy) = (false, nil)
+        message.revision = 0
+        message.editedAt = nil
+        message.isDeleted = false
+        message.changedBy = nil
         return message
     }
 

@@ -54,12 +54,15 @@ struct HistoryBlock: Equatable, Sendable {
     }
 
     init(firstSequence: UInt64, at stamp: ClusterTime) {
-        (self.firstSequence, firstStamp, lastStamp) = (firstSequence, stamp, stamp)
+        self.firstSequence = firstSequence
+        firstStamp = stamp
+        lastStamp = stamp
     }
 
     /// The offsets of `count` encoded messages, each of which is validated.
     private static func offsets(in bytes: [UInt8], count: Int) throws(DecodeError) -> [UInt32] {
-        var (reader, offsets) = (ByteReader(bytes), [UInt32]())
+        var reader = ByteReader(bytes)
+        var offsets = [UInt32]()
         for _ in 0..<count {
             offsets.append(UInt32(reader.offset))
             _ = try ChatMessage(record: &reader, sequence: 0)
@@ -111,7 +114,8 @@ struct HistoryBlock: Equatable, Sendable {
         var record: [UInt8] = []
         message.appendRecord(to: &record)
         let position = position(of: message.sequence)
-        let (start, end) = (offset(at: position), offset(at: position + 1))
+        let start = offset(at: position)
+        let end = offset(at: position + 1)
         let growth = record.count - (end - start)
         let old = exchange(&bytes, with: [])
         bytes.reserveCapacity(old.count + growth)
@@ -132,14 +136,16 @@ struct HistoryBlock: Equatable, Sendable {
         second.forgetCopy()
         second.removeFirst(kept)
         second.firstSequence += UInt64(kept)
-        (bytes, offsets) = (Array(bytes[..<offset(at: kept)]), Array(offsets[..<kept]))
+        bytes = Array(bytes[..<offset(at: kept)])
+        offsets = Array(offsets[..<kept])
         if kept < storedCount { forgetCopy() }
         return second
     }
 
     private mutating func removeFirst(_ count: Int) {
         let start = offset(at: count)
-        (bytes, offsets) = (Array(bytes[start...]), offsets[count...].map { $0 - UInt32(start) })
+        bytes = Array(bytes[start...])
+        offsets = offsets[count...].map { $0 - UInt32(start) }
     }
 
     /// Replaces the messages before `end` with lost ones, without reading them.
@@ -158,7 +164,8 @@ struct HistoryBlock: Equatable, Sendable {
     /// The copy that the node must now write. Nothing may be evicted.
     mutating func store(in room: UniqueID) -> DataBlock {
         let block = copy(ofFirst: count, in: room)
-        (stored, storedCount) = (block.name, UInt16(count))
+        stored = block.name
+        storedCount = UInt16(count)
         return block
     }
 
@@ -199,10 +206,16 @@ struct HistoryBlock: Equatable, Sendable {
             let loaded = try? Self.offsets(in: block.bytes, count: Int(evictedCount))
         else { return }
         offsets = loaded + offsets.map { $0 + UInt32(block.bytes.count) }
-        (bytes, evictedCount) = (bytes.isEmpty ? block.bytes : block.bytes + bytes, 0)
+        bytes = bytes.isEmpty ? block.bytes : block.bytes + bytes
+        evictedCount = 0
     }
 
-    mutating func forgetCopy() { if evictedCount == 0 { (stored, storedCount) = (nil, 0) } }
+    mutating func forgetCopy() {
+        if evictedCount == 0 {
+            stored = nil
+            storedCount = 0
+        }
+    }
 
     // MARK: Snapshots
 
@@ -223,13 +236,14 @@ struct HistoryBlock: Equatable, Sendable {
             let name = try reader.blockName()
             let storedCount = try reader.stream.count(limit: name.length / Self.minMessageBytes)
             guard storedCount > 0 else { throw .malformed }
-            (stored, self.storedCount, evictedCount) = (
-                name, UInt16(storedCount), UInt16(storedCount)
-            )
+            stored = name
+            self.storedCount = UInt16(storedCount)
+            evictedCount = UInt16(storedCount)
             count = try reader.stream.count(limit: maxCount)
         }
         self.firstSequence = firstSequence
-        (firstStamp, lastStamp) = (try reader.stream.read(), try reader.stream.read())
+        firstStamp = try reader.stream.read()
+        lastStamp = try reader.stream.read()
         bytes = try reader.block()
         offsets = try Self.offsets(in: bytes, count: count)
         guard firstStamp <= lastStamp, length <= maximumSnapshotChunk else { throw .malformed }

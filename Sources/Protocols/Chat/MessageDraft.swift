@@ -98,7 +98,11 @@ public struct MessageSubmission: Wire {
 /// A submission whose texts are still in the bytes that it was read from. Rooms take it in this form.
 struct SubmissionView: ~Copyable {
     /// The tags of `ChatCommand.send`.
-    enum Kind: UInt8 { case plain = 5, withData = 10, marksRead = 13 }
+    enum Kind: UInt8 {
+        case plain = 5
+        case withData = 10
+        case marksRead = 13
+    }
 
     let room: UniqueID
     let user: TextSlice

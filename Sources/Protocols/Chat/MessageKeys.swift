@@ -124,13 +124,17 @@ package struct MessageKeys: Sendable {
 
 extension MessageKeys {
     func checkInvariants(_ check: inout Invariants, lastSequence: UInt64) {
-        var (sequence, stamp, total, bytes) = (0 as UInt64, ClusterTime.zero, 0, 0)
+        var sequence = 0 as UInt64
+        var stamp = ClusterTime.zero
+        var total = 0
+        var bytes = 0
         forEach { key, _, _ in
             check("keys expire in message order", key.sequence > sequence && key.stamp >= stamp)
             check(
                 "a retry finds its key",
                 index.items(with: key.fingerprint).contains { $0.sequence == key.sequence })
-            (sequence, stamp) = (key.sequence, key.stamp)
+            sequence = key.sequence
+            stamp = key.stamp
             total += 1
             bytes += MessageKeys.bytes(of: key)
         }
@@ -164,7 +168,8 @@ private struct MessageQueue: Equatable, Sendable {
         @inline(__always)
         subscript(offset: Int) -> Element {
             let (message, start) = items[offset]
-            let (middle, end) = (start + Int(message.userLength), start + Int(message.keyLength))
+            let middle = start + Int(message.userLength)
+            let end = start + Int(message.keyLength)
             return (message, TextSlice(keys, in: start..<middle), TextSlice(keys, in: middle..<end))
         }
 

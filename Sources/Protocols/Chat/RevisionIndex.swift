@@ -98,7 +98,9 @@ struct RevisionIndex: Equatable, Sendable {
     }
 
     private static func items(in page: [UInt8]) -> [Item] {
-        var (reader, items, last) = (ByteReader(page), [Item](), Item(revision: 0, number: 0))
+        var reader = ByteReader(page)
+        var items = [Item]()
+        var last = Item(revision: 0, number: 0)
         items.reserveCapacity(itemsPerPage + 1)
         while let revisions = try? reader.number(), let numbers = try? reader.signed() {
             last = Item(

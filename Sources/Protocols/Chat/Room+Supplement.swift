@@ -6,7 +6,10 @@ struct RoomSupplement: Sendable {
     /// In the order of writing. The numbers continue those of `Chat`'s other parts.
     enum Part: UInt8 {
         case revision = 5
-        case change, privacy, user, readPosition
+        case change
+        case privacy
+        case user
+        case readPosition
         case role = 12
         case closure
         /// Follows the changes.
@@ -101,7 +104,8 @@ extension Rooms {
             let revision = try reader.number()
             isValid = change(id) { $0.history.restore(revision: revision) }
         case .change:
-            let (number, stored) = (try reader.number(), try MessageChange(from: &reader))
+            let number = try reader.number()
+            let stored = try MessageChange(from: &reader)
             isValid = change(id) { $0.history.restore(stored, of: number) }
         case .revisionPage:
             let page = try reader.byteString()
@@ -115,14 +119,16 @@ extension Rooms {
             isValid = table.read(id) { $0.inboxUsers.last.map { $0.key < user } ?? true }
             addUser(user.text, to: id)
         case .readPosition:
-            let (user, number) = (TextKey(try reader.string()), try reader.number())
+            let user = TextKey(try reader.string())
+            let number = try reader.number()
             isValid = table.read(id) { room in
                 room.readPositions.last.map { $0.key < user } ?? true && number > 0
                     && number <= History.numberInEpoch(of: room.history.lastSequence)
             }
             change(id) { $0.setReadPosition(number, of: user) }
         case .role:
-            let (user, role) = (TextKey(try reader.string()), try UserRole(from: &reader))
+            let user = TextKey(try reader.string())
+            let role = try UserRole(from: &reader)
             isValid = table.read(id) { room in
                 role != .editor && room.lists(user.text)
                     && room.roles.lastKey.map { $0 < user } != false

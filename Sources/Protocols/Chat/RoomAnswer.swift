@@ -89,8 +89,10 @@ public enum RoomFailure: Error, Wire {
     case invalidState
     /// The client message ID belongs to a different message.
     case messageIDReused
-    /// The user has this `Restriction` in a public room.
-    case muted, banned
+    /// The user is muted in a public room.
+    case muted
+    /// The user is banned from a public room.
+    case banned
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -169,11 +171,13 @@ public struct RoomDetails: Wire {
         self.init(
             isPrivate: flags & 1 != 0, lastSequence: try reader.read(), revision: try reader.read(),
             readSequence: try reader.read())
-        (isClosed, self.role) = (flags & 2 != 0, role)
+        isClosed = flags & 2 != 0
+        self.role = role
         if flags & 16 != 0 { data = try reader.byteString() }
         if flags & 64 != 0 { restrictionDetails = try RestrictionDetails(from: &reader) }
         guard flags & 32 != 0 else { return }
-        (unreadableCount, isSubscribed) = (try reader.number(), try reader.flag())
+        unreadableCount = try reader.number()
+        isSubscribed = try reader.flag()
         restriction = try reader.read()
     }
 }

@@ -28,8 +28,10 @@ extension Rooms {
         }
         let range = range.clamped(to: history.firstSequence..<history.lastSequence + 1)
         guard let last = range.last else { return [] }
-        let (low, high) = (history.blockIndex(of: range.lowerBound), history.blockIndex(of: last))
-        var (found, bytes) = ([BlockReference](), 0)
+        let low = history.blockIndex(of: range.lowerBound)
+        let high = history.blockIndex(of: last)
+        var found = [BlockReference]()
+        var bytes = 0
         for step in 0...high - low {
             let block = history.blocks[isForward ? low + step : high - step]
             if let reference = block.reference(in: room) { found.append(reference) }
@@ -220,16 +222,20 @@ extension Rooms {
         var found = BlockSweep.Found()
         var unstored: [(room: UniqueID, sequence: UInt64)] = []
         // In units of about 10 ns.
-        var (work, bytes) = (0, 0)
+        var work = 0
+        var bytes = 0
         let start = sweep
-        (sweep.room, sweep.sequence) = (.minimum, 0)
+        sweep.room = .minimum
+        sweep.sequence = 0
         walk: for (id, room) in table.elements(from: start.room) {
             let blocks = room.blockSizes.resident > 0 ? room.history.blocks : []
             let first = id == start.room ? room.history.blockIndex(of: start.sequence) : 0
             let isOnlyLast = blocks.last?.bytes.count == room.blockSizes.resident
             for block in blocks.dropFirst(max(first, isOnlyLast ? blocks.count - 1 : 0)) {
                 guard work < 50_000, bytes < max(maxBytes, 1) else {
-                    (sweep.room, sweep.sequence, found.isLast) = (id, block.firstSequence, false)
+                    sweep.room = id
+                    sweep.sequence = block.firstSequence
+                    found.isLast = false
                     break walk
                 }
                 work += 2
@@ -238,7 +244,8 @@ extension Rooms {
                     isCold(max(block.lastStamp, block.lastEdit.time), isClosed)
                 else { continue }
                 work += 100
-                let (reference, tail) = (block.reference(in: id), block.tailLength)
+                let reference = block.reference(in: id)
+                let tail = block.tailLength
                 let isShort = !isClosed && tail < block.length / 8
                 if isShort { found.shortTailBytes += tail }
                 let isDue = reference == nil || tail > 0 && start.tails >= (isShort ? .all : .long)
@@ -255,7 +262,9 @@ extension Rooms {
             }
             work += 20
             if work > 100_000 {
-                (sweep.room, sweep.sequence, found.isLast) = (id, .max, false)
+                sweep.room = id
+                sweep.sequence = .max
+                found.isLast = false
                 break
             }
         }

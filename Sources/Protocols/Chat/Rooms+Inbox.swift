@@ -58,7 +58,9 @@ package struct InboxPosition: Comparable, CustomStringConvertible {
         guard parts.count == 3, let time = Int64(parts[0]), let index = UInt64(parts[1]),
             let id = UniqueID(parts[2])
         else { return nil }
-        (nanoseconds, creationIndex, room) = (time, index, id)
+        nanoseconds = time
+        creationIndex = index
+        room = id
     }
 
     package var description: String { "\(nanoseconds).\(creationIndex).\(room)" }
@@ -103,7 +105,8 @@ extension Rooms {
             return .failed(.invalidRequest)
         }
         examined += page.examined
-        var (entries, bytes) = ([InboxEntry](), 0)
+        var entries = [InboxEntry]()
+        var bytes = 0
         for position in page.positions {
             guard bytes < HistoryPage.maximumBytes, let room = table[position.room] else { break }
             let entry = room.inboxEntry(of: user, admin: admin(room.admin))

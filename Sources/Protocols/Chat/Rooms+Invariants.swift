@@ -2,7 +2,12 @@
 
 extension Rooms {
     package func checkInvariants(_ check: inout Invariants) {
-        var (hosted, open, listed, sweeps, deletions, bytes) = (0, 0, 0, 0, 0, 0)
+        var hosted = 0
+        var open = 0
+        var listed = 0
+        var sweeps = 0
+        var deletions = 0
+        var bytes = 0
         var sizes = BlockSizes()
         for (id, room) in table {
             sizes.replace(with: room.blockSizes)
@@ -114,7 +119,8 @@ extension Rooms {
     }
 
     private func checkMembers(of room: Room, _ check: inout Invariants) {
-        var (counts, indexed) = (OrderedMap<TextKey, Int>(), 0)
+        var counts = OrderedMap<TextKey, Int>()
+        var indexed = 0
         for key in keys(in: room.id) {
             for user in usersByKey[key] ?? [] {
                 check("a connected user is a member", room.members.contains(user))
@@ -139,7 +145,9 @@ extension Rooms {
 
 extension History {
     fileprivate func checkInvariants(_ check: inout Invariants) {
-        var (next, bytes, changeBytes) = (firstSequence, 0, 0)
+        var next = firstSequence
+        var bytes = 0
+        var changeBytes = 0
         var sizes = blockSizes
         for block in blocks {
             sizes.replace(block.sizes)

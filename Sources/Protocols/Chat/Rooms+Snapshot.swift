@@ -146,14 +146,16 @@ extension History {
         var next = try reader.stream.number()
         guard next > 0, next <= .max >> 1 else { throw .malformed }
         self.init(after: next - 1)
-        var (first, last) = (ClusterTime.zero, ClusterTime.zero)
+        var first = ClusterTime.zero
+        var last = ClusterTime.zero
         for _ in 0..<total {
             let block = try HistoryBlock(firstSequence: next, reading: &reader)
             // The halves of a split block begin at the same time.
             guard last <= block.firstStamp || first == block.firstStamp, last <= block.lastStamp,
                 block.lastStamp <= stamp
             else { throw .malformed }
-            (first, last) = (block.firstStamp, block.lastStamp)
+            first = block.firstStamp
+            last = block.lastStamp
             try append(block)
             next = block.endSequence
         }

@@ -96,7 +96,8 @@ extension Rooms {
     mutating func markRead(
         _ sequence: UInt64, in id: UniqueID, by name: String, _ entry: inout AppliedEntry
     ) -> ReadPosition? {
-        let (user, known) = (TextKey(name), table.read(id) { $0.readSequence(of: name) })
+        let user = TextKey(name)
+        let known = table.read(id) { $0.readSequence(of: name) }
         var position = change(id) { room -> ReadPosition in
             let last = History.numberInEpoch(of: room.history.lastSequence)
             let number = min(History.numberInEpoch(of: sequence), last)

@@ -333,9 +333,11 @@ public struct Rooms: Equatable, Sendable {
     /// Changes the history, message keys or users of a room, and keeps the sizes up to date.
     @discardableResult
     mutating func change<Result>(_ id: UniqueID, _ body: (inout Room) -> Result) -> Result? {
-        var (change, sizes) = (0, blockSizes)
+        var change = 0
+        var sizes = blockSizes
         let result = table.update(id) { room -> Result in
-            let (before, sizesBefore) = (room.contentBytes, room.blockSizes)
+            let before = room.contentBytes
+            let sizesBefore = room.blockSizes
             let result = body(&room)
             change = room.contentBytes - before
             sizes.replace(sizesBefore, with: room.blockSizes)

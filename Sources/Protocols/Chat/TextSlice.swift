@@ -4,13 +4,15 @@ public struct TextSlice: Wire {
     let range: Range<Int>
 
     public init(_ bytes: [UInt8], in range: Range<Int>) {
-        (self.bytes, self.range) = (bytes, range)
+        self.bytes = bytes
+        self.range = range
     }
     init(_ text: String) { self.init(Array(text.utf8), in: 0..<text.utf8.count) }
 
     @inline(__always)
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        (range, bytes) = (try reader.textRange(), reader.bytes)
+        range = try reader.textRange()
+        bytes = reader.bytes
     }
 
     public var count: Int { range.count }

@@ -38,7 +38,9 @@ extension ChatAgent {
 extension Federation {
     /// Each of these flags blocks further calls of its kind until its call ends.
     fileprivate func checkCalls(_ check: inout Invariants) {
-        var (heartbeats, deliveries, lists) = ([ClusterName](), [ClusterName](), [ClusterName]())
+        var heartbeats = [ClusterName]()
+        var deliveries = [ClusterName]()
+        var lists = [ClusterName]()
         var senders: [ConnectionID] = []
         for (_, call) in calls {
             switch call.purpose {

@@ -4,7 +4,8 @@ extension ChatAgent {
     /// With `closed` access, the last tenth of `ROOM_LIMIT` is reserved for callers with few rooms
     /// (see `Reserve`).
     func refusal(ofRoom name: String, by caller: TextKey?, _ node: AgentContext) -> Rejection? {
-        let (limit, used) = (node.configuration.limits.roomLimit, node.state.rooms.table.count)
+        let limit = node.configuration.limits.roomLimit
+        let used = node.state.rooms.table.count
         guard limit > 0, node.state.rooms.room(named: name) == nil else { return nil }
         guard used < limit else { return .limit(.rooms) }
         guard node.configuration.access == .closed, let caller,

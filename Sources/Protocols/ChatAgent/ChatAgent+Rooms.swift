@@ -159,7 +159,8 @@ extension RoomCommand {
         var resolved = self
         resolved.requester = authorizer.decide(self, for: key, in: node.state.rooms).requester
         resolved.origin = Origin()
-        (resolved.origin.at, resolved.origin.node) = (node.wallTime, node.configuration.id)
+        resolved.origin.at = node.wallTime
+        resolved.origin.node = node.configuration.id
         switch action {
         case .create, .publish: resolved.origin.id = UniqueID(drawing: &node.prng)
         case .deleteRoom:

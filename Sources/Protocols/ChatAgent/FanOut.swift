@@ -297,7 +297,8 @@ struct FanOut: Equatable, Sendable {
 
 extension FanOut {
     func checkInvariants(_ check: inout Invariants, clients: Clients) {
-        var (subscriptions, idle) = (0, ConnectionSets<Pair<UniqueID, TextKey>>())
+        var subscriptions = 0
+        var idle = ConnectionSets<Pair<UniqueID, TextKey>>()
         for (connection, member) in members {
             check("a member's state ends with its connection", clients.isOpen(connection))
             for room in member.rooms {
@@ -330,9 +331,8 @@ extension FanOut {
 
     /// A cursor that waits for its client, for blocks or for a message is not in `due`.
     private func checkCursors(_ check: inout Invariants) {
-        var (byRoom, byNext) = (
-            ConnectionSets<UniqueID>(), ConnectionSets<Pair<UniqueID, UInt64>>()
-        )
+        var byRoom = ConnectionSets<UniqueID>()
+        var byNext = ConnectionSets<Pair<UniqueID, UInt64>>()
         for (id, cursor) in behind {
             check("a cursor is found by its room and connection", cursor.id == id)
             byRoom.set(cursor.connection, in: cursor.room, isIncluded: true)

@@ -147,7 +147,8 @@ extension Followers {
     ) {
         var expected = Followers()
         for (key, follower) in table {
-            let (room, connection) = (key.first, key.second)
+            let room = key.first
+            let connection = key.second
             let member = members[connection] ?? FanOut.Member()
             check("a follower has joined with updates or watches", follower != Follower())
             check("a follower is subscribed", member.rooms.containsSorted(room))
@@ -161,7 +162,8 @@ extension Followers {
             for user in follower.users { expected.adjustInbox(of: user, at: connection, by: 1) }
         }
         for (key, _) in listeners {
-            let (connection, user) = (key.first, key.second)
+            let connection = key.first
+            let user = key.second
             check("listening ends with its connection", clients.isOpen(connection))
             expected.setListening(
                 true, as: user, connection,

@@ -11,7 +11,10 @@ struct InboxListeners: Equatable, Sendable {
     typealias Users = OrderedMap<TextKey, Nothing>
 
     /// The lanes alternate, so that a message for thousands does not delay the rooms of two.
-    enum Lane: Comparable { case smallRooms, largeRooms }
+    enum Lane: Comparable {
+        case smallRooms
+        case largeRooms
+    }
 
     struct Listener: Equatable, Sendable {
         /// Ascending. Empty only until its turn in `due`.
@@ -109,7 +112,8 @@ struct InboxListeners: Equatable, Sendable {
         var count = 0
         while count < limit, var current = expansion.take() ?? nextExpansion() {
             // A room may have far more users than this node has listeners, or far fewer.
-            let (start, length) = (current.next, limit - count + 1)
+            let start = current.next
+            let length = limit - count + 1
             var users =
                 current.users.count <= listeners.count
                 ? current.users.elements(from: start).prefix(length).map(\.key)
@@ -129,7 +133,8 @@ struct InboxListeners: Equatable, Sendable {
     private mutating func nextExpansion() -> Expansion? {
         let later = largeRooms.elements(from: lastRoom).first { $0.key != lastRoom }
         guard let (room, users) = later ?? largeRooms.first else { return nil }
-        (largeRooms[room], lastRoom) = (nil, room)
+        largeRooms[room] = nil
+        lastRoom = room
         return Expansion(room: room, users: users)
     }
 
@@ -139,7 +144,8 @@ struct InboxListeners: Equatable, Sendable {
     mutating func takeNext() -> (user: TextKey, listener: Listener)? {
         let first = due.elements(from: Pair(nextLane, 0)).first { _ in true }
         guard let (turn, user) = first ?? due.first else { return nil }
-        (due[turn], nextLane) = (nil, turn.first == .smallRooms ? .largeRooms : .smallRooms)
+        due[turn] = nil
+        nextLane = turn.first == .smallRooms ? .largeRooms : .smallRooms
         let taken = listeners.update(user) {
             let empty = Listener(connections: $0.connections)
             return exchange(&$0, with: empty)

@@ -61,7 +61,8 @@ struct RoomPage {
         return matches.forEach(after: cursor.hosted) { position in
             cost += 1
             if node.state.rooms.hides(position.second, from: user, filter.visibility) {
-                (total, isBanned) = (total - 1, query.name != nil)
+                total = total - 1
+                isBanned = query.name != nil
                 if isBanned {
                     ban = node.state.rooms.restrictionDetails(of: user, in: position.second)
                 }

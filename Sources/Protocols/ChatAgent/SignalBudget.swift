@@ -16,7 +16,10 @@ struct SignalBudget: Equatable, Sendable {
 
     /// Returns false if the signal does not fit. Without an owner, it may use the reserve.
     mutating func spend(_ bytes: Int, of owner: String?, _ now: Instant) -> Bool {
-        if now >= periodEnd { (periodEnd, bytesInPeriod) = (now + Self.period, OwnerTotals()) }
+        if now >= periodEnd {
+            periodEnd = now + Self.period
+            bytesInPeriod = OwnerTotals()
+        }
         let start = max(drainedAt, now)
         let used = Int((start - now).nanoseconds / Self.nanosecondsPerByte)
         guard used < Self.limit else { return false }

@@ -43,7 +43,10 @@ package struct LagMonitor: Equatable, Sendable {
     {
         guard term == self.term else {
             self.term = term ?? .zero
-            (isBehind, isOverdue, unansweredSince, probe) = (false, false, nil, nil)
+            isBehind = false
+            isOverdue = false
+            unansweredSince = nil
+            probe = nil
             return false
         }
         if let since = unansweredSince, now - since >= timeout / 2 {
@@ -51,7 +54,9 @@ package struct LagMonitor: Equatable, Sendable {
                 let isRelapse = recoveredAt.map { now - $0 < timeout * Self.relapseTimeouts }
                 penalty = isRelapse == true ? min(2 * penalty, Self.maxPenalty) : 1
             }
-            (isBehind, isOverdue, quickSince) = (true, true, nil)
+            isBehind = true
+            isOverdue = true
+            quickSince = nil
         }
         guard isBehind || unansweredSince != nil || oldestRequest >= timeout / 5 else {
             return false
@@ -65,7 +70,8 @@ package struct LagMonitor: Equatable, Sendable {
         isOverdue = false
         quickSince = now - since <= timeout / 4 ? quickSince ?? now : nil
         guard isBehind, let quickSince, now - quickSince >= timeout * penalty else { return }
-        (isBehind, recoveredAt) = (false, now)
+        isBehind = false
+        recoveredAt = now
     }
 
     /// The process did not run for this long.

@@ -54,7 +54,8 @@ extension NodeCore {
     }
 
     private func checkClients(_ check: inout Invariants, wakeAt: Instant) {
-        var (listLoads, watchLoads) = (CallerLoads(), CallerLoads())
+        var listLoads = CallerLoads()
+        var watchLoads = CallerLoads()
         for (connection, client) in clients.table {
             listLoads.change(client.access?.callerKey, pending: client.pendingLists)
             guard let drain = maintenance.drain else { continue }
@@ -87,8 +88,12 @@ extension NodeCore {
 extension Requests {
     /// The indexes, the timeouts, and the totals by which admission decides.
     fileprivate func checkInvariants(_ check: inout Invariants, wakeAt: Instant) {
-        var (loads, bytes, rewriteBytes, endingWaits) = (CallerLoads(), 0, 0, 0)
-        var (oldest, inSession) = (UInt64?.none, 0)
+        var loads = CallerLoads()
+        var bytes = 0
+        var rewriteBytes = 0
+        var endingWaits = 0
+        var oldest = UInt64?.none
+        var inSession = 0
         for (number, command) in commands {
             check(
                 "a command times out on time",
@@ -97,7 +102,8 @@ extension Requests {
                 "an outcome finds its command",
                 command.numbering.map { numbers[$0.ticket] == number } ?? true)
             if command.numbering == nil {
-                (oldest, inSession) = (oldest ?? number, inSession + 1)
+                oldest = oldest ?? number
+                inSession = inSession + 1
             }
             let size = command.operation.estimatedSize
             loads.change(command.caller, pending: 1, pendingBytes: size, pendingWork: command.work)

@@ -40,7 +40,8 @@ extension NodeCore {
             maintenance.announcement = submit(
                 .service(.member(id, .announce(incarnation, address: address))))
         }
-        let (localRow, address) = (desiredMembers[configuration.id], configuration.address)
+        let localRow = desiredMembers[configuration.id]
+        let address = configuration.address
         // An empty address keeps the known one.
         if localRow == nil || !address.isEmpty && localRow?.address != address {
             return announce(configuration.id, configuration.incarnation, address)

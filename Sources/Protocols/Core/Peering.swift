@@ -89,7 +89,8 @@ package struct Peering: Equatable, Sendable {
 
     /// Ignores the peer until its next hello.
     package mutating func forget(_ peer: NodeID) {
-        (hellos[peer], linkedVersions[peer]) = (nil, nil)
+        hellos[peer] = nil
+        linkedVersions[peer] = nil
         refusedHellos[peer] = nil
         accepted.removeAll { $0 == peer }
     }
@@ -111,7 +112,8 @@ package struct Peering: Equatable, Sendable {
         }
         guard hello.newestVersion >= versions.lowerBound, hello.oldestVersion <= versions.upperBound
         else { return .refused(.versions) }
-        (hellos[peer], linkedVersions[peer]) = (hello, hello.newestVersion)
+        hellos[peer] = hello
+        linkedVersions[peer] = hello.newestVersion
         if founders.isEmpty { return handleHelloBeforeBootstrap(hello) }
         guard hello.founders.isEmpty || hello.founders == founders else {
             let cluster = ClusterID(founders: hello.founders)

@@ -47,10 +47,12 @@ package struct PendingCommands: Sequence, Equatable, Sendable {
     }
 
     mutating func remove(existing number: UInt64) -> PendingCommand {
-        let (slot, last) = (existingSlot(of: number), values.count - 1)
+        let slot = existingSlot(of: number)
+        let last = values.count - 1
         let moved = numbers.removeLast()
         if slot != last {
-            (numbers[slot], links[position(of: moved)].slot) = (moved, slot)
+            numbers[slot] = moved
+            links[position(of: moved)].slot = slot
         }
         links[position(of: number)].slot = nil
         let command = values.swapRemove(at: slot)
@@ -117,7 +119,8 @@ package struct PendingCommands: Sequence, Equatable, Sendable {
 
 extension PendingCommands {
     func checkInvariants(_ check: inout Invariants) {
-        var (previous, linked) = (0 as UInt64, 0)
+        var previous = 0 as UInt64
+        var linked = 0
         for (position, link) in links.enumerated() {
             check("commands are in the order of their numbers", previous < link.number)
             previous = link.number

@@ -66,7 +66,9 @@ package struct ProposalBuffer: Equatable, Sendable {
 
     mutating func removeAll() {
         writer.bytes.removeAll(keepingCapacity: true)
-        (claims, count, since) = (EntryClaims(), 0, nil)
+        claims = EntryClaims()
+        count = 0
+        since = nil
     }
 }
 

@@ -70,6 +70,8 @@ public struct RequestInfo: Equatable, Sendable {
     package init(
         caller: TextKey? = nil, growth: Growth = .none, size: Int = NodeCore.commandOverhead
     ) {
-        (self.caller, self.growth, self.size) = (caller, growth, size)
+        self.caller = caller
+        self.growth = growth
+        self.size = size
     }
 }

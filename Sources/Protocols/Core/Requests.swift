@@ -284,7 +284,10 @@ package struct Requests: Equatable, Sendable {
 
     mutating func proposed(_ number: UInt64, at now: Instant) {
         proposalRetries.attempted(number, at: now)
-        withCommand(number) { ($0.proposedAt, $0.mayHaveHappened) = (now, true) }
+        withCommand(number) {
+            $0.proposedAt = now
+            $0.mayHaveHappened = true
+        }
     }
 
     mutating func readIndexRequested(_ number: UInt64, at now: Instant) {

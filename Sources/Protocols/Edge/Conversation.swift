@@ -139,7 +139,8 @@ public struct Conversation: Equatable, Sendable {
     private mutating func onUnread(_ bytes: Int, _ codec: any ConversationCodec) {
         // Chat messages bypass this machine, so `written` is meaningless on a WebSocket.
         let madeProgress = bytes < unread + (edge.isOpen ? 0 : written)
-        (unread, written) = (bytes, 0)
+        unread = bytes
+        written = 0
         guard !edge.isOpen else {
             lastReadAt = nil
             isHeldBack =
@@ -215,7 +216,10 @@ public struct Conversation: Equatable, Sendable {
         case .write(let bytes): written += bytes.count
         case .opened:
             // On an HTTP port, other requests may have preceded the upgrade.
-            (isHeldBack, transfer, unread, written) = (false, nil, 0, 0)
+            isHeldBack = false
+            transfer = nil
+            unread = 0
+            written = 0
             out.emit(.edge(effect))
             connect()
             // Behind a proxy, earlier requests may have come from other callers. This client has no

@@ -76,7 +76,8 @@ extension UniqueID {
     /// cluster.
     init(naming text: String) {
         guard let id = UniqueID(text) else {
-            var (high, low) = (Digest(1), Digest(2))
+            var high = Digest(1)
+            var low = Digest(2)
             high.combine(text)
             low.combine(text)
             self.init(high: high.value, low: low.value)

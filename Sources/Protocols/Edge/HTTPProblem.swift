@@ -46,7 +46,8 @@ public struct HTTPProblem: Error, Equatable, Sendable {
             ? "The request may or may not have been done. Read before you repeat it."
             : error.explanation
         self.init(status, "\(error.code)", "\(detail)")
-        (code, cause) = (error, error.cause)
+        code = error
+        cause = error.cause
     }
 }
 
@@ -70,7 +71,10 @@ extension HTTPProblem {
 
     package init(limit: Limit) {
         self = HTTPProblem(limit.info.error).explained(by: FailureCause(limit))
-        if let ownTitle = limit.info.title { (title, code) = (ownTitle, nil) }
+        if let ownTitle = limit.info.title {
+            title = ownTitle
+            code = nil
+        }
     }
 
     /// The problem of a caller whose token does not allow this.

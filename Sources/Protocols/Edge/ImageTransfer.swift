@@ -161,7 +161,8 @@ struct ImageTransfer: Equatable, Sendable {
         if case .backup(var sections, let head) = task {
             guard let section = sections.next() else {
                 if let name = sections.awaitedBlock {
-                    (task, isReadPending) = (.backup(sections, head: head), true)
+                    task = .backup(sections, head: head)
+                    isReadPending = true
                     return [.repair(name)]
                 }
                 isFinished = true
@@ -184,7 +185,8 @@ struct ImageTransfer: Equatable, Sendable {
     mutating func repaired(_ block: DataBlock?) -> [Step] {
         guard case .backup(var sections, let head) = task, isReadPending else { return [] }
         sections.resume(with: block)
-        (task, isReadPending) = (.backup(sections, head: head), false)
+        task = .backup(sections, head: head)
+        isReadPending = false
         return next()
     }
 

@@ -29,9 +29,8 @@ extension ImageView {
             !text.contains(",")
         {
             let parts = text.dropFirst(6).split(separator: "-", omittingEmptySubsequences: false)
-            let (first, last) = (
-                parts.first.flatMap { UInt64($0) }, parts.last.flatMap { UInt64($0) }
-            )
+            let first = parts.first.flatMap { UInt64($0) }
+            let last = parts.last.flatMap { UInt64($0) }
             guard parts.count == 2, first != nil || parts[0].isEmpty && last != nil else {
                 head.length = Int(length)
                 return (head, range)

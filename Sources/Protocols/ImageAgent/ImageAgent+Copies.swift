@@ -251,7 +251,8 @@ extension ImageAgent {
     /// some holders have left.
     private mutating func scanUploads(_ node: inout AgentContext) {
         guard node.hasLeader else { return }
-        let (localID, remainingMembers) = (node.configuration.id, node.remainingMembers)
+        let localID = node.configuration.id
+        let remainingMembers = node.remainingMembers
         var uploads = node.state.images.uploads(from: uploadCursor)
         for _ in 0..<16 * node.imageBatch where mayCopyMore(node) {
             guard let key = uploads.next()?.key else {

@@ -17,7 +17,8 @@ extension ImageAgent {
     /// Fails the reads that have waited too long for other members, and redirects those that have
     /// waited too long for the local disk. Whichever source returns the piece first serves the client.
     mutating func expireReads(_ node: inout AgentContext) {
-        let (now, timeout) = (node.now, node.imageStallTimeout)
+        let now = node.now
+        let timeout = node.imageStallTimeout
         for reader in takeReaders(where: { now - $0.since >= timeout }) {
             reply(.failed(.unavailable), to: reader.connection, &node)
         }

@@ -34,7 +34,8 @@ extension ImageAgent {
 
     /// Obtains the next safe piece that is missing locally.
     mutating func fetchNextPiece(_ id: String, _ node: inout AgentContext) {
-        let (key, copy) = (TextKey(id), copy(of: id, node))
+        let key = TextKey(id)
+        let copy = copy(of: id, node)
         guard copy.written == copy.synced, copy.retryAt <= node.now,
             let (start, piece) = node.state.images[id]?.piece(at: copy.synced)
         else { return repairs.remove(key) }
@@ -67,12 +68,14 @@ extension ImageAgent {
 
     private mutating func sendRequests(among holders: CopyHolders, _ node: inout AgentContext) {
         while let request = repairs.nextRequest(at: node.now, timeout: node.imageStallTimeout) {
-            let (id, source) = (request.names[0].text, request.source)
+            let id = request.names[0].text
+            let source = request.source
             guard let range = repairs[request.names[0]], holders.reachable.contains(source) else {
                 repairs.onReply(to: request.id, from: source)
                 continue
             }
-            let (start, count) = (range.lowerBound, UInt64(range.count))
+            let start = range.lowerBound
+            let count = UInt64(range.count)
             if source == node.configuration.id {
                 performFileStep(
                     .read(id: id, offset: start, count: count), for: .missing(id: id, start: start),
@@ -96,7 +99,8 @@ extension ImageAgent {
         _ id: String, _ offset: UInt64, _ bytes: [UInt8], from source: NodeID,
         _ node: inout AgentContext
     ) {
-        let (key, end) = (TextKey(id), offset + UInt64(bytes.count))
+        let key = TextKey(id)
+        let end = offset + UInt64(bytes.count)
         serveReaders(of: id, bytes, from: offset, &node)
         guard var copy = copies[key], repairs.contains(key), offset <= copy.synced,
             end > copy.synced, copy.written == copy.synced

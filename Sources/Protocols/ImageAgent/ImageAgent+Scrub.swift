@@ -21,7 +21,8 @@ extension ImageAgent {
             scrub.onRead(Scrub.Batch(), at: node.now)
             return continueScrub(&node)
         }
-        let (copies, own) = (copies, node.configuration.id)
+        let copies = copies
+        let own = node.configuration.id
         let (pieces, lacking) = scan.beginBatch(
             in: node.state.images, maxBytes: maxBytes, maxCount: node.imageBatch
         ) { key, image in copies[key]?.synced ?? image.holders[own] ?? 0 }
@@ -126,7 +127,9 @@ extension ImageAgent {
     mutating func continueSurvey(_ node: inout AgentContext) {
         listFiles(&node)
         listFilesIfDue(&node)
-        let (copies, damage, own) = (copies, damage, node.configuration.id)
+        let copies = copies
+        let damage = damage
+        let own = node.configuration.id
         let next = survey.beginProbe(
             in: node.state.images, at: node.now, maxVisits: 16 * node.imageBatch
         ) { key, image in

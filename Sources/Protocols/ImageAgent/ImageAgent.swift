@@ -330,7 +330,8 @@ public struct ImageAgent: Equatable, Sendable {
             // The disk has recovered, so reads that arrived meanwhile need not wait for other
             // members.
             for var reader in exchange(&readers, with: []) {
-                (reader.since, reader.asked) = (node.now, [])
+                reader.since = node.now
+                reader.asked = []
                 read(reader, &node)
             }
         }

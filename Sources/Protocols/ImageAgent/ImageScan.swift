@@ -21,15 +21,22 @@ struct ImageScan: Equatable, Sendable {
     mutating func beginBatch(
         in images: Images, maxBytes: Int, maxCount: Int, held: (TextKey, Image) -> UInt64
     ) -> (pieces: [Piece], lacking: [TextKey]) {
-        var (pieces, lacking) = ([Piece](), [TextKey]())
-        defer { (batch.count, pendingReads) = (pieces.count, pieces.count) }
+        var pieces = [Piece]()
+        var lacking = [TextKey]()
+        defer {
+            batch.count = pieces.count
+            pendingReads = pieces.count
+        }
         var rest = images.images(from: key)
         for _ in 0..<16 * maxCount {
             guard let (next, image) = rest.next() else {
                 batch.isLast = true
                 break
             }
-            if next != key { (key, offset) = (next, 0) }
+            if next != key {
+                key = next
+                offset = 0
+            }
             let end = held(next, image)
             while let (start, piece) = image.piece(at: offset), start + piece.length <= end {
                 guard pieces.count < maxCount, batch.bytes < maxBytes else {
@@ -41,7 +48,8 @@ struct ImageScan: Equatable, Sendable {
             }
             if end < image.offset { lacking.append(next) }
             imageCount += 1
-            (key, offset) = (TextKey(next.text + "\0"), 0)
+            key = TextKey(next.text + "\0")
+            offset = 0
         }
         return (pieces, lacking)
     }

@@ -3,8 +3,13 @@
 extension Images {
     package func checkInvariants(_ check: inout Invariants) {
         table.checkInvariants(&check)
-        var (length, stored, owned, attached, files) = (0 as UInt64, 0, 0, 0, 0)
-        var (lengths, held) = (OwnerTotals(), SortedMap<NodeID, Int>())
+        var length = 0 as UInt64
+        var stored = 0
+        var owned = 0
+        var attached = 0
+        var files = 0
+        var lengths = OwnerTotals()
+        var held = SortedMap<NodeID, Int>()
         for (id, image) in table.values {
             check("no piece lies beyond the end of its image", image.offset <= image.length)
             check("exactly the uploads expire", (image.expiresAt == nil) == image.isComplete)

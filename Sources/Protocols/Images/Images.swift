@@ -463,7 +463,8 @@ public struct Images: Service {
                 writer.item { $0.write(kind: 4, room) }
             } else if let (key, image) = images.next() {
                 writer.item { $0.write(kind: 1, key.text, image) }
-                (pendingOwner, pendingRoom) = (image.owner, image.room)
+                pendingOwner = image.owner
+                pendingRoom = image.room
             } else if let (room, stamp) = deletedRooms.next() {
                 writer.item { $0.write(kind: 5, room, stamp) }
             } else {

@@ -38,7 +38,8 @@ extension Range<Int> {
     /// none.
     @inlinable @inline(__always)
     package func partitioningIndex(_ isReached: (Int) -> Bool) -> Int {
-        var (low, high) = (lowerBound, upperBound)
+        var low = lowerBound
+        var high = upperBound
         while low < high {
             let middle = (low + high) >> 1
             if isReached(middle) { high = middle } else { low = middle + 1 }

@@ -20,7 +20,8 @@ package enum BlockManifest {
     /// The names in a chunk that follows the stream; nil if it is not part of the manifest.
     package static func names(in chunk: [UInt8]) -> [BlockName]? {
         guard (1..<minSharedBytes).contains(chunk.count) else { return nil }
-        var (reader, names) = (ByteReader(chunk), [BlockName]())
+        var reader = ByteReader(chunk)
+        var names = [BlockName]()
         while !reader.isAtEnd {
             guard let name = try? BlockName(from: &reader) else { return nil }
             names.append(name)

@@ -127,7 +127,8 @@ public struct ByteReader: Sendable {
     public mutating func number() throws(DecodeError) -> UInt64 {
         let first = try byte()
         guard first >= 0x80 else { return UInt64(first) }
-        var (value, shift) = (UInt64(first & 0x7F), 7 as UInt64)
+        var value = UInt64(first & 0x7F)
+        var shift = 7 as UInt64
         while true {
             let next = try byte()
             let bits = UInt64(next & 0x7F)

@@ -54,8 +54,12 @@ public struct ByteCursor: ~Copyable {
 
     @inlinable
     public mutating func put(decimal number: UInt64) {
-        var (width, rest) = (1, number)
-        while rest >= 10 { (width, rest) = (width &+ 1, rest / 10) }
+        var width = 1
+        var rest = number
+        while rest >= 10 {
+            width = width &+ 1
+            rest = rest / 10
+        }
         put(decimal: number, width: width)
     }
 

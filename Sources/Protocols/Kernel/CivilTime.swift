@@ -29,8 +29,10 @@ extension CivilTime {
         // Positive, because the earliest time is in year 1. Unsigned divisions are shorter.
         let total = UInt(clamped + Self.daysBefore1970 * Self.dayMilliseconds)
         let (days, rest) = total.quotientAndRemainder(dividingBy: UInt(Self.dayMilliseconds))
-        (hour, minute) = (Int(rest / 3_600_000), Int(rest / 60_000 % 60))
-        (second, millisecond) = (Int(rest / 1000 % 60), Int(rest % 1000))
+        hour = Int(rest / 3_600_000)
+        minute = Int(rest / 60_000 % 60)
+        second = Int(rest / 1000 % 60)
+        millisecond = Int(rest % 1000)
         // Counted in quarter days, a century has 146,097 on average, and one of its years 1,461.
         let (century, inCentury) = (4 * days + 3).quotientAndRemainder(dividingBy: 146_097)
         let (yearOfCentury, inYear) = (inCentury | 3).quotientAndRemainder(dividingBy: 1461)

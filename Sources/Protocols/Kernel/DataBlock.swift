@@ -11,12 +11,16 @@ public struct BlockName: Hashable, Comparable, Sendable {
     public var length: Int { Int(size) }
 
     package init(key: UInt64, of bytes: [UInt8]) {
-        (self.key, size, checksum) = (key, UInt32(bytes.count), CRC32C.checksum(bytes))
+        self.key = key
+        size = UInt32(bytes.count)
+        checksum = CRC32C.checksum(bytes)
     }
 
     /// The name of the same bytes under another key.
     package init(key: UInt64, like other: BlockName) {
-        (self.key, size, checksum) = (key, other.size, other.checksum)
+        self.key = key
+        size = other.size
+        checksum = other.checksum
     }
 
     public static func < (a: BlockName, b: BlockName) -> Bool {
@@ -32,7 +36,9 @@ extension BlockName: Wire, CustomStringConvertible {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        (key, size, checksum) = (try reader.fixed64(), try reader.fixed32(), try reader.fixed32())
+        key = try reader.fixed64()
+        size = try reader.fixed32()
+        checksum = try reader.fixed32()
         guard (1...maximumSnapshotChunk).contains(length) else { throw .malformed }
     }
 
@@ -46,7 +52,8 @@ public struct DataBlock: Wire {
     public let bytes: [UInt8]
 
     package init(key: UInt64, bytes: [UInt8]) {
-        (name, self.bytes) = (BlockName(key: key, of: bytes), bytes)
+        name = BlockName(key: key, of: bytes)
+        self.bytes = bytes
     }
 
     /// Nil if the bytes are damaged.
@@ -75,7 +82,8 @@ extension Sequence<BlockName> {
 
     /// The first name, and as many of the next ones as fit into `bytes` together with it.
     package func prefix(bytes: Int) -> [BlockName] {
-        var (names, total) = ([BlockName](), 0)
+        var names = [BlockName]()
+        var total = 0
         for name in self {
             total += name.length
             guard names.isEmpty || total <= bytes else { break }

@@ -173,7 +173,8 @@ extension UniqueID {
     @inline(__always)
     func put(into cursor: inout ByteCursor) {
         var text = cursor.part(length: 36)
-        let (second, third) = (Self.digits(of: high), Self.digits(of: low >> 32))
+        let second = Self.digits(of: high)
+        let third = Self.digits(of: low >> 32)
         @inline(__always) func putGroup(_ digits: UInt64) {
             text.put(byte: UInt8(ascii: "-"))
             text.put(fixed: UInt32(truncatingIfNeeded: digits))

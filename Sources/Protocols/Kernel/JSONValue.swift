@@ -89,14 +89,16 @@ extension [UInt8] {
 
     /// Appends UTF-8 bytes as a quoted, escaped string (RFC 8259, 7).
     package mutating func appendQuoted(_ text: UnsafeRawBufferPointer) {
-        var (start, end) = (0, Self.endOfPlainRun(text, from: 0))
+        var start = 0
+        var end = Self.endOfPlainRun(text, from: 0)
         guard end < text.count else { return appendQuoted(length: end) { $0.put(text) } }
         append(0x22)
         while true {
             append(bytes: UnsafeRawBufferPointer(rebasing: text[start..<end]))
             guard end < text.count else { break }
             appendEscaped(text[end])
-            (start, end) = (end + 1, Self.endOfPlainRun(text, from: end + 1))
+            start = end + 1
+            end = Self.endOfPlainRun(text, from: end + 1)
         }
         append(0x22)
     }

@@ -2,55 +2,148 @@
 /// coverage.
 public enum Mark: UInt8, CaseIterable, Sendable {
     // Elections
-    case preVoteStarted, preVoteDenied, campaigned, electedLeader, steppedDownOnHigherTerm
-    case steppedDownWithoutQuorum, steppedDownOnStalledDisk, voteRefusedStaleLog
-    case voteRefusedAlreadyVoted, voteRefusedLeaderAlive, oldLeaderToldOfHigherTerm
-    case transferStarted, transferTimedOut, timeoutNowReceived
-    case repairEnded, voteRefusedInRepair
+    case preVoteStarted
+    case preVoteDenied
+    case campaigned
+    case electedLeader
+    case steppedDownOnHigherTerm
+    case steppedDownWithoutQuorum
+    case steppedDownOnStalledDisk
+    case voteRefusedStaleLog
+    case voteRefusedAlreadyVoted
+    case voteRefusedLeaderAlive
+    case oldLeaderToldOfHigherTerm
+    case transferStarted
+    case transferTimedOut
+    case timeoutNowReceived
+    case repairEnded
+    case voteRefusedInRepair
     // Replication
-    case truncatedConflictingSuffix, staleAppendIgnored, appendRejected, hintSkippedTerm
-    case probeEntered, inflightLimitHit, uncommittedLimitHit, proposalForwarded, proposalDropped
-    case commitWithoutOwnDisk, earlierTermCommittedIndirectly
-    case appendDroppedOnStalledDisk, faultyPeerRefused, acknowledgedEntriesLost, matchForgotten
+    case truncatedConflictingSuffix
+    case staleAppendIgnored
+    case appendRejected
+    case hintSkippedTerm
+    case probeEntered
+    case inflightLimitHit
+    case uncommittedLimitHit
+    case proposalForwarded
+    case proposalDropped
+    case commitWithoutOwnDisk
+    case earlierTermCommittedIndirectly
+    case appendDroppedOnStalledDisk
+    case faultyPeerRefused
+    case acknowledgedEntriesLost
+    case matchForgotten
     // Snapshots
-    case snapshotTaken, snapshotSent, snapshotChunkResent, snapshotInstalled, snapshotIgnoredStale
-    case snapshotKeptSuffix, logCompacted, encodedInParts, restoredInParts
-    case installedBeforeBlocks, stalledStateReplaced
+    case snapshotTaken
+    case snapshotSent
+    case snapshotChunkResent
+    case snapshotInstalled
+    case snapshotIgnoredStale
+    case snapshotKeptSuffix
+    case logCompacted
+    case encodedInParts
+    case restoredInParts
+    case installedBeforeBlocks
+    case stalledStateReplaced
     // Reads
-    case readIndexServed, readIndexForwarded, readIndexDeferred, readIndexAborted
-    case readAlone, readAsked, commitWaitedForLease, voteRefusedForLease
+    case readIndexServed
+    case readIndexForwarded
+    case readIndexDeferred
+    case readIndexAborted
+    case readAlone
+    case readAsked
+    case commitWaitedForLease
+    case voteRefusedForLease
     // Storage
-    case tornTailCut, recoveryRefused
+    case tornTailCut
+    case recoveryRefused
     // State
-    case duplicateRequest, sessionExpired, sessionRefused, stateLimitHit, historyTrimmed
-    case nodeSessionSuperseded, checkpointCompared, historyLimitsChanged, historyAged
+    case duplicateRequest
+    case sessionExpired
+    case sessionRefused
+    case stateLimitHit
+    case historyTrimmed
+    case nodeSessionSuperseded
+    case checkpointCompared
+    case historyLimitsChanged
+    case historyAged
     case entryShared
     // Chat
-    case retryByMessageID, slowReaderDropped, fanOutCaughtUp, fanOutGapClosed, rejoinSince
-    case idleMemberRemoved, rateLimitHit, lateLeaveClosed
+    case retryByMessageID
+    case slowReaderDropped
+    case fanOutCaughtUp
+    case fanOutGapClosed
+    case rejoinSince
+    case idleMemberRemoved
+    case rateLimitHit
+    case lateLeaveClosed
     // Federation
-    case clusterFailed, clusterReturned, federationEcho, federationGap, clusterOutboxFull
-    case mirrorJumped, joinForeignAsked, deletionPrepared, deletionWithoutVote, deletionAborted
-    case deletionCommitted, federationCallTimedOut, federationRetried, federationRejoined
+    case clusterFailed
+    case clusterReturned
+    case federationEcho
+    case federationGap
+    case clusterOutboxFull
+    case mirrorJumped
+    case joinForeignAsked
+    case deletionPrepared
+    case deletionWithoutVote
+    case deletionAborted
+    case deletionCommitted
+    case federationCallTimedOut
+    case federationRetried
+    case federationRejoined
     // Client connections
-    case junkRefused, silentClientPinged, silentClientDropped
+    case junkRefused
+    case silentClientPinged
+    case silentClientDropped
     // Images
-    case imagePieceFetched, imageEpochPassed, imageRotten, imageDiskFailed
+    case imagePieceFetched
+    case imageEpochPassed
+    case imageRotten
+    case imageDiskFailed
     // Node
-    case proposalRetried, proposalHeldBack, requestTimedOut, overloadRefused, wipedNodeRefused
-    case foreignPeerRefused, bootstrapped, membershipAdopted, clusterVersionRaised, membersChanged
-    case learnerPromoted, newDirectoryNamed, removedNodeTold, leaderReplaced
-    case accessRefused, accessEnded, accessJudgedAgain, waitEndedWithToken, waitWithdrawn
+    case proposalRetried
+    case proposalHeldBack
+    case requestTimedOut
+    case overloadRefused
+    case wipedNodeRefused
+    case foreignPeerRefused
+    case bootstrapped
+    case membershipAdopted
+    case clusterVersionRaised
+    case membersChanged
+    case learnerPromoted
+    case newDirectoryNamed
+    case removedNodeTold
+    case leaderReplaced
+    case accessRefused
+    case accessEnded
+    case accessJudgedAgain
+    case waitEndedWithToken
+    case waitWithdrawn
     case reserveRefused
     // Blocks
-    case blockEvicted, blockLoaded, blockFetched, blockRepaired, payloadsSealed, answerAwaitedBlocks
+    case blockEvicted
+    case blockLoaded
+    case blockFetched
+    case blockRepaired
+    case payloadsSealed
+    case answerAwaitedBlocks
     case payloadsEvicted
     // Budgets
-    case workDelayed, diskLimitHit, rewriteDelayed, applyAwaitedRoom
+    case workDelayed
+    case diskLimitHit
+    case rewriteDelayed
+    case applyAwaitedRoom
     // Copies
-    case voterRetired, imageRepaired, imageGivenUp
+    case voterRetired
+    case imageRepaired
+    case imageGivenUp
     // Space and health
-    case payloadsRepacked, diskRecorded, fellBehind
+    case payloadsRepacked
+    case diskRecorded
+    case fellBehind
 }
 
 /// A set of marks that iterates in declaration order.

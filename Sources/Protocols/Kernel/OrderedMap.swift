@@ -141,7 +141,8 @@ public struct OrderedMap<Key: Comparable, Value> {
     /// The number of keys in a range. The cost is proportional to its blocks.
     @inlinable
     package func count(in range: Range<Key>) -> Int {
-        let (low, high) = (lowerBound(of: range.lowerBound), lowerBound(of: range.upperBound))
+        let low = lowerBound(of: range.lowerBound)
+        let high = lowerBound(of: range.upperBound)
         return blocks[low.block..<high.block].reduce(high.offset - low.offset) {
             $0 + $1.keys.count
         }
@@ -244,7 +245,8 @@ public struct OrderedMap<Key: Comparable, Value> {
     @inlinable @inline(__always)
     static func count(in keys: [Key], _ isBefore: (Key) -> Bool) -> Int {
         keys.withUnsafeBufferPointer { keys in
-            var (low, rest) = (0, keys.count)
+            var low = 0
+            var rest = keys.count
             // Fast path: sequence numbers and times mostly arrive in ascending order.
             guard rest > 0, !isBefore(keys[rest &- 1]) else { return rest }
             while rest > 1 {
@@ -342,7 +344,8 @@ public struct OrderedMap<Key: Comparable, Value> {
             blocks.append(block)
             return (block: blocks.count - 1, offset: 0)
         }
-        let (full, half) = (blocks[position.block], size / 2)
+        let full = blocks[position.block]
+        let half = size / 2
         let upper = Block(keys: Array(full.keys[half...]), values: Array(full.values[half...]))
         // Copy the lower half too. It may never grow again, and would keep twice the capacity.
         blocks[position.block] = Block(
@@ -402,7 +405,8 @@ extension OrderedMap: Sequence {
         @usableFromInline @_semantics("optimize.sil.specialize.generic.never")
         mutating func releaseVisited() {
             blocks = Array(blocks[position.block...])
-            (position.block, visited) = (0, 0)
+            position.block = 0
+            visited = 0
         }
     }
 
@@ -452,7 +456,8 @@ extension Array {
     mutating func moveLast(to index: Int) {
         precondition(indices.contains(index))
         withUnsafeMutableBufferPointer {
-            let (slot, distance) = ($0.baseAddress! + index, $0.count - 1 - index)
+            let slot = $0.baseAddress! + index
+            let distance = $0.count - 1 - index
             let last = (slot + distance).move()
             (slot + 1).moveInitialize(from: slot, count: distance)
             slot.initialize(to: last)

@@ -56,7 +56,8 @@ public struct TextKey: Comparable, Sendable {
     @usableFromInline @_effects(readonly)
     static func compare(_ a: String, _ b: String) -> Int {
         // The first 16 bytes are equal. If the shorter string ends there, the length decides.
-        let (left, right) = (a.utf8.count, b.utf8.count)
+        let left = a.utf8.count
+        let right = b.utf8.count
         return min(left, right) <= 16 ? left - right : compare(bytesOf: a, b)
     }
 

@@ -34,7 +34,8 @@ public struct UTF8Validator: Equatable, Sendable {
             } else {
                 let byte = bytes[index]
                 guard byte >= lowest, byte <= highest else { return false }
-                (lowest, highest) = (0x80, 0xBF)
+                lowest = 0x80
+                highest = 0xBF
                 needed -= 1
             }
             index += 1
@@ -47,12 +48,20 @@ public struct UTF8Validator: Equatable, Sendable {
         switch byte {
         case 0x00...0x7F: break
         case 0xC2...0xDF: needed = 1
-        case 0xE0: (needed, lowest) = (2, 0xA0)
+        case 0xE0:
+            needed = 2
+            lowest = 0xA0
         case 0xE1...0xEC, 0xEE, 0xEF: needed = 2
-        case 0xED: (needed, highest) = (2, 0x9F)
-        case 0xF0: (needed, lowest) = (3, 0x90)
+        case 0xED:
+            needed = 2
+            highest = 0x9F
+        case 0xF0:
+            needed = 3
+            lowest = 0x90
         case 0xF1...0xF3: needed = 3
-        case 0xF4: (needed, highest) = (3, 0x8F)
+        case 0xF4:
+            needed = 3
+            highest = 0x8F
         default: return false
         }
         return true

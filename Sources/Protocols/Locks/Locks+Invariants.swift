@@ -2,7 +2,11 @@
 
 extension Locks {
     package func checkInvariants(_ check: inout Invariants) {
-        var (claims, named, shared, behind, bytes) = (0, 0, 0, 0, 0)
+        var claims = 0
+        var named = 0
+        var shared = 0
+        var behind = 0
+        var bytes = 0
         for (name, lock) in table {
             check("a lock with waiters has a holder", !lock.holders.isEmpty)
             check(

@@ -149,7 +149,8 @@ public struct FileIndex: Equatable, Sendable {
 
 extension FileIndex {
     func checkInvariants(_ check: inout Invariants, firstSegment: UInt64, end: LogPosition) {
-        var (index, position) = (LogIndex.zero, LogPosition(segment: firstSegment, offset: 0))
+        var index = LogIndex.zero
+        var position = LogPosition(segment: firstSegment, offset: 0)
         for extent in extents {
             check(
                 "extents are in the order of their entries",

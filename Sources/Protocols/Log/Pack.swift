@@ -42,7 +42,8 @@ struct Pack: Equatable, Sendable {
 
     /// All ranges that no entry covers.
     var gaps: [Range<Int>] {
-        var (gaps, start) = ([Range<Int>](), 0)
+        var gaps = [Range<Int>]()
+        var start = 0
         for entry in entries {
             if start < entry.offset { gaps.append(start..<Int(entry.offset)) }
             start = entry.range.upperBound
@@ -76,7 +77,8 @@ struct Pack: Equatable, Sendable {
         entries = entries.filter { !isDead($0) }
         bytes -= dead.reduce(0) { $0 + $1.name.length }
         isDamaged = false
-        var (holes, rest) = ([Range<Int>](), dead[...])
+        var holes = [Range<Int>]()
+        var rest = dead[...]
         for gap in gaps {
             let inside = rest.prefix { $0.offset < gap.upperBound }
             guard let first = inside.first?.range, let last = inside.last?.range else { continue }

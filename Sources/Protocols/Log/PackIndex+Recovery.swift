@@ -19,14 +19,16 @@ extension PackIndex {
     ) throws(RecoveryError) -> (operations: [FileOperation], fault: Fault?) {
         let existing = names.compactMap(DataFile.packNumber).sorted()
         let files = Self.fileNames.filter(names.contains).map { (name: $0, bytes: read($0)) }
-        (snapshot, lastPack) = (index, existing.last ?? 0)
+        snapshot = index
+        lastPack = existing.last ?? 0
         guard !files.isEmpty || !existing.isEmpty else { return ([], nil) }
         var contents: [PackIndexFile.Content] = []
         for case (let name, let bytes?) in files {
             let content = try PackIndexFile.decode(bytes, of: name)
             contents.append(content)
             guard content.isIntact, let saved = content.snapshot, saved >= index else { continue }
-            (snapshot, hasFile) = (saved, true)
+            snapshot = saved
+            hasFile = true
             load(content.entries) { _, _ in true }
             // The other file goes first, because it may point at copies that are about to be freed.
             let stale = files.filter { $0.bytes != bytes }.map { FileOperation.delete($0.name) }

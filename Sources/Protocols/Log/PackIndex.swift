@@ -76,7 +76,8 @@ public struct PackIndex: Equatable, Sendable {
             if count ?? .max >= Pack.maxEntries || openLength >= packLimit {
                 flush()
                 lastPack += 1
-                (open, openLength) = (lastPack, 0)
+                open = lastPack
+                openLength = 0
                 operations.append(.create(DataFile.packName(lastPack)))
             }
             if bytes.isEmpty, let last = packs[lastPack]?.entries.last {
@@ -109,7 +110,8 @@ public struct PackIndex: Equatable, Sendable {
         guard let location = locations.removeValue(forKey: name) else { return nil }
         return packs.update(location.pack) { [saves] pack in
             let position = pack.position(of: location.offset)
-            (pack.entries[position].isReplaced, pack.replacedAt) = (true, saves)
+            pack.entries[position].isReplaced = true
+            pack.replacedAt = saves
             return pack.entries[position]
         }
     }
@@ -138,7 +140,8 @@ public struct PackIndex: Equatable, Sendable {
     }
 
     mutating func save() -> PackIndexFile {
-        (hasFile, hasUnsavedCopies) = (true, false)
+        hasFile = true
+        hasUnsavedCopies = false
         saves += 1
         return PackIndexFile(packs, snapshot: snapshot)
     }
@@ -163,7 +166,9 @@ public struct PackIndex: Equatable, Sendable {
     package mutating func free(
         before index: LogIndex, pinned: [LogIndex] = [], from first: UInt32 = 0, work: Int = .max
     ) -> (operations: [FileOperation], next: UInt32?) {
-        var (operations, left, next) = ([FileOperation](), work, UInt32?.none)
+        var operations = [FileOperation]()
+        var left = work
+        var next = UInt32?.none
         for case (let number, var pack) in packs.elements(from: first) {
             guard left > 0 else {
                 next = number
@@ -177,7 +182,8 @@ public struct PackIndex: Equatable, Sendable {
             left -= pack.entries.count + 8 * dead.count
             guard !dead.isEmpty else { continue }
             for entry in dead where !entry.isReplaced {
-                (locations[entry.name], survey.moving[entry.name]) = (nil, nil)
+                locations[entry.name] = nil
+                survey.moving[entry.name] = nil
             }
             packs[number] = pack.entries.isEmpty ? nil : pack
             if pack.entries.isEmpty {
@@ -193,10 +199,12 @@ public struct PackIndex: Equatable, Sendable {
 
 extension PackIndex {
     func checkInvariants(_ check: inout Invariants) {
-        var (current, deadBytes) = (0, 0)
+        var current = 0
+        var deadBytes = 0
         for (number, pack) in packs {
             check("a pack without blocks is deleted", !pack.entries.isEmpty)
-            var (end, bytes) = (0, 0)
+            var end = 0
+            var bytes = 0
             for entry in pack.entries {
                 check("the blocks of a pack are in order and do not overlap", end <= entry.offset)
                 end = entry.range.upperBound

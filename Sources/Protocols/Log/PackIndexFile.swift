@@ -30,7 +30,8 @@ package struct PackIndexFile: Sequence, IteratorProtocol, Sendable {
     private var ready: ArraySlice<FileOperation> = []
 
     init(_ packs: OrderedMap<UInt32, Pack>, snapshot: LogIndex) {
-        (self.packs, self.snapshot) = (packs, snapshot)
+        self.packs = packs
+        self.snapshot = snapshot
     }
 
     package mutating func next() -> FileOperation? {
@@ -46,14 +47,16 @@ package struct PackIndexFile: Sequence, IteratorProtocol, Sendable {
         for (number, pack) in packs.elements(from: written.nextPack) {
             guard part.bytes.count < Self.appendBytes else { break }
             for entry in pack.entries { Self.write(entry, in: number, to: &part) }
-            (written.nextPack, written.entries) = (number + 1, written.entries + pack.entries.count)
+            written.nextPack = number + 1
+            written.entries = written.entries + pack.entries.count
         }
         written.checksum = CRC32C.extend(written.checksum, part.bytes, in: part.bytes.indices)
         var operations: [FileOperation] = isFirst ? [.create(temporary)] : []
         operations.append(.append(temporary, isFirst ? header + part.bytes : part.bytes))
         if let last = packs.lastKey, written.nextPack <= last { return operations }
         if !isFirst { operations += [.sync(temporary), .overwrite(temporary, header)] }
-        (files, written) = (files.dropFirst(), (0, 0, 0))
+        files = files.dropFirst()
+        written = (0, 0, 0)
         return operations + [.sync(temporary), .rename(from: temporary, to: file), .syncDirectory]
     }
 
@@ -93,7 +96,8 @@ package struct PackIndexFile: Sequence, IteratorProtocol, Sendable {
         do {
             var fields = try FileHeader.open(magic, bytes, fieldBytes: fieldBytes)
             let snapshot = LogIndex(try fields.fixed64())
-            let (count, checksum) = (try fields.fixed64(), try fields.fixed32())
+            let count = try fields.fixed64()
+            let checksum = try fields.fixed32()
             if count <= body.count / entryBytes { content.snapshot = snapshot }
             content.isIntact =
                 count == content.entries.count && checksum == CRC32C.extend(0, bytes, in: body)

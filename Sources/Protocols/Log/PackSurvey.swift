@@ -36,7 +36,8 @@ struct PackSurvey: Equatable, Sendable {
 extension PackIndex {
     /// Plans a survey, which must be performed after all operations that are planned so far.
     mutating func planSurvey(room: Int, mayMove: Bool) -> BlockRead {
-        var (sizes, work) = ([PackSurvey.Size](), 0)
+        var sizes = [PackSurvey.Size]()
+        var work = 0
         for (number, pack) in packs.elements(from: survey.nextPack).prefix(PackSurvey.maxPacks)
         where work < entriesPerStep {
             sizes.append(PackSurvey.Size(pack: number, end: pack.end, bytes: pack.bytes))
@@ -66,7 +67,8 @@ extension PackIndex {
     }
 
     private mutating func blocksToMove(room: Int) -> [BlockRead.Source] {
-        var (found, bytes) = ([BlockRead.Source](), 0)
+        var found = [BlockRead.Source]()
+        var bytes = 0
         for (number, _) in survey.sparse {
             for source in packs[number]?.isDamaged == false ? sources(in: number) : [] {
                 guard bytes + source.name.length <= room, bytes < max(packLimit / 8, 1),
@@ -86,7 +88,8 @@ extension PackIndex {
     fileprivate mutating func compare(_ sizes: [PackSurvey.Size])
         -> (lost: [BlockName], operations: [FileOperation])
     {
-        var (lost, operations) = ([BlockName](), [FileOperation]())
+        var lost = [BlockName]()
+        var operations = [FileOperation]()
         for size in sizes where lost.count < entriesPerStep / 8 {
             survey.nextPack = size.pack + 1
             guard var pack = packs[size.pack] else { continue }
@@ -103,7 +106,8 @@ extension PackIndex {
                 pack.deadBytes > (allocated >= size.length ? 0 : pack.bytes / 8)
             {
                 operations += Pack.punch(pack.gaps, in: size.pack)
-                (pack.deadBytes, pack.mayLackHoles) = (0, false)
+                pack.deadBytes = 0
+                pack.mayLackHoles = false
             }
             if pack.deadBytes > max(pack.bytes / 2, size.pack == open ? packLimit / 512 : 0) {
                 survey.sparse[size.pack] = Nothing()

@@ -48,7 +48,9 @@ public struct StorageJob: Sequence, IteratorProtocol, Sendable {
         _ kind: Kind, index: PackIndexFile? = nil, _ operations: [FileOperation],
         then completion: Completion = .nothing
     ) {
-        (self.kind, self.operations, self.completion) = (kind, operations[...], completion)
+        self.kind = kind
+        self.operations = operations[...]
+        self.completion = completion
         self.index = index
     }
 

@@ -22,7 +22,8 @@ public struct StoredRead: Sendable {
                 request.entries = entries
                 message.body = .append(request)
             case .snapshotChunk(var evicted):
-                (evicted.bytes, evicted.isEvicted) = (chunk, false)
+                evicted.bytes = chunk
+                evicted.isEvicted = false
                 message.body = .snapshotChunk(evicted)
             default: break
             }
@@ -67,7 +68,9 @@ public struct StoredRead: Sendable {
             let bytes = files.read(file, extent.start..<min(extent.end, length))
         else { throw .unreadable(file: file) }
         let segmentSeed = LogFormat.seed(incarnation: incarnation, segment: extent.segment)
-        var (index, seed, record) = (extent.first, extent.seed, 0)
+        var index = extent.first
+        var seed = extent.seed
+        var record = 0
         var damage: RecoveryError {
             .corrupt(file: file, offset: extent.start + record, reason: .batch)
         }

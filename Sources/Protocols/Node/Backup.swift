@@ -132,7 +132,8 @@ public struct Backup: Equatable, Sendable {
         /// Continues with a good copy of `awaitedBlock`, or fails without one.
         package mutating func resume(with copy: DataBlock?) {
             guard let name = awaitedBlock.take() else { return }
-            (repaired, hasFailed) = (copy, copy?.name != name)
+            repaired = copy
+            hasFailed = copy?.name != name
             if hasFailed { backup.disk?.onFailure(.unreadable(file: "block \(name)")) }
         }
 
@@ -149,7 +150,8 @@ public struct Backup: Equatable, Sendable {
         }
 
         private mutating func nextChunk() -> [UInt8]? {
-            let (point, number) = (backup.point, chunk)
+            let point = backup.point
+            let number = chunk
             chunk += 1
             let bytes =
                 backup.stored == nil

@@ -37,7 +37,9 @@ package struct BackupReader<Store: BlockStore> {
         limits: StateLimits = StateLimits(), checkpointEntries: UInt64 = 1_024,
         hash: @escaping ([UInt8]) -> [UInt8] = { _ in [] }
     ) {
-        (self.store, self.cacheBytes, self.hash) = (store, cacheBytes, hash)
+        self.store = store
+        self.cacheBytes = cacheBytes
+        self.hash = hash
         emptyState = ReplicatedState(limits: limits, checkpointEntries: checkpointEntries)
     }
 
@@ -116,7 +118,9 @@ package struct BackupReader<Store: BlockStore> {
             if store.keepsAllBlocks || neededBlocks.contains(block.name) { try store.write(block) }
         case .image:
             var fields = ByteReader(body)
-            let (id, _, length) = (try fields.string(), try fields.string(), try fields.number())
+            let id = try fields.string()
+            _ = try fields.string()
+            let length = try fields.number()
             guard let found = try finishReplay().images[id], found.isComplete,
                 found.length == length
             else { throw BackupDefect.damaged }

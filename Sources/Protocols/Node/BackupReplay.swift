@@ -66,7 +66,9 @@ package struct BackupReplay: Sendable {
         _ durable: DurableState, from empty: ReplicatedState = ReplicatedState(),
         cacheBytes: Int = defaultCacheBytes
     ) throws(BackupDefect) {
-        (state, entries, self.cacheBytes) = (empty, durable.entries.reversed(), cacheBytes)
+        state = empty
+        entries = durable.entries.reversed()
+        self.cacheBytes = cacheBytes
         do {
             if let snapshot = try FirstVersion.open(durable).snapshot {
                 state = try ReplicatedState(
@@ -81,7 +83,8 @@ package struct BackupReplay: Sendable {
 
     /// The blocks of the snapshot that `run` may read.
     var neededBlocks: Set<BlockName> {
-        var (names, messageIDs) = (Set<BlockName>(), Set<String>())
+        var names = Set<BlockName>()
+        var messageIDs = Set<String>()
         for entry in entries where entry.kind == .command {
             names.formUnion(state.blocks(readBy: entry).flatMap(\.blocks).map(\.name))
             for command in Command.all(in: entry.payload) {

@@ -12,7 +12,8 @@ extension ChatAction {
             return Requirements(
                 authorizer.decide(.write, of: room, as: user, in: rooms, mayBeForeign: true))
         case .send(let message):
-            let (room, user) = (message.room, message.user)
+            let room = message.room
+            let user = message.user
             // A membership proves that the user is listed, unless a moderator has joined.
             let isUnlistedModerator =
                 rooms.table.read(room) { $0.isPrivate && !$0.lists(user) } == true

@@ -22,15 +22,20 @@ public struct ClusterView: Sendable {
         if applied == nil || voters != node.core.state.members
             || connected != node.core.peering.accepted
         {
-            (voters, connected) = (node.core.state.members, node.core.peering.accepted)
-            (members, live, isChanged) = (node.members, node.liveMembers, true)
+            voters = node.core.state.members
+            connected = node.core.peering.accepted
+            members = node.members
+            live = node.liveMembers
+            isChanged = true
         }
         guard applied != node.core.state.applied.index else { return isChanged }
         applied = node.core.state.applied.index
         let coordinator = node.core.state.services.state(of: Images.self)?.coordinator
         let revocations = node.core.state.services.state(of: Revocations.self) ?? Revocations()
         if coordinator != self.coordinator || revocations != self.revocations {
-            (self.coordinator, self.revocations, isChanged) = (coordinator, revocations, true)
+            self.coordinator = coordinator
+            self.revocations = revocations
+            isChanged = true
         }
         return isChanged
     }

@@ -26,7 +26,8 @@ extension Node {
             candidates.append(candidate)
         }
         Bulk.applyRules(to: &candidates, isQuery: message.isQuery)
-        var (admitted, next) = (bulk, 0)
+        var admitted = bulk
+        var next = 0
         var blocks = BulkBlocks()
         for index in admitted.items.indices where admitted.items[index].error == nil {
             var item = admit(&candidates[next], at: index, adding: &total, from: connection)

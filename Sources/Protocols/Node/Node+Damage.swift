@@ -36,7 +36,8 @@ extension Node {
 
     /// Names the first few items of the data that depends on an absent member; nil if there are none.
     package func summary(ofDataDependingOn absent: NodeID, for access: Access?) -> String? {
-        let (data, limit) = (data(dependingOn: absent), 5)
+        let data = data(dependingOn: absent)
+        let limit = 5
         guard !data.isEmpty else { return nil }
         let blocks = data.blocks.prefix(limit).compactMap { core.storage.damagedBlock($0, state) }
         let named =

@@ -18,7 +18,8 @@ extension Node {
     /// How full the pools of services are: `image_quota` in bytes, and `rooms`.
     public var servicePools: [PoolUsage] {
         let limits = core.configuration.limits
-        let (images, rooms) = (core.state.images, core.state.rooms)
+        let images = core.state.images
+        let rooms = core.state.rooms
         return [
             PoolUsage(
                 "image_quota", used: Int(clamping: images.totalLength),

@@ -5,7 +5,8 @@ extension Node {
         guard !core.state.learners.isEmpty || !core.maintenance.retirements.leavers.isEmpty else {
             return
         }
-        let (own, leavers) = (core.configuration.id, retiringMembers)
+        let own = core.configuration.id
+        let leavers = retiringMembers
         if leavers.contains(own), !core.maintenance.retirements.leavers.contains(own) {
             core.emit(.note(.retiring))
             for connection in core.clients.connections { drop(connection, .serviceRestart) }
@@ -27,7 +28,8 @@ extension Node {
 
     /// Nil unless blocks or images are being verified.
     private var verifiedCount: Int? {
-        let (blocks, pieces) = (core.storage.scrub.verifiedCount, agents.images.scrub.verifiedCount)
+        let blocks = core.storage.scrub.verifiedCount
+        let pieces = agents.images.scrub.verifiedCount
         return blocks == nil && pieces == nil ? nil : (blocks ?? 0) + (pieces ?? 0)
     }
 

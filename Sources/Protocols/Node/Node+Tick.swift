@@ -1,7 +1,8 @@
 extension Node {
     mutating func onTick() {
         core.maintenance.didResume(core.now)
-        (core.answeredBytes, core.workSinceTick) = (0, TickWork())
+        core.answeredBytes = 0
+        core.workSinceTick = TickWork()
         core.runStorage(.purge)
         core.stepRaft(.tick)
         core.checkDisk()
@@ -13,7 +14,8 @@ extension Node {
             core.endWatch(of: client)
         }
         // Entries and reads have a budget of their own, so that watches cannot starve them.
-        (core.answeredBytes, core.workSinceTick.requests) = (0, 0)
+        core.answeredBytes = 0
+        core.workSinceTick.requests = 0
         endExpiredAccess()
         core.withContext { agents.resume(&$0) }
         continueDraining()

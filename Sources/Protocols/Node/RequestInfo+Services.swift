@@ -18,7 +18,8 @@ extension RequestInfo {
     }
 
     private mutating func describe(_ batch: Batch, bytes: Int, numbering: RequestNumbering?) {
-        (messages, idempotencyKey) = (batch.commands, batch.key)
+        messages = batch.commands
+        idempotencyKey = batch.key
         since = max(Services.empty.since(batch), ClusterFeature.services.version)
         growth = idempotencyKey == nil ? .none : .transient
         size = bytes + messages.count * NodeCore.commandOverhead

@@ -50,7 +50,8 @@ package struct SpaceKeeper: Equatable, Sendable {
         usage.files = files.bytes + packBytes + volume.bytesToFree
         usage.unfinished = files.unfinished
         let target = usage.ballastTarget(snapshotBytes: snapshotBytes ?? 0)
-        let (held, step) = (volume.ballastBytes, usage.logBallast / 32)
+        let held = volume.ballastBytes
+        let step = usage.logBallast / 32
         if held > target + 2 * step, snapshotBytes != nil {
             _ = volume.resizeBallast(to: target + step)
         } else if held < target, reason == .periodic || reason == .changed && files.snapshots < 2 {
@@ -79,7 +80,8 @@ package struct SpaceKeeper: Equatable, Sendable {
         _ bytes: Int, from volume: inout some Volume, isStarting: Bool,
         startBytes: Int = startBytes
     ) -> Bool {
-        let (held, kept) = (volume.ballastBytes, isStarting ? 0 : startBytes)
+        let held = volume.ballastBytes
+        let kept = isStarting ? 0 : startBytes
         // The file system needs some space of its own for the write.
         return held > kept && volume.resizeBallast(to: max(held - bytes - startBytes / 8, kept))
     }

@@ -47,10 +47,12 @@ extension QueueCommand {
     public var withoutOptionalFields: QueueCommand {
         switch self {
         case .receive(var options):
-            (options.isProvisional, options.readBlocks) = (false, nil)
+            options.isProvisional = false
+            options.readBlocks = nil
             return .receive(options)
         case .fail(let receipt, var failure):
-            (failure.worker, failure.trace) = (nil, nil)
+            failure.worker = nil
+            failure.trace = nil
             return .fail(receipt, failure)
         case .schedule(let id, var definition, let firstRun, let creator):
             if definition.isPaused == false { definition.isPaused = nil }

@@ -132,7 +132,8 @@ public struct CronExpression: Equatable, Sendable {
                     field: field,
                     reason: "the step of \(quoted(item)) is not from 1 to \(range.count)")
             }
-            var (first, last) = (range.lowerBound, range.upperBound)
+            var first = range.lowerBound
+            var last = range.upperBound
             if !span.elementsEqual("*".utf8) {
                 let (start, end) = split(span, at: "-")
                 first = try value(start)

@@ -29,7 +29,8 @@ public struct JobOptions: Wire {
 
     /// The delay after a failed attempt, which is counted from 1.
     func delay(afterAttempt attempt: Int) -> Interval {
-        var (delay, doublings) = (backoff, attempt - 1)
+        var delay = backoff
+        var doublings = attempt - 1
         while doublings > 0, delay > .zero, delay < Queues.maxBackoff {
             delay = min(delay * 2, Queues.maxBackoff)
             doublings -= 1

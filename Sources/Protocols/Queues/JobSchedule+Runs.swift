@@ -25,7 +25,8 @@ struct DueTimeSearch {
             if let period, let next = expression?.next(afterDueTime: time, within: period) {
                 latest = next
             } else {
-                (latest, period) = (expression?.next(after: time, in: zone), nil)
+                latest = expression?.next(after: time, in: zone)
+                period = nil
             }
         }
         return latest.flatMap { times.contains($0) ? $0 : nil }
@@ -48,7 +49,8 @@ extension JobSchedule {
             now.milliseconds - due.milliseconds > grace.milliseconds
         }
         let end = min(now, definition.endAt ?? now)
-        var (last, skipped) = (first, 0)
+        var last = first
+        var skipped = 0
         if isMissed(first), case .every(let interval) = definition.timing {
             let count = (end.milliseconds - first.milliseconds) / interval.milliseconds
             last.milliseconds += count * interval.milliseconds
@@ -57,7 +59,8 @@ extension JobSchedule {
         var search = DueTimeSearch(definition.timing.using(zone))
         var next = dueTime(after: last, in: zone, &search)
         while isMissed(first), skipped < Self.maxMissedPerRun, let due = next, due <= end {
-            (last, next) = (due, search.next(after: due))
+            last = due
+            next = search.next(after: due)
             skipped += 1
         }
         var run = ScheduleRun(

@@ -96,7 +96,9 @@ public struct ScheduleDefinition: Wire {
     /// The job for one due time.
     var message: NewMessage {
         var message = NewMessage(body)
-        (message.priority, message.attempts, message.options) = (priority, attempts, options)
+        message.priority = priority
+        message.attempts = attempts
+        message.options = options
         return message
     }
 
@@ -105,7 +107,8 @@ public struct ScheduleDefinition: Wire {
         try timing.validate()
         try ensure("data", bytes: body.count, atMost: Queues.maxScheduleBytes)
         try message.validate()
-        let (start, end) = (startAt ?? times.lowerBound, endAt ?? times.upperBound)
+        let start = startAt ?? times.lowerBound
+        let end = endAt ?? times.upperBound
         try ensure(times.contains(start), "start_at must be between the years 1970 and 9000")
         try ensure(times.contains(end) && start <= end, "end_at must be between start_at and 9000")
     }
@@ -212,7 +215,8 @@ public struct ScheduleRun: Wire {
     public var withoutJob: ScheduleRun {
         guard due != nil else { return self }
         var run = self
-        (run.due, run.skipped) = (nil, skipped + 1)
+        run.due = nil
+        run.skipped = skipped + 1
         return run
     }
 

@@ -19,7 +19,9 @@ public struct SourceDefinition: Wire {
 
     func message(_ body: [UInt8], group: String) -> NewMessage {
         var message = NewMessage(body)
-        (message.priority, message.attempts, message.limit) = (priority, attempts, limit)
+        message.priority = priority
+        message.attempts = attempts
+        message.limit = limit
         message.options = options
         message.options.group = group
         return message

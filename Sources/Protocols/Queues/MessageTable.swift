@@ -82,7 +82,8 @@ struct MessageTable: Sendable {
     /// Changes a message, in place if it stays loose. Does nothing if there is none.
     @inline(__always)
     mutating func update(_ number: UInt64, inFlight: Int, _ change: (inout QueuedMessage) -> Void) {
-        let (others, length) = (loose.count - 1, loose.shrunkBlockLength)
+        let others = loose.count - 1
+        let length = loose.shrunkBlockLength
         let staysLoose = loose.update(number) { message in
             change(&message)
             return Self.staysLoose(message, others: others, inFlight: inFlight, length)

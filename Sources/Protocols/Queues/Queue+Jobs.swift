@@ -103,11 +103,17 @@ extension Queue {
     /// Removes all messages and deduplication IDs.
     mutating func purge(_ entry: inout AppliedEntry) -> QueueAnswer {
         var rest = Queue()
-        (rest.control, rest.scheduleCount, rest.sourceCount) = (control, scheduleCount, sourceCount)
+        rest.control = control
+        rest.scheduleCount = scheduleCount
+        rest.sourceCount = sourceCount
         if let kept = remainder?.value {
-            (rest.consumers, rest.holds, rest.tableSize) = (consumers, kept.holds, kept.size)
-            (rest.index.expiries, rest.index.groups) = (kept.expiries, kept.groups)
-            (rest.index.byTicket, rest.remainder) = (kept.byTicket, remainder)
+            rest.consumers = consumers
+            rest.holds = kept.holds
+            rest.tableSize = kept.size
+            rest.index.expiries = kept.expiries
+            rest.index.groups = kept.groups
+            rest.index.byTicket = kept.byTicket
+            rest.remainder = remainder
         }
         if let count = blocks?.value.uses.count {
             rest.blocks = blocks
@@ -172,7 +178,8 @@ extension JobView {
     fileprivate var canceled: JobView {
         guard state != .done else { return self }
         var job = self
-        (job.state, job.dueAt) = (.canceled, nil)
+        job.state = .canceled
+        job.dueAt = nil
         return job
     }
 }

@@ -74,7 +74,8 @@ extension QueuedMessage {
     /// The job with its body and its result.
     func view(_ number: UInt64, _ reader: inout PayloadReader) -> JobView {
         var job = view(number)
-        (job.body, job.result) = (reader.read(body), result.flatMap { reader.read($0) })
+        job.body = reader.read(body)
+        job.result = result.flatMap { reader.read($0) }
         return job
     }
 }
@@ -85,7 +86,8 @@ extension MessageTable {
     func finalize(_ delivery: inout Delivery, _ reader: inout PayloadReader) {
         _ = read(delivery.receipt.message) { message in
             guard case .inFlight(delivery.receipt.delivery, _, _) = message.state else { return }
-            (delivery.body, delivery.details) = (reader.read(message.body), message.deliveryDetails)
+            delivery.body = reader.read(message.body)
+            delivery.details = message.deliveryDetails
         }
     }
 }

@@ -208,12 +208,14 @@ struct Queue: Equatable, Sendable {
         _ options: ReceiveOptions, for ticket: Ticket, _ entry: inout AppliedEntry,
         _ work: inout QueueWork
     ) -> [Delivery] {
-        let (stamp, hasJobs) = (entry.stamp, entry.hasJobs)
+        let stamp = entry.stamp
+        let hasJobs = entry.hasJobs
         let count = min(options.count, control.throttle.allowance(at: stamp))
         let leaseEnd =
             stamp + (options.isProvisional ? Queues.confirmationTimeout : options.visibility)
         var found: [Delivery] = []
-        var (bytes, reader) = (0, PayloadReader())
+        var bytes = 0
+        var reader = PayloadReader()
         while found.count < count, bytes < Queues.maxAnswerBytes, let number = index.next {
             if entry.stops(if: reader.cost(ofContent: bytes) >= Queues.maxAnswerBytes) { break }
             if options.readBlocks != nil, entry.stops(if: isNextUnread(options)) { break }
@@ -274,7 +276,8 @@ struct Queue: Equatable, Sendable {
         // The worker evidently has this message. Detach it from its ticket, so that it is not
         // revoked along with other messages that the same batch received.
         let ticket = entry.version.supports(.detachedRenewals) ? Ticket.noCommand : entry.ticket
-        let (stamp, end) = (entry.stamp, entry.stamp + time)
+        let stamp = entry.stamp
+        let end = entry.stamp + time
         updateMessage(receipt.message) { message in
             // The handler starts only now, and gets its whole time limit.
             if message.isProvisional { message.startedAt = stamp }
@@ -358,7 +361,8 @@ struct Queue: Equatable, Sendable {
     /// Must follow every change.
     @inline(__always)
     mutating func updateTimers(_ entry: borrowing AppliedEntry) {
-        let (stamp, idleLife) = (entry.stamp, entry.limits.idleQueueLife)
+        let stamp = entry.stamp
+        let idleLife = entry.limits.idleQueueLife
         let isBacklogged = !consumers.isEmpty && index.hasNext
         control.deliverAt = isBacklogged ? control.throttle.nextOpening(from: stamp) : nil
         control.idleUntil = isIdle && !isEmpty ? control.idleUntil ?? stamp + idleLife : nil

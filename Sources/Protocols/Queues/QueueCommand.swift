@@ -272,9 +272,14 @@ extension NewMessage {
     public init(from reader: inout ByteReader) throws(DecodeError) {
         let body = try reader.byteString()
         var priority: Int = try reader.read()
-        var (jobKey, replaces, at, options) = ("", false, nil as WallTime?, JobOptions())
+        var jobKey = ""
+        var replaces = false
+        var at: WallTime?
+        var options = JobOptions()
         if priority == Self.jobKeyMarker {
-            (jobKey, replaces, at) = try (reader.string(), reader.flag(), WallTime?(from: &reader))
+            jobKey = try reader.string()
+            replaces = try reader.flag()
+            at = try WallTime?(from: &reader)
             guard !jobKey.isEmpty || replaces || at != nil else { throw .malformed }
             priority = try reader.read()
         }

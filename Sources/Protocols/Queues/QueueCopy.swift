@@ -35,7 +35,11 @@ public struct QueueCopy: Machine {
         case send([[UInt8]])
     }
 
-    private enum Link: UInt8 { case disconnected, connecting, open }
+    private enum Link: UInt8 {
+        case disconnected
+        case connecting
+        case open
+    }
 
     /// What the next reply from Redis should contain.
     private enum ExpectedReply: Equatable, Sendable {
@@ -165,7 +169,10 @@ public struct QueueCopy: Machine {
             guard input.hasLeader else { return }
             synchronize(input, now, &out)
             guard !expectedReplies.isEmpty else {
-                if allComparedAt != nil { (completeAt, lastError) = (now, nil) }
+                if allComparedAt != nil {
+                    completeAt = now
+                    lastError = nil
+                }
                 return
             }
             wakeAt = now + Self.timeout
@@ -276,7 +283,10 @@ public struct QueueCopy: Machine {
                 let payload = queues.table[name]?.messages[number]?.body ?? .inline([])
                 guard let body = read(payload, queues.payloads, &budget) else {
                     // The next tick continues here, unless this one has compared something.
-                    if compared == nil { (compared, checkAt) = (last, .zero) }
+                    if compared == nil {
+                        compared = last
+                        checkAt = .zero
+                    }
                     budget = 0
                     break
                 }
@@ -330,7 +340,8 @@ public struct QueueCopy: Machine {
         }
         var list = lists[name] ?? []
         remove(&list, messages, text, &out)
-        var (push, hasGap) = ([text], false)
+        var push = [text]
+        var hasGap = false
         for (number, message) in messages.elements(from: (list.last ?? 0) + 1) {
             guard budget > 0 else {
                 allComparedAt = nil
@@ -338,7 +349,8 @@ public struct QueueCopy: Machine {
             }
             budget -= 32
             guard let body = read(message.body, store, &budget), !hasGap else {
-                (allComparedAt, hasGap) = (nil, true)
+                allComparedAt = nil
+                hasGap = true
                 continue
             }
             push.append(body)

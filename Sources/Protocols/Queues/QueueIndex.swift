@@ -121,7 +121,8 @@ struct QueueIndex: Sendable {
         if let group = message.group {
             groups[Pair(group, message.details.order)] = isPresent ? number : nil
         }
-        let (name, time) = (message.name, message.at)
+        let name = message.name
+        let time = message.at
         guard !name.isEmpty || time != nil else { return }
         let predecessor = message.details.predecessor
         let isEmpty = labeled.update(default: Labeled()) { labeled in
@@ -177,7 +178,8 @@ extension QueueIndex {
     /// The invariants of the line for workers.
     func checkInvariants(_ check: inout Invariants, messages: MessageTable) {
         checkLabels(&check, messages: messages)
-        var (ready, inLine) = (0, 0)
+        var ready = 0
+        var inLine = 0
         for (number, message) in messages {
             var since = message.sentAt
             switch message.state {

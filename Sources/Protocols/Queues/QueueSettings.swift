@@ -89,7 +89,9 @@ struct Throttle: Wire {
         let per = settings.per
         settings.isPaused = change.isPaused ?? settings.isPaused
         if change.rate == 0 {
-            (settings.rate, settings.per, window) = (nil, QueueSettings().per, [])
+            settings.rate = nil
+            settings.per = QueueSettings().per
+            window = []
         } else {
             settings.rate = change.rate ?? settings.rate
         }

@@ -169,7 +169,8 @@ extension QueuedMessage {
         guard let details = boxedDetails?.value else { return view }
         view.group = details.options.group
         view.origin = details.origin
-        (view.name, view.at) = (details.name, details.at)
+        view.name = details.name
+        view.at = details.at
         view.finishedAt = details.finishedAt
         view.progress = details.progress
         view.result = details.result.map { $0.bytes ?? [] }

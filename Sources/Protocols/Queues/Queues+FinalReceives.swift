@@ -12,7 +12,9 @@ extension Queues {
             return ([], [])
         }
         let limit = answers * Self.blocksPerAnswer
-        var (reader, firstCount, bytes) = (PayloadReader(), nil as Int?, 0)
+        var reader = PayloadReader()
+        var firstCount: Int?
+        var bytes = 0
         for number in queue.index.next(count) where reader.blocks.count < limit {
             guard let body = queue.messages.read(number, { $0.body }) else { continue }
             _ = reader.read(body)

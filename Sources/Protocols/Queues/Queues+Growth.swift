@@ -43,7 +43,9 @@ extension Queues {
     /// By how much a send or an acknowledgment changes the state in memory, and the state together
     /// with its packs. Nil for other commands.
     package func growth(of command: QueueCommand, in name: String) -> (memory: Int, total: Int)? {
-        var (memory, sealed, overhead) = (0, 0, 0)
+        var memory = 0
+        var sealed = 0
+        var overhead = 0
         func finish(_ receipt: QueueReceipt, resultBytes: Int) {
             let job = table.read(TextKey(name)) { $0.messages[receipt.message] } ?? nil
             guard let job, job.details.options.keep == .zero else { return memory += resultBytes }

@@ -2,8 +2,12 @@
 
 extension Queues {
     package func checkInvariants(_ check: inout Invariants) {
-        var (size, dead, timers, scheduled) = (QueueSize(), 0, 0, 0)
-        var (usedBlocks, sourceCount) = (0, 0)
+        var size = QueueSize()
+        var dead = 0
+        var timers = 0
+        var scheduled = 0
+        var usedBlocks = 0
+        var sourceCount = 0
         var wallTimes = OrderedMap<Pair<WallTime, TextKey>, Nothing>()
         for (name, queue) in table {
             usedBlocks += queue.checkPayloads(&check, in: payloads)
@@ -37,10 +41,12 @@ extension Queues {
     }
 
     private func checkCounts(_ check: inout Invariants) {
-        var (scheduleCounts, sourceCounts) = (OwnerTotals(), OwnerTotals())
+        var scheduleCounts = OwnerTotals()
+        var sourceCounts = OwnerTotals()
         for (key, _) in schedules.all { scheduleCounts.add(1, to: key.first.text) }
         for (key, _) in sources.all { sourceCounts.add(1, to: key.first.text) }
-        var (sealed, excess) = (0, 0)
+        var sealed = 0
+        var excess = 0
         for (name, queue) in table {
             check(
                 "a queue counts its schedules and sources",
@@ -124,7 +130,9 @@ extension Queue {
 
     /// Returns the number of blocks that the queue uses.
     fileprivate func checkPayloads(_ check: inout Invariants, in store: PayloadStore) -> Int {
-        var (used, count, bytes) = (QueueBlocks(), 0, 0)
+        var used = QueueBlocks()
+        var count = 0
+        var bytes = 0
         for (number, message) in [messages, finished].joined() {
             if let span = message.body.span { used.count(span, of: number, isResult: false, 1) }
             if let span = message.result?.span { used.count(span, of: number, isResult: true, 1) }
@@ -194,7 +202,8 @@ extension Queue {
 
     private func checkGroups(_ check: inout Invariants) {
         let kept = remainder?.value ?? PurgeRemainder()
-        var (grouped, blocked) = (holds.count, holds.count)
+        var grouped = holds.count
+        var blocked = holds.count
         for (number, hold) in holds {
             check("a hold blocks its group", index.first(of: TextKey(hold.group)) == number)
             check("a hold ends", expires(number, at: hold.expiresAt))

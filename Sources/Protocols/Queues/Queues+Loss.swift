@@ -62,7 +62,8 @@ extension Queue {
             guard old.jobState != .done, old.jobState != .dead else { continue }
             if old.jobState == .delayed { endDelay(number, entry) }
             var failure = JobFailure()
-            (failure.error, failure.isFinal) = (Queues.lostError, true)
+            failure.error = Queues.lostError
+            failure.isFinal = true
             fail(number, .failed, failure, &entry, &work)
         }
         deliver(&entry, &work)

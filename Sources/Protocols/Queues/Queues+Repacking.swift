@@ -5,7 +5,9 @@ public struct MovedPayload: Wire {
     package let bytes: [UInt8]
 
     package init(job: UInt64, isResult: Bool, bytes: [UInt8]) {
-        (self.job, self.isResult, self.bytes) = (job, isResult, bytes)
+        self.job = job
+        self.isResult = isResult
+        self.bytes = bytes
     }
 
     public func write(to writer: inout ByteWriter) { writer.write(fields: job, isResult, bytes) }
@@ -32,7 +34,8 @@ extension Queues {
         from position: inout Pair<TextKey, UInt64>?, limit: Int, at time: ClusterTime
     ) -> [SparseBlock] {
         let start = position.take() ?? Pair(TextKey(""), 0)
-        var (found, visited) = ([SparseBlock](), 0)
+        var found = [SparseBlock]()
+        var visited = 0
         for (name, _) in sealedQueues.elements(from: start.first) {
             guard case let uses?? = table.read(name, { $0.blocks?.value.uses }) else { continue }
             for (number, use) in uses.elements(from: name == start.first ? start.second : 0) {

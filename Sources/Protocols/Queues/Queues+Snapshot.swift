@@ -2,11 +2,22 @@ extension Queues {
     /// The first byte of a part. Those from `extendedMessage` on need `jobsSince`.
     private enum PartKind: UInt8 {
         case lastNumber = 1
-        case message, consumer, deduplication, extendedMessage, watcher, hold, control, schedule
-        /// These need `ClusterFeature.jobBlocks`.
-        case nextBlock, block
-        /// These need `sourcesSince`. A gap belongs to the last source.
-        case source, gap
+        case message
+        case consumer
+        case deduplication
+        case extendedMessage
+        case watcher
+        case hold
+        case control
+        case schedule
+        /// Needs `ClusterFeature.jobBlocks`.
+        case nextBlock
+        /// Needs `ClusterFeature.jobBlocks`.
+        case block
+        /// Needs `sourcesSince`.
+        case source
+        /// Belongs to the last source.
+        case gap
         /// This needs `ClusterFeature.sourceAllowance`.
         case allowance
     }
@@ -46,7 +57,8 @@ extension Queues {
                     write(.schedule, to: &writer) { schedule.write(to: &$0) }
                     break
                 }
-                (name, queue) = (next.text, QueueParts(nextQueue))
+                name = next.text
+                queue = QueueParts(nextQueue)
             }
             return true
         }
@@ -91,7 +103,9 @@ extension Queues {
         private var gaps = OrderedMap<UniqueID, RoomGap>().makeIterator()
 
         init(_ table: SourceTable) {
-            (self.table, sources, allowance) = (table, table.all.makeIterator(), table.allowance)
+            self.table = table
+            sources = table.all.makeIterator()
+            allowance = table.allowance
         }
 
         mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {

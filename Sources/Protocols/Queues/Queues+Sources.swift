@@ -32,7 +32,8 @@ extension Queues {
             else { return .tooMany }
         }
         var source = old ?? JobSource(id: key.second.text, definition: definition)
-        (source.definition, source.creator) = (definition, creator)
+        source.definition = definition
+        source.creator = creator
         if source.status == .suspended { source.status = .active }
         if old == nil { change(key.first, &entry, &work) { queue, _, _ in queue.sourceCount += 1 } }
         sources.set(key, source)
@@ -141,7 +142,8 @@ extension Queues {
                 let (room, gap) = sources.gap(of: key, after: source.lastGap)
             else { return }
             entry.work += Work.item
-            (source.gaps, source.lastGap) = (sources.setGap(nil, in: room, of: key), room)
+            source.gaps = sources.setGap(nil, in: room, of: key)
+            source.lastGap = room
             guard gap.skipped > 0 else { continue }
             send(source.data(of: gap, in: room), about: room, to: key.first, &source, &entry, &work)
         }

@@ -197,9 +197,12 @@ public struct Queues: Service {
         }
         var isEmpty = false
         let result = table.update(name, default: Queue()) { queue in
-            let (before, dead) = (size(&queue), queue.index.dead.count)
-            let (items, time) = (queue.itemCount, queue.index.firstWallTime?.first)
-            let (hadBlocks, oldExpiry) = (queue.blocks != nil, queue.nextExpiry)
+            let before = size(&queue)
+            let dead = queue.index.dead.count
+            let items = queue.itemCount
+            let time = queue.index.firstWallTime?.first
+            let hadBlocks = queue.blocks != nil
+            let oldExpiry = queue.nextExpiry
             let result = change(&queue)
             if case let newTime = queue.index.firstWallTime?.first, newTime != time {
                 if let time { byWallTime[Pair(time, name)] = nil }

@@ -104,10 +104,15 @@ extension Queues {
         guard old != nil || schedules.hasRoom(for: creator) else { return .tooMany }
         var schedule = old ?? JobSchedule(id: key.second.text, definition: definition)
         let restarts = old?.keepsNextRun(with: definition, firstRun: firstRun) != true
-        if restarts { (schedule.nextRun, schedule.nextOffset) = (firstRun, nil) }
-        (schedule.definition, schedule.creator) = (definition, creator)
+        if restarts {
+            schedule.nextRun = firstRun
+            schedule.nextOffset = nil
+        }
+        schedule.definition = definition
+        schedule.creator = creator
         let isPaused = definition.isPaused ?? old?.definition.isPaused ?? false
-        (schedule.definition.isPaused, schedule.isSuspended) = (isPaused ? true : nil, false)
+        schedule.definition.isPaused = isPaused ? true : nil
+        schedule.isSuspended = false
         if entry.version.supports(.provisionalDeliveries) {
             if let refusal = schedules.rateRefusal(of: schedule, replacing: old) { return refusal }
             if !restarts, schedule.nextOffset == nil {
@@ -158,13 +163,15 @@ extension Queues {
             if case .sent(let number, _)? = answer { job = number }
         }
         if let job {
-            (schedule.lastRun, schedule.lastJob) = (run.due, job)
+            schedule.lastRun = run.due
+            schedule.lastJob = job
             schedule.runs &+= 1
         } else if run.due != nil {
             schedule.skipped &+= 1
         }
         schedule.skipped &+= run.skipped
-        (schedule.nextRun, schedule.nextOffset) = (run.next, run.nextOffset)
+        schedule.nextRun = run.next
+        schedule.nextOffset = run.nextOffset
         schedule.isSuspended = run.suspension == .begins && run.next != nil
         if run.suspension == .ends { schedule.revision = entry.increment(&work.lastNumber) }
         schedules.set(key, schedule)

@@ -88,7 +88,8 @@ public struct SourceTable: Equatable, Sendable {
     {
         let isWorkSpent = entry.stopsIfWorkIsSpent()
         let above = matching(prefix, work: &entry.work).count { $0 != excluded }
-        var (chain, most) = ([(prefix: prefix, count: above)], above)
+        var chain = [(prefix: prefix, count: above)]
+        var most = above
         for (longer, keys) in byPrefix.elements(from: TextKey(prefix + "\0")) {
             while let last = chain.last, !longer.text.utf8.starts(with: last.prefix.utf8) {
                 chain.removeLast()

@@ -98,7 +98,8 @@ public struct TimeZoneRules: Wire {
     /// A digest of the offsets until 2065. It does not depend on which changes a file lists, and
     /// which it leaves to its footer.
     public var fingerprint: UInt64 {
-        var (digest, current) = (Digest(), period(containing: Self.firstTime))
+        var digest = Digest()
+        var current = period(containing: Self.firstTime)
         digest.combine(current.offset)
         while let change = current.end, change < 3_000_000_000 {
             let previous = exchange(&current, with: period(containing: change))

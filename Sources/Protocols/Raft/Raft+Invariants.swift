@@ -22,7 +22,8 @@ extension Raft {
     }
 
     private func checkDurability(_ check: inout Invariants) {
-        let (unwritten, end) = (durability.unwritten, log.lastIndex.next)
+        let unwritten = durability.unwritten
+        let end = log.lastIndex.next
         check("only written entries are durable", durableIndex < unwritten && unwritten <= end)
         check("a new term or vote is written in the same step", !durability.hardStateChanged)
         check("a reset of the log is written in the same step", durability.startAfter == nil)

@@ -1,21 +1,40 @@
 /// The tag byte of a peer message. `hello` and those from `images` on are not Raft messages.
 package enum PeerMessageKind: UInt8 {
     case hello = 0
-    case preVoteRequest, preVoteResponse, voteRequest, voteResponse
-    case append, appendMatched, appendRejected
-    case heartbeat, heartbeatResponse
-    case snapshotChunk, snapshotWants, snapshotInstalled
-    case timeoutNow, forward, readRequest, readResponse, readRefused
-    case leaseRequest, leaseResponse
+    case preVoteRequest
+    case preVoteResponse
+    case voteRequest
+    case voteResponse
+    case append
+    case appendMatched
+    case appendRejected
+    case heartbeat
+    case heartbeatResponse
+    case snapshotChunk
+    case snapshotWants
+    case snapshotInstalled
+    case timeoutNow
+    case forward
+    case readRequest
+    case readResponse
+    case readRefused
+    case leaseRequest
+    case leaseResponse
     case images
-    case assignID, removed
+    case assignID
+    case removed
     case signal
     case diskBudget = 32
-    case blockRequest, blocks
+    case blockRequest
+    case blocks
     case snapshotRequest = 40
-    case applied, blocksUnavailable
+    case applied
+    case blocksUnavailable
     case repairRequest = 50
-    case repairReply, deliveries, clusterStatus, retirementReport
+    case repairReply
+    case deliveries
+    case clusterStatus
+    case retirementReport
 }
 
 extension RaftMessage: Writable {

@@ -137,7 +137,8 @@ public struct RaftLog: Equatable, Sendable {
         skipped += drop
         start = SnapshotPoint(index: index, term: term)
         if count == 0 {
-            (blocks, skipped) = ([], 0)
+            blocks = []
+            skipped = 0
         } else if skipped >= blockLength {
             blocks.removeFirst(skipped / blockLength)
             skipped %= blockLength
@@ -215,7 +216,9 @@ public struct RaftLog: Equatable, Sendable {
 
 extension RaftLog {
     func checkInvariants(_ check: inout Invariants) {
-        var (previous, bytes, resident) = (start, 0, 0)
+        var previous = start
+        var bytes = 0
+        var resident = 0
         for (number, block) in blocks.enumerated() {
             let compacted = number == 0 ? skipped : 0
             check("every block has a live entry", block.count > compacted)

@@ -37,7 +37,8 @@ public enum StorageResult: Equatable, Sendable {
 
 /// Where a snapshot comes from. A node writes at most one from each source at a time.
 public enum SnapshotSource: UInt8, WireCase {
-    case local, leader
+    case local
+    case leader
 }
 
 /// Consecutive chunks of a snapshot that is being written.

@@ -84,7 +84,8 @@ public struct Replicated<State: StateMachine>: HostMachine {
         let durable: DurableState
         (store, durable) = try LogStore.recover(
             start, incarnation: Incarnation(prng.next()), segmentBytes: options.segmentBytes)
-        var (replica, members) = (ReplicaState<State>(), [Member]())
+        var replica = ReplicaState<State>()
+        var members = [Member]()
         if let snapshot = durable.snapshot {
             (replica, members) = try ReplicaState.restore(snapshot)
             snapshotBytes = snapshot.size
@@ -160,7 +161,8 @@ public struct Replicated<State: StateMachine>: HostMachine {
         }
         if logBytes >= max(options.snapshotLogBytes, snapshotBytes, 1), raft.canTakeSnapshot {
             let snapshot = replica.snapshot(members: members)
-            (logBytes, snapshotBytes) = (0, snapshot.size)
+            logBytes = 0
+            snapshotBytes = snapshot.size
             try stepRaft(.snapshotTaken(snapshot), now, &out)
         }
         try retry(all: leaderBefore != (raft.term, raft.leader), now, &out)
@@ -211,7 +213,8 @@ public struct Replicated<State: StateMachine>: HostMachine {
     private mutating func onRequest(
         _ request: RequestID, _ command: Request, _ now: Instant, _ out: inout Outbox<Effect>
     ) throws(ReplicationError) {
-        let (sequence, bytes) = (nextSequence, command.encoded())
+        let sequence = nextSequence
+        let bytes = command.encoded()
         // A committed command that cannot be decoded would stop every host.
         guard sequence - floor < options.maxPendingRequests, bytes.count <= options.maxCommandBytes,
             (try? Request(decoding: bytes)) != nil
@@ -261,7 +264,10 @@ public struct Replicated<State: StateMachine>: HostMachine {
             budget -= request.command.count
             let first = options.raft.electionLower
             let delay = all ? first : min(request.retryDelay * 2, first * 8)
-            pending.update(sequence) { ($0.retryAt, $0.retryDelay) = (now + delay, delay) }
+            pending.update(sequence) {
+                $0.retryAt = now + delay
+                $0.retryDelay = delay
+            }
             try propose(request.command, sequence: sequence, now, &out)
         }
     }
@@ -318,7 +324,8 @@ public struct Replicated<State: StateMachine>: HostMachine {
     ) throws(ReplicationError) {
         (replica, _) = try ReplicaState.restore(snapshot)
         raft.restored(stamp: replica.stamp, members: members, learners: [])
-        (logBytes, snapshotBytes) = (0, snapshot.size)
+        logBytes = 0
+        snapshotBytes = snapshot.size
         guard let session = replica.table.sessions[raft.id], session.boot == store.boot else {
             return
         }

@@ -12,7 +12,9 @@ package struct BlockReference: Equatable, Sendable {
     package let name: BlockName
 
     package init(_ owner: Owner, number: UInt64, name: BlockName) {
-        (self.owner, self.number, self.name) = (owner, number, name)
+        self.owner = owner
+        self.number = number
+        self.name = name
     }
 }
 
@@ -76,7 +78,9 @@ public struct BlockSizes: Equatable, Sendable {
 
     @inlinable
     package init(resident: Int = 0, evicted: Int = 0, stored: Int = 0) {
-        (self.resident, self.evicted, self.stored) = (resident, evicted, stored)
+        self.resident = resident
+        self.evicted = evicted
+        self.stored = stored
     }
 
     @inlinable

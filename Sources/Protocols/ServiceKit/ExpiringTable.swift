@@ -71,7 +71,8 @@ public struct ExpiringTable<Value: ExpiringValue>: Sendable {
         -> Result?
     {
         let changed = values.update(key) { value in
-            let (weight, oldEnd) = (value.weight, value.end)
+            let weight = value.weight
+            let oldEnd = value.end
             let result = change(&value)
             return (result, growth: value.weight - weight, oldEnd: oldEnd, end: value.end)
         }
@@ -126,7 +127,8 @@ extension ExpiringTable: Equatable {
 
 extension ExpiringTable {
     package func checkInvariants(_ check: inout Invariants) {
-        var (timers, bytes) = (0, 0)
+        var timers = 0
+        var bytes = 0
         for (key, value) in values {
             bytes += value.weight + key.text.utf8.count
             guard let end = value.end else { continue }

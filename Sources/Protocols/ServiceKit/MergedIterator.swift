@@ -15,7 +15,8 @@ public struct MergedIterator<Key: PackedKey, Value: Unpackable>: IteratorProtoco
 
     @inlinable
     public init(_ packed: PackedMap<Key>.Iterator, _ loose: OrderedMap<Key, Value>.Iterator) {
-        (self.packed, self.loose) = (packed, loose)
+        self.packed = packed
+        self.loose = loose
         nextPacked = self.packed.next()
         nextLoose = self.loose.next()
     }

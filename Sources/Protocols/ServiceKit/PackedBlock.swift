@@ -125,7 +125,8 @@ struct PackedBlock: Equatable, Sendable {
 
     private static func fingerprint(of key: UnsafeRawBufferPointer) -> UInt16 {
         let multiplier: UInt64 = 0x9E37_79B9_7F4A_7C15
-        var (hash, offset) = (UInt64(key.count), 0)
+        var hash = UInt64(key.count)
+        var offset = 0
         while offset + 8 <= key.count {
             hash = (hash ^ key.loadUnaligned(fromByteOffset: offset, as: UInt64.self)) &* multiplier
             hash ^= hash >> 32
@@ -164,7 +165,8 @@ struct PackedBlock: Equatable, Sendable {
     @usableFromInline
     mutating func replace(at index: Int, with record: [UInt8], expiry: ClusterTime?) {
         let old = range(of: index)
-        let (growth, tail) = (record.count - old.count, old.upperBound..<bytes.count)
+        let growth = record.count - old.count
+        let tail = old.upperBound..<bytes.count
         if growth > 0 {
             bytes.reserveTightly(bytes.count + growth)
             // Any bytes would do here: they are overwritten below.

@@ -2,7 +2,8 @@
 
 extension PackedMap {
     package func checkInvariants(_ check: inout Invariants) {
-        var (records, timers) = (0, 0)
+        var records = 0
+        var timers = 0
         for (bound, block) in blocks {
             var firstExpiry: ClusterTime?
             for index in 0..<block.count {

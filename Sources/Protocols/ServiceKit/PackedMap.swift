@@ -112,10 +112,13 @@ public struct PackedMap<Key: PackedKey>: Sendable {
     mutating func changeBlock(
         of key: Key, _ change: (inout PackedBlock, _ isLast: Bool) -> Void
     ) {
-        let (hasNeighbor, lastBound, limits) = (blocks.count > 1, blocks.lastKey, limits)
+        let hasNeighbor = blocks.count > 1
+        let lastBound = blocks.lastKey
+        let limits = limits
         var unbalanced: Key?
         blocks.update(atMost: key) { bound, block in
-            let (expiry, isLast) = (block.nextExpiry, bound == lastBound)
+            let expiry = block.nextExpiry
+            let isLast = bound == lastBound
             change(&block, isLast)
             if block.nextExpiry != expiry {
                 if let expiry { expiries[Pair(expiry, bound)] = nil }
@@ -183,7 +186,8 @@ extension PackedMap: Sequence {
         public mutating func next() -> (key: Key, value: PackedValue)? {
             while index == block.count {
                 guard let next = rest.next() else { return nil }
-                (block, index) = (next.value, 0)
+                block = next.value
+                index = 0
             }
             defer { index += 1 }
             return (block.key(at: index), block.value(at: index))

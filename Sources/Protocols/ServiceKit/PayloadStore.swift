@@ -5,7 +5,9 @@ package struct PayloadSpan: Wire {
     private let size: UInt32
 
     package init(block: UInt64, offset: Int, length: Int) {
-        (self.block, self.offset, size) = (block, UInt32(offset), UInt32(length))
+        self.block = block
+        self.offset = UInt32(offset)
+        size = UInt32(length)
     }
 
     package var length: Int { Int(size) }
@@ -18,7 +20,9 @@ package struct PayloadSpan: Wire {
     package func write(to writer: inout ByteWriter) { writer.write(fields: block, offset, size) }
 
     package init(from reader: inout ByteReader) throws(DecodeError) {
-        (block, offset, size) = (try reader.read(), try reader.read(), try reader.read())
+        block = try reader.read()
+        offset = try reader.read()
+        size = try reader.read()
         guard block < 1 << 62, offset < maximumSnapshotChunk, size > 0, size <= 1 << 24 else {
             throw .malformed
         }
@@ -33,7 +37,9 @@ public struct PayloadUsers: Equatable, Sendable {
     package let results: [UInt64]
 
     package init(key: String, bodies: [UInt64], results: [UInt64]) {
-        (self.key, self.bodies, self.results) = (key, bodies, results)
+        self.key = key
+        self.bodies = bodies
+        self.results = results
     }
 
     package var all: [UInt64] { (bodies + results.filter { !bodies.contains($0) }).sorted() }
@@ -83,7 +89,8 @@ public struct PayloadStore: Equatable, Sendable {
 
     /// Nil if a part of the payload is evicted or gone.
     package subscript(span: PayloadSpan) -> [UInt8]? {
-        var (payload, offset) = ([UInt8](), Int(span.offset))
+        var payload = [UInt8]()
+        var offset = Int(span.offset)
         for number in span.blocks {
             let end = min(offset + span.length - payload.count, maximumSnapshotChunk)
             guard let bytes = blocks.read(number, { $0.bytes }), end <= bytes.count else {
@@ -192,7 +199,8 @@ public struct PayloadStore: Equatable, Sendable {
         _ sweep: inout BlockSweep, into found: inout BlockSweep.Found, maxBytes: Int,
         isCold: (ClusterTime) -> Bool
     ) {
-        var (count, bytes) = (0, found.written.map(\.block.name).totalLength)
+        var count = 0
+        var bytes = found.written.map(\.block.name).totalLength
         for (number, _) in resident.elements(from: sweep.payloadBlock.take() ?? 0) {
             guard count < 1_000, bytes < max(maxBytes, 1) else {
                 return (sweep.payloadBlock, found.isLast) = (number, false)
@@ -226,7 +234,8 @@ public struct PayloadStore: Equatable, Sendable {
     package mutating func restoreBlock(from reader: inout SnapshotReader) throws(DecodeError) {
         let number: UInt64 = try reader.stream.read()
         var block = Block(bytes: [], sealedAt: try reader.stream.read())
-        (block.keptUntil, block.isReleased) = (try reader.stream.read(), try reader.stream.read())
+        block.keptUntil = try reader.stream.read()
+        block.isReleased = try reader.stream.read()
         if try reader.stream.flag() {
             block.stored = try reader.blockName()
         } else {
@@ -241,7 +250,9 @@ public struct PayloadStore: Equatable, Sendable {
 
 extension PayloadStore {
     package func checkInvariants(_ check: inout Invariants) {
-        var (sums, inMemory, released) = (BlockSizes(), 0, 0)
+        var sums = BlockSizes()
+        var inMemory = 0
+        var released = 0
         for (number, block) in blocks {
             check("block numbers are not reused", number < nextBlock)
             check(

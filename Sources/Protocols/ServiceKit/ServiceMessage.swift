@@ -77,8 +77,10 @@ extension ServiceMessage: Wire {
     }
 
     package init(copying command: __shared EncodedCommand) {
-        (service, key) = (command.service, command.key)
-        (isQuery, isAnswer) = (command.kind & 1 != 0, command.kind & 2 != 0)
+        service = command.service
+        key = command.key
+        isQuery = command.kind & 1 != 0
+        isAnswer = command.kind & 2 != 0
         body = command.bytes.copy(command.range)
     }
 }
@@ -92,15 +94,19 @@ public struct EncodedCommand: Sendable {
     @usableFromInline var range = 0..<0
 
     public init(_ message: ServiceMessage) {
-        (bytes, range) = (message.body, message.body.indices)
-        (service, kind, key) = (message.service, message.kind, message.key)
+        bytes = message.body
+        range = message.body.indices
+        service = message.service
+        kind = message.kind
+        key = message.key
     }
 
     package init(in payload: [UInt8]) { bytes = payload }
 
     /// Becomes the next command of the same payload.
     package mutating func read(from reader: inout ByteReader) throws(DecodeError) {
-        (service, kind) = (try reader.byte(), try reader.byte())
+        service = try reader.byte()
+        kind = try reader.byte()
         guard kind < 4 else { throw .malformed }
         key = try reader.string()
         range = try reader.range()

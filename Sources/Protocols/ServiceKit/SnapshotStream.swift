@@ -101,7 +101,8 @@ public struct SnapshotReader: Sendable {
         var header = ByteReader(first)
         guard try header.byte() == SnapshotReader.formatVersion else { throw .malformed }
         let length = try header.fixed64()
-        var (total, used) = (0, 0)
+        var total = 0
+        var used = 0
         while UInt64(total) < length {
             guard used < chunks.count else { throw .truncated }
             // Every chunk of the stream except the last is full, so the encoding is unique.

@@ -54,7 +54,8 @@ public struct NodeStorage: Equatable, Sendable {
     /// `state` is that of the node's snapshot, which has this size.
     package init(_ configuration: StorageConfiguration, state: some StoredState, snapshotBytes: Int)
     {
-        (self.configuration, summary) = (configuration, state.summary)
+        self.configuration = configuration
+        summary = state.summary
         snapshots = LocalSnapshots(lastBytes: snapshotBytes)
         scrub = Scrub(idleTime: configuration.blockIdleTime)
         condition.isIncomplete = summary.blocks.stored > 0
@@ -65,7 +66,8 @@ public struct NodeStorage: Equatable, Sendable {
         _ event: Event, _ state: inout some StoredState, at now: Instant,
         into out: inout Outbox<Effect>
     ) {
-        (summary, self.now) = (state.summary, now)
+        summary = state.summary
+        self.now = now
         swap(&self.out, &out)
         switch event {
         case .run(let duty): run(duty, &state)
@@ -82,7 +84,9 @@ public struct NodeStorage: Equatable, Sendable {
         case .snapshotReceived: willSaveReceivedSnapshot()
         case .restoreBegan: abandonSnapshot()
         case .restorePaused: nextPartAt = now + Self.snapshotPause
-        case .restored(let bytes): (snapshots.lastBytes, snapshots.logBytes) = (bytes, 0)
+        case .restored(let bytes):
+            snapshots.lastBytes = bytes
+            snapshots.logBytes = 0
         case .prepare(let entry): mayApply = prepare(entry, state)
         case .load(let needed, let waiter): load(needed, for: waiter)
         case .memberCaughtUp: if let usage = disk.usage { updateDiskBudget(usage, state) }

@@ -8,16 +8,22 @@ extension NodeStorage {
         case diskUsage(DiskUsage)
         /// Raft needs this of the driver.
         case raftRequest(StorageRequest)
-        /// A link was accepted, or has ended.
-        case peerUp(NodeID), peerDown(NodeID)
+        /// A link was accepted.
+        case peerUp(NodeID)
+        /// A link has ended.
+        case peerDown(NodeID)
         /// From a connected peer.
         case message(NodeID, Message)
         /// Raft gets the chunk through an effect, once the packs have the blocks that it names.
         case snapshotChunk(NodeID, RaftMessage)
         /// A leader's snapshot is about to be saved.
         case snapshotReceived
-        /// Its decoding has begun, waits for `resumeRestoring`, or has replaced the state.
-        case restoreBegan, restorePaused, restored(bytes: Int)
+        /// The decoding of that snapshot has begun.
+        case restoreBegan
+        /// The decoding waits for `resumeRestoring`.
+        case restorePaused
+        /// The snapshot has replaced the state.
+        case restored(bytes: Int)
         /// This entry is next. The caller then reads `mayApply`, and otherwise asks again in a later step.
         case prepare(Entry)
         /// One `wake` follows. The event is ignored if the waiter is already waiting.
@@ -25,16 +31,20 @@ extension NodeStorage {
         /// A member is about to serve, and must not wait for the next measurement.
         case memberCaughtUp
         case imagesChanged
-        /// An operator's commands; see `NodeEvent`.
-        case verifyBlocks, giveUpBlocks([BlockName])
+        /// An operator's command; see `NodeEvent.verifyBlocks`.
+        case verifyBlocks
+        /// An operator's command; see `NodeEvent.giveUpBlocks`.
+        case giveUpBlocks([BlockName])
         /// A member is about to leave, so repairs must not wait for a survey to survive a restart.
         case saveRepairs
     }
 
     /// Background work, in the order in which a step of the node offers it.
     package enum Duty: Sendable {
-        /// At the start of a tick.
-        case purge, snapshotPart
+        /// At the start of a tick: removes erased data from the disk.
+        case purge
+        /// At the start of a tick: continues a snapshot.
+        case snapshotPart
         /// In every step, after the committed entries are applied.
         case snapshot
         /// Near the end of a tick.
@@ -69,19 +79,27 @@ extension NodeStorage {
         case note(Note)
     }
 
-    /// The cases of `PeerMessage` that concern storage.
+    /// The cases of `PeerMessage` that concern storage. They are documented there.
     package enum Message: Equatable, Sendable {
         case diskBudget(DiskBudget)
-        case snapshotRequest(after: LogIndex), applied(LogIndex)
-        case blockRequest([BlockName]), blocks([DataBlock]), blocksUnavailable([BlockName])
-        case repairRequest(RepairRequest), repairReply(RepairReply)
+        case snapshotRequest(after: LogIndex)
+        case applied(LogIndex)
+        case blockRequest([BlockName])
+        case blocks([DataBlock])
+        case blocksUnavailable([BlockName])
+        case repairRequest(RepairRequest)
+        case repairReply(RepairReply)
     }
 
-    /// The cases of the node's `Note` that concern storage.
+    /// The cases of the node's `Note` that concern storage. They are documented there.
     package enum Note: Equatable, Sendable {
         case snapshotTaken(SnapshotPoint, bytes: Int)
-        case awaitingSnapshot(entry: LogIndex), entryStalled(LogIndex)
-        case fetchingBlocks, blocksFetched(unavailable: Int)
-        case blockDamaged(BlockName), blockRepaired(BlockName), blockUnrecoverable(BlockName)
+        case awaitingSnapshot(entry: LogIndex)
+        case entryStalled(LogIndex)
+        case fetchingBlocks
+        case blocksFetched(unavailable: Int)
+        case blockDamaged(BlockName)
+        case blockRepaired(BlockName)
+        case blockUnrecoverable(BlockName)
     }
 }

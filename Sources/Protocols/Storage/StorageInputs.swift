@@ -102,6 +102,7 @@ package struct StorageConfiguration: Equatable, Sendable {
     package var snapshotLogBytes = 0, snapshotPartBytes = 0
 
     package init(id: NodeID, newestVersion: UInt32) {
-        (self.id, self.newestVersion) = (id, newestVersion)
+        self.id = id
+        self.newestVersion = newestVersion
     }
 }

@@ -68,7 +68,8 @@ public struct ClientEdge: Equatable, Sendable {
     }
 
     private mutating func enter(_ next: State) {
-        (state, status) = (next, ConnectionStatus())
+        state = next
+        status = ConnectionStatus()
         switch state {
         case .reading(let reading):
             status.heldBytes = requests.heldBytes
@@ -87,8 +88,12 @@ public struct ClientEdge: Equatable, Sendable {
         case .closing(let deadline):
             status.heldBytes = frames.heldBytes
             status.deadline = deadline
-        case .lingering(let deadline): (status.isLingering, status.deadline) = (true, deadline)
-        case .finished: (status.isFinished, status.wantsBytes) = (true, false)
+        case .lingering(let deadline):
+            status.isLingering = true
+            status.deadline = deadline
+        case .finished:
+            status.isFinished = true
+            status.wantsBytes = false
         }
         if status.isLingering || status.isFinished {
             // Free the incomplete input.

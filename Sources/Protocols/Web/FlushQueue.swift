@@ -12,7 +12,10 @@ public struct FlushState: Sendable {
     /// The client is waiting for the bytes, or for the end of the stream.
     public mutating func addReply() { hasReply = true }
     public mutating func didFlush(backlog: Int) {
-        if backlog == 0 { (hasLargeFanOut, hasReply) = (false, false) }
+        if backlog == 0 {
+            hasLargeFanOut = false
+            hasReply = false
+        }
     }
 }
 
@@ -58,7 +61,8 @@ public struct FlushQueue<Stream> {
 
     /// It may include streams that were flushed or closed while they waited.
     public mutating func nextSlice(backlog: (Stream) -> Int) -> [Stream] {
-        var (slice, bytes) = ([Stream](), 0)
+        var slice = [Stream]()
+        var bytes = 0
         while bytes < Self.sliceBytes, let stream = streams.popFirst() {
             bytes += backlog(stream) + Self.callBytes
             slice.append(stream)

@@ -64,11 +64,29 @@ public enum RPCParseError: Error, Equatable, Sendable, CustomStringConvertible {
 /// string. The `ex:` prefix of Apache's extensions is stripped.
 public struct RPCBuilder: Equatable, Sendable {
     private enum Element: String {
-        case methodCall, methodName, methodResponse, params, param, fault, value
-        case int, i1, i2, i4, i8, boolean, string, double, base64
+        case methodCall
+        case methodName
+        case methodResponse
+        case params
+        case param
+        case fault
+        case value
+        case int
+        case i1
+        case i2
+        case i4
+        case i8
+        case boolean
+        case string
+        case double
+        case base64
         case dateTime = "dateTime.iso8601"
         case null = "nil"
-        case array, data, structure = "struct", member, name
+        case array
+        case data
+        case structure = "struct"
+        case member
+        case name
 
         /// True for elements that contain only text.
         var isText: Bool {

@@ -102,10 +102,12 @@ package struct AccessChecker: Checker {
             let offset = time.milliseconds - (now - Instant.zero).milliseconds
             let hasJumped = abs(time.milliseconds - wall) > 1_000
             view.lowestOffset = hasJumped ? offset : min(view.lowestOffset, offset)
-            (wall, view.reading) = (time.milliseconds, (time.milliseconds, now))
+            wall = time.milliseconds
+            view.reading = (time.milliseconds, now)
         }
         let applied = node.pointee.state.applied.index
-        let (before, count) = (view.revocations, applied - view.applied)
+        let before = view.revocations
+        let count = applied - view.applied
         if count != 0 {
             view.applied = applied
             view.revocations = node.pointee.state.revocations
@@ -167,7 +169,8 @@ package struct AccessChecker: Checker {
                         $0, kind: other.kind, name: other.name, isPrefix: other.isPrefix)
                 }
             }
-            let (write, read) = (token?.write ?? [], (token?.write ?? []) + (token?.read ?? []))
+            let write = token?.write ?? []
+            let read = (token?.write ?? []) + (token?.read ?? [])
             mustClose =
                 mustClose || token == nil || !PermissionModel.isSame(token?.user, old.user)
                 || !old.write.allSatisfy { covers(write, $0) }
@@ -248,7 +251,9 @@ package struct AccessChecker: Checker {
         let isEarly = isCommand && !isRequestDelayed && step.node.pointee.core.session == nil
         let isWaiting = request.maxWait > .zero
         view.connections.update(connection) {
-            ($0.isWaiting, $0.isEarly, $0.mustFail) = (isWaiting, isEarly, false)
+            $0.isWaiting = isWaiting
+            $0.isEarly = isEarly
+            $0.mustFail = false
             $0.request = if case .service(let message, _) = request { message } else { nil }
         }
         // The node judges the request later, or has used a state that no longer exists. That leaves
@@ -363,7 +368,9 @@ package struct AccessChecker: Checker {
         guard step.isClosed, let known = view.connections[connection] else { return }
         if known.isWaiting || known.isEarly {
             view.connections.update(connection) {
-                ($0.isWaiting, $0.isEarly, $0.mustFail) = (false, false, false)
+                $0.isWaiting = false
+                $0.isEarly = false
+                $0.mustFail = false
             }
         }
         try Self.require(

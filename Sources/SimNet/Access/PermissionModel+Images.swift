@@ -63,14 +63,16 @@ extension PermissionModel {
     package static func rights(
         in id: UniqueID, roles: [UserRole], as user: String? = nil, _ node: UnsafePointer<Node>
     ) -> [Right] {
-        let (room, isWrite) = (node.pointee.state.room(id), !roles.contains(.reader))
+        let room = node.pointee.state.room(id)
+        let isWrite = !roles.contains(.reader)
         let moderation = user == nil ? [Right("moderate", room?.name, isWrite: isWrite)] : []
         guard let room, room.host == nil, !(isWrite && room.isClosed) else { return moderation }
         guard let users = room.users else {
             var right = Right("room", room.name, isWrite: isWrite)
             let barred = room.restrictions.filter { isWrite || $0.value == .banned }.map(\.key.text)
             if let user, barred.contains(user) { return [] }
-            (right.actingUser, right.excluded) = (user, user == nil ? barred : [])
+            right.actingUser = user
+            right.excluded = user == nil ? barred : []
             return moderation + [right]
         }
         let allowed = users.map(\.key.text).filter { roles.contains(room.role(of: $0)) }

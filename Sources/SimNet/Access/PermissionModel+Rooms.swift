@@ -2,7 +2,8 @@
 extension PermissionModel {
     /// What a request does in a room.
     private enum Use {
-        case read, write
+        case read
+        case write
         /// Changes the list of a private room, or closes or reopens a room.
         case moderate
         /// Reads the subscribers or the restrictions.
@@ -22,7 +23,8 @@ extension PermissionModel {
             return needs(.write, room, as: user, mayBeForeign: true, node).creatingOrDeletingRoom
         case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
             guard let message = request.message else { preconditionFailure("it has no message") }
-            let (id, user) = (message.room, message.user)
+            let id = message.room
+            let user = message.user
             var needs = needs(.write, id, as: user, mayBeForeign: true, node)
             // A moderator who may only read can join a private room, but not write to it.
             if let room = node.pointee.state.room(id), room.isPrivate, !room.lists(user) {
@@ -69,7 +71,8 @@ extension PermissionModel {
     private static func needs(
         of command: RoomCommand, _ key: String, _ node: UnsafePointer<Node>
     ) -> Needs {
-        let (user, id) = (command.requester.user, UniqueID(key))
+        let user = command.requester.user
+        let id = UniqueID(key)
         switch command.action {
         case .create(_, let users):
             var needs = needs(toActAs: user)

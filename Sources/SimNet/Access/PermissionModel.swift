@@ -23,7 +23,10 @@ package enum PermissionModel {
 
         package init(_ kind: String, _ name: String?, isWrite: Bool = true, subject: String? = nil)
         {
-            (self.kind, self.name, self.isWrite, self.subject) = (kind, name, isWrite, subject)
+            self.kind = kind
+            self.name = name
+            self.isWrite = isWrite
+            self.subject = subject
         }
 
         /// The narrowest entry of a token that grants it.
@@ -60,7 +63,8 @@ package enum PermissionModel {
 
         func writing(as user: String?, isMessage: Bool = false) -> Needs {
             var needs = self
-            (needs.writers, needs.hasMessage) = ([user], isMessage)
+            needs.writers = [user]
+            needs.hasMessage = isMessage
             return needs
         }
 

@@ -17,14 +17,18 @@ package struct SingleNode {
     /// The wall-clock time in milliseconds.
     package var wall: Int64 { wallOffset + (now - Instant.zero).milliseconds }
 
-    package init(continuing node: Node, at now: Instant) { (self.node, self.now) = (node, now) }
+    package init(continuing node: Node, at now: Instant) {
+        self.node = node
+        self.now = now
+    }
 
     /// Starts a new cluster, and waits until it has the newest version.
     package init(_ mode: AccessMode, _ limits: NodeLimits, seed: UInt64) throws(Violation) {
         var configuration = NodeConfiguration(
             id: NodeID(1), members: [NodeID(1)], incarnation: Incarnation(1), boot: Boot(1),
             seed: seed)
-        (configuration.access, configuration.limits) = (mode, limits)
+        configuration.access = mode
+        configuration.limits = limits
         try self.init(configuration, DurableState())
     }
 
@@ -65,7 +69,9 @@ package struct SingleNode {
     package mutating func step(_ event: NodeEvent) throws(Violation) {
         out.removeAll()
         node.step(event, at: now, into: &out)
-        let (id, effects, now) = (node.configuration.id, out.effects, now)
+        let id = node.configuration.id
+        let effects = out.effects
+        let now = now
         var checker = exchange(&self.checker, with: AccessChecker())
         checker.isRequestDelayed = out.marks.delaysRequest
         try withUnsafePointer(to: &node) { (node) throws(Violation) in

@@ -42,7 +42,8 @@ package struct TokenScopes: Sendable {
     }
 
     private mutating func addNearMiss(of right: PermissionModel.Right, _ prng: inout Prng) {
-        let (kind, name) = (right.kind, right.name ?? "")
+        let kind = right.kind
+        let name = right.name ?? ""
         switch prng.int(in: 0..<8) {
         case 0, 1: read.append(prng.pick([right.entry, "*"]))
         case 2: write += Self.kinds.filter { $0 != kind }.map { "\($0)*:" }

@@ -16,7 +16,9 @@ extension ChatClient {
             usesUpdates: Bool = false
         ) {
             self.usesUpdates = usesUpdates
-            (self.hasToken, self.speaksJSON, self.isFederated) = (hasToken, speaksJSON, isFederated)
+            self.hasToken = hasToken
+            self.speaksJSON = speaksJSON
+            self.isFederated = isFederated
         }
     }
 
@@ -24,9 +26,17 @@ extension ChatClient {
     struct ErraticState: Equatable, Sendable {
         /// Answers do not identify their requests, so those with the same subject must be equal.
         enum Subject: Equatable, Sendable {
-            case list, create, join(UniqueID), leave(UniqueID), delete(UniqueID)
+            case list
+            case create
+            case join(UniqueID)
+            case leave(UniqueID)
+            case delete(UniqueID)
             case message(UniqueID, String?)
-            case watch(UniqueID), history(UniqueID), change(UniqueID), read(UniqueID), listen
+            case watch(UniqueID)
+            case history(UniqueID)
+            case change(UniqueID)
+            case read(UniqueID)
+            case listen
         }
 
         struct Seat: Equatable, Sendable {
@@ -46,7 +56,10 @@ extension ChatClient {
         /// An additional pause before the next action.
         var silence = Interval.zero
 
-        mutating func forgetConnection() { (pending, seats) = ([], []) }
+        mutating func forgetConnection() {
+            pending = []
+            seats = []
+        }
 
         mutating func learn(from message: ServerMessage) {
             guard case .chat(let reply) = message else { return answered(.list) }
@@ -126,7 +139,9 @@ extension ChatClient {
         case .createRoom, .createPrivateRoom, .createRoomWithRoles: subject = .create
         case .joinRoom(let room, _, _, _), .joinWithUpdates(let room, _, _): subject = .join(room)
         case .leaveRoom(let room, _): subject = .leave(room)
-        case .deleteRoom(let room, _): (subject, copies) = (.delete(room), 1)
+        case .deleteRoom(let room, _):
+            subject = .delete(room)
+            copies = 1
         case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
             guard let message = request.message else { preconditionFailure("it has no message") }
             let key = message.draft.clientMessageID

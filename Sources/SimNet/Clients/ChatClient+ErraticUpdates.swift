@@ -17,7 +17,8 @@ extension ChatClient {
         case 3..<6: return .watchRoom(room: room, user: acting, drawStart(known))
         case 6: return .unwatchRoom(room: room)
         case 7, 8:
-            let (before, after) = (prng.pick([nil, sequence]), drawSequence(known, options))
+            let before = prng.pick([nil, sequence])
+            let after = drawSequence(known, options)
             let limit = prng.pick([1, 2, 7, 200] + (options.speaksJSON ? [] : [0, 201]))
             let range = HistoryRange(before: before, after: prng.pick([nil, after]), limit: limit)
             return .getHistory(room: room, user: acting, range)
@@ -36,7 +37,8 @@ extension ChatClient {
         default:
             let name = newName()
             out.emit(.record(.submitted(room: room, clientMessageID: name)))
-            let (content, key) = (name + " data", prng.pick([name, name, "\(idPrefix)-a"]))
+            let content = name + " data"
+            let key = prng.pick([name, name, "\(idPrefix)-a"])
             let data = drawData(name, options)
             let request: ChatRequest = prng.pick([
                 .sendMessageWithData(

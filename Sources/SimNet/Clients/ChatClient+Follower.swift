@@ -22,7 +22,8 @@ extension ChatClient {
         var hasAskedForInbox = false
 
         mutating func forgetConnection() {
-            (pending, hasAskedForInbox) = (nil, false)
+            pending = nil
+            hasAskedForInbox = false
             for room in rooms.indices { rooms[room].isSubscribed = false }
         }
     }
@@ -196,7 +197,9 @@ extension ChatClient {
         out.emit(
             .record(.followed(room: room, .resumed(requested: start.revision, revision: revision))))
         update(room) {
-            ($0.isSubscribed, $0.lastSeen, $0.revision) = (true, reply.historyFrom - 1, revision)
+            $0.isSubscribed = true
+            $0.lastSeen = reply.historyFrom - 1
+            $0.revision = revision
         }
         nextActionAt = now
     }

@@ -118,7 +118,15 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
 
     /// The steps that the client must complete after `quiesce`, in order.
     enum Goal: Int, Equatable, Sendable {
-        case none, settle, receive, list, discover, create, receiveOwn, leave, done
+        case none
+        case settle
+        case receive
+        case list
+        case discover
+        case create
+        case receiveOwn
+        case leave
+        case done
     }
 
     let id: ClientID

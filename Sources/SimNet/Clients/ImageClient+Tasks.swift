@@ -68,7 +68,8 @@ extension ImageClient {
     }
 
     private mutating func begin(_ first: Phase, _ image: KnownImage) {
-        (phase, current) = (first, image)
+        phase = first
+        current = image
     }
 
     /// Resumes an upload, or downloads a range of an image.

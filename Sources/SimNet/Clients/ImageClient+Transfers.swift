@@ -6,7 +6,9 @@ extension ImageClient {
         enum Ending: Equatable, Sendable {
             case finish
             /// With a checksum, the pieces have wrong bytes, and none of them may be kept.
-            case discard, disconnect
+            case discard
+            /// Like `discard`, but the client closes its connection.
+            case disconnect
             /// The node must refuse this request.
             case invalid(ImageRequest)
         }
@@ -36,7 +38,8 @@ extension ImageClient {
         case 0, 1: start = prng.below(end)
         case 2...6: end -= prng.below(end - start + 1)
         case 7, 8:
-            (hasChecksum, ending) = (true, settings.speaksHTTP ? .disconnect : .discard)
+            hasChecksum = true
+            ending = settings.speaksHTTP ? .disconnect : .discard
         case 9, 10, 11:
             end -= prng.below(end - start)
             ending = .disconnect
@@ -47,7 +50,8 @@ extension ImageClient {
             ending = .invalid(prng.chance(1, in: 2) ? again : .piece([], hash: imageHash(of: [])))
         // More pieces than one entry can add.
         case 14 where !settings.speaksHTTP && prng.chance(1, in: 2):
-            (hasChecksum, maxPiece) = (true, 1)
+            hasChecksum = true
+            maxPiece = 1
             end = min(end, start + UInt64(prng.int(in: 63..<67)))
         default: break
         }

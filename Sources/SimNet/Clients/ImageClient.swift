@@ -52,7 +52,9 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     /// The next or pending request.
     enum Phase: Equatable, Sendable {
         case idle
-        case creating, queryingOffset, removing
+        case creating
+        case queryingOffset
+        case removing
         /// Creates the upload and sends its first bytes in one request, with an idempotency key.
         case posting(NewImage, attempt: Int)
         case sending(Append)

@@ -58,7 +58,8 @@ package struct Disk: Sendable {
     package private(set) var usedBytes = 0
 
     package init(capacity: Int = .max, pageBytes: Int = 4_096) {
-        (self.capacity, self.pageBytes) = (capacity, pageBytes)
+        self.capacity = capacity
+        self.pageBytes = pageBytes
     }
 
     package var freeBytes: Int { max(capacity - foreignBytes - ballastBytes - usedBytes, 0) }
@@ -188,7 +189,8 @@ package struct Disk: Sendable {
 
     /// Drops the holes that are beyond the end of a file, or have content again.
     private mutating func updateHoles(_ number: Int) {
-        let (file, size) = (files[number], pageBytes)
+        let file = files[number]
+        let size = pageBytes
         files[number].holes.removeAll {
             $0 * size >= file.bytes.count || !file.isZero($0 * size..<($0 + 1) * size)
         }

@@ -1,20 +1,48 @@
 /// The kinds of faults in a simulated world. Each is counted when it takes effect.
 public enum Fault: UInt8, CaseIterable, Sendable {
     // Network
-    case messageLost, messageDuplicated, messageReordered, messageLate
-    case partition, oneWayPartition, partialPartition, linkClogged, linkReset
+    case messageLost
+    case messageDuplicated
+    case messageReordered
+    case messageLate
+    case partition
+    case oneWayPartition
+    case partialPartition
+    case linkClogged
+    case linkReset
     case messageForged
     // Clients
-    case clientReset, clientUnreachable, slowReader, clientGarbage
+    case clientReset
+    case clientUnreachable
+    case slowReader
+    case clientGarbage
     // Process
-    case crash, crashMidStep, crashOfAll, restart, pause, slowNode, drain
+    case crash
+    case crashMidStep
+    case crashOfAll
+    case restart
+    case pause
+    case slowNode
+    case drain
     // Disk
-    case diskSlow, diskStall, writeLost, writeTorn, writeReordered, writeMisdirected
-    case bitRot, tailRot, syncFailed, diskFull, directoryLost, recoveryRefused
+    case diskSlow
+    case diskStall
+    case writeLost
+    case writeTorn
+    case writeReordered
+    case writeMisdirected
+    case bitRot
+    case tailRot
+    case syncFailed
+    case diskFull
+    case directoryLost
+    case recoveryRefused
     // Clock
-    case clockDrift, wallJump
+    case clockDrift
+    case wallJump
     // Cluster
-    case wiped, transfer
+    case wiped
+    case transfer
     // Wire
     case segmented
     // A directory reverts to an older copy
@@ -26,5 +54,6 @@ public enum Fault: UInt8, CaseIterable, Sendable {
     // A rare step fails halfway, such as the write of an image or a recovery
     case stepFailed
     // The packs of one node are damaged; a block is destroyed on all nodes
-    case packDamaged, blockDestroyed
+    case packDamaged
+    case blockDestroyed
 }

@@ -5,14 +5,49 @@
 /// meaning of the others is up to the driver.
 package enum ScheduledKind: UInt8, Sendable {
     // Events of a host
-    case tick, peerUp, peerDown, peerMessage, peerBytes, persisted, snapshotSaved
-    case clientConnect, clientRequest, clientBytes, clientGone, backlog, edgeTick, wallClock, drain
-    case remoteCall, imageFile, messageBatch, storageResult, transfer
+    case tick
+    case peerUp
+    case peerDown
+    case peerMessage
+    case peerBytes
+    case persisted
+    case snapshotSaved
+    case clientConnect
+    case clientRequest
+    case clientBytes
+    case clientGone
+    case backlog
+    case edgeTick
+    case wallClock
+    case drain
+    case remoteCall
+    case imageFile
+    case messageBatch
+    case storageResult
+    case transfer
     // Events of the world
-    case wake, linkConnect, peerFlush, logWritten, snapshotWritten, filesRead, wallSecond
-    case clientOpened, clientMessage, serverBytes, clientClosed, clientWake, clientDrain
-    case nemesis, restart, heal, ambush, liveness, checkConverged
-    case measureDisk, backup, endIsolation
+    case wake
+    case linkConnect
+    case peerFlush
+    case logWritten
+    case snapshotWritten
+    case filesRead
+    case wallSecond
+    case clientOpened
+    case clientMessage
+    case serverBytes
+    case clientClosed
+    case clientWake
+    case clientDrain
+    case nemesis
+    case restart
+    case heal
+    case ambush
+    case liveness
+    case checkConverged
+    case measureDisk
+    case backup
+    case endIsolation
 
     /// True for events that only a running host can handle.
     package var isForHost: Bool { rawValue <= ScheduledKind.transfer.rawValue }
@@ -54,7 +89,10 @@ struct StallDetector: Sendable {
     mutating func isStalled(at now: Int64) -> Bool {
         events += 1
         guard events == StallDetector.windowSize else { return false }
-        defer { (events, windowStart) = (0, now) }
+        defer {
+            events = 0
+            windowStart = now
+        }
         return now - windowStart < StallDetector.minDuration.nanoseconds
     }
 }

@@ -53,7 +53,10 @@ public struct Statistics: Equatable, Sendable {
         package var applies, on, acted: Int
 
         package init(name: String, applies: Int, on: Int, acted: Int) {
-            (self.name, self.applies, self.on, self.acted) = (name, applies, on, acted)
+            self.name = name
+            self.applies = applies
+            self.on = on
+            self.acted = acted
         }
     }
 

@@ -1,11 +1,32 @@
 /// Identifies the random streams of a world. Each depends only on the seed, so that random choices
 /// in one part of the world do not affect another part.
 package enum Stream {
-    case focus, subjects, capacities, backups
-    case options, undersized, host(Int), ticks(Int), disk(Int), faultDetails(Int)
-    case path(Int), link(Int), client(Int), clientLink(Int), load
-    case plannedFault(UInt32), fault(Fault), stumbles, finalPhase, afterBranch, presence
-    case clusters, cluster(Int), calls(Int), cuts, fuzzers
+    case focus
+    case subjects
+    case capacities
+    case backups
+    case options
+    case undersized
+    case host(Int)
+    case ticks(Int)
+    case disk(Int)
+    case faultDetails(Int)
+    case path(Int)
+    case link(Int)
+    case client(Int)
+    case clientLink(Int)
+    case load
+    case plannedFault(UInt32)
+    case fault(Fault)
+    case stumbles
+    case finalPhase
+    case afterBranch
+    case presence
+    case clusters
+    case cluster(Int)
+    case calls(Int)
+    case cuts
+    case fuzzers
 
     package func prng(_ seed: UInt64) -> Prng {
         let (kind, number): (UInt64, UInt64) =

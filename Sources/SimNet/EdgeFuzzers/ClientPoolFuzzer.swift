@@ -72,7 +72,8 @@ struct ClientPoolFuzzer {
 
     /// Anonymous connections go first, but keep a sixteenth of the pool against larger callers.
     private mutating func evict(after grown: ConnectionID?) -> Charge {
-        let (anonymous, reserve) = (total(of: nil), pool.limit / 16)
+        let anonymous = total(of: nil)
+        let reserve = pool.limit / 16
         let isAnonymous =
             anonymous > reserve || anonymous > 0 && total(of: largestCaller) <= reserve
         let caller = isAnonymous ? nil : largestCaller

@@ -52,7 +52,13 @@ public struct ExploreBounds: Equatable, Sendable {
 
 /// The kinds of actions that a path may take only a limited number of times.
 public enum ExploreBudget: UInt32, Sendable {
-    case timeouts, proposals, duplicates, drops, crashes, heartbeats, snapshots
+    case timeouts
+    case proposals
+    case duplicates
+    case drops
+    case crashes
+    case heartbeats
+    case snapshots
 
     /// What one use adds to the packed counters, which have four bits per budget.
     var unit: UInt32 { 1 << (4 * rawValue) }

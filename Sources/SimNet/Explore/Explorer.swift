@@ -380,7 +380,8 @@ public struct Explorer: Sendable {
         added.removeAll(keepingCapacity: true)
         if let removing { removed.append(removing) }
         if step.node != old {
-            let (before, after) = (table.summaries[Int(old)], table.summaries[Int(step.node)])
+            let before = table.summaries[Int(old)]
+            let after = table.summaries[Int(step.node)]
             if before.durableTerm != after.durableTerm || before.role != after.role
                 || before.term != after.term
             {

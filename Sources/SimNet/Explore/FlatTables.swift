@@ -67,7 +67,8 @@ struct FlatMap: Sendable {
     }
 
     private mutating func grow() {
-        let (oldKeys, oldValues) = (keys, values)
+        let oldKeys = keys
+        let oldValues = values
         keys = ContiguousArray(repeating: 0, count: oldKeys.count * 2)
         values = ContiguousArray(repeating: 0, count: oldKeys.count * 2)
         for (key, value) in zip(oldKeys, oldValues) where key != 0 { put(key, value) }

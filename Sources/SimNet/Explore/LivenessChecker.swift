@@ -184,7 +184,8 @@ struct LivenessChecker: Sendable {
     private var disagreement: Violation? {
         guard !table.configuration.skippedCheckers.contains(.stateMachineSafety) else { return nil }
         for member in nodes.indices.dropFirst() {
-            let (first, other) = (summary(0).committed, summary(member).committed)
+            let first = summary(0).committed
+            let other = summary(member).committed
             guard !first.agrees(with: other) else { continue }
             return Violation(
                 .stateMachineSafety,

@@ -258,7 +258,10 @@ struct LocalNode: Sendable {
                 .termAndVote,
                 "\(raft.id) votes for \(other) and for \(candidate) in term \(term.rawValue)")
         }
-        if term >= ghost.voteTerm { (ghost.voteTerm, ghost.votedFor) = (term, candidate) }
+        if term >= ghost.voteTerm {
+            ghost.voteTerm = term
+            ghost.votedFor = candidate
+        }
         let promised = HardState(term: term, vote: candidate)
         if disk.log.hardState != promised, disk.log.hardState.term <= term {
             outcome.report(

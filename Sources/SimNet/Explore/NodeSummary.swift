@@ -145,9 +145,9 @@ struct InvariantChecker: Sendable {
                         + "but it has \(follower.log) in memory and \(follower.durable) on its disk"
                 )
         }
-        let (a, b, ledTerms) = (
-            "node\(index + 1)", "node\(other + 1)", node.ledTerms & peer.ledTerms
-        )
+        let a = "node\(index + 1)"
+        let b = "node\(other + 1)"
+        let ledTerms = node.ledTerms & peer.ledTerms
         return unless(
             ledTerms == 0, .electionSafety,
             "\(a) and \(b) both led term \(ledTerms.trailingZeroBitCount)")

@@ -109,7 +109,8 @@ extension Steps.Line {
             switch action.kind {
             case .propose: return "\(start) \(action.argument)"
             case .crash:
-                let (kept, isSaved) = (action.argument >> 1, action.argument & 1 == 1)
+                let kept = action.argument >> 1
+                let isSaved = action.argument & 1 == 1
                 return start + (kept > 0 ? " writes \(kept)" : "") + (isSaved ? " snapshot" : "")
             case .deliver, .deliverLate, .duplicate, .drop, .timeout, .heartbeat, .persist,
                 .saveSnapshot, .takeSnapshot, .wait:

@@ -136,7 +136,8 @@ public struct StepsRun: Sendable {
     /// numbered them.
     func line(of action: ActionCode, _ packets: ContiguousArray<Packet>) -> Steps.Line {
         guard action.kind.hasMessage else { return .action(action) }
-        let (table, packet) = (player.table, packets[Int(action.argument)])
+        let table = player.table
+        let packet = packets[Int(action.argument)]
         var message = Steps.Message(
             from: Int(packet.sender.rawValue), to: action.member + 1, words: packet.stepWords)
         let hash = packet.abstractDigest(names: table.renamings[0])

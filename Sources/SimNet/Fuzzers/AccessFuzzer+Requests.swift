@@ -9,7 +9,8 @@ extension AccessFuzzer {
     // MARK: Clients
 
     private mutating func drawCommand() -> ServiceMessage {
-        let (name, id) = (prng.pick(Self.names), prng.pick(Self.imageIDs))
+        let name = prng.pick(Self.names)
+        let id = prng.pick(Self.imageIDs)
         switch prng.int(in: 0..<12) {
         case 10, 11:
             let action: RoomCommand.Action = prng.pick([
@@ -50,7 +51,8 @@ extension AccessFuzzer {
     }
 
     private mutating func drawQuery() -> ServiceMessage {
-        let (name, id) = (prng.pick(Self.names), prng.pick(Self.imageIDs))
+        let name = prng.pick(Self.names)
+        let id = prng.pick(Self.imageIDs)
         switch prng.int(in: 0..<9) {
         case 0: return .locks(prng.pick([.state, .list]), name)
         case 1: return .queues(prng.pick([.state, .list, .dead(from: 0), .settings]), name)
@@ -87,7 +89,8 @@ extension AccessFuzzer {
     }
 
     private mutating func drawChatRequest(as user: String) -> ChatRequest {
-        let (room, acting) = (drawRoom(), prng.pick([nil, user]))
+        let room = drawRoom()
+        let acting = prng.pick([nil, user])
         let cluster = ClusterName(prng.pick(Self.names))
         switch prng.int(in: 0..<15) {
         case 9, 10, 11:
@@ -279,10 +282,12 @@ extension AccessFuzzer {
         guard case .service(let outer, _) = request, case .answered(let reply)? = answer else {
             return try require(request.isChat, "the operator's \(request) gets \(answer as Any)")
         }
-        var (message, result) = (outer, reply)
+        var message = outer
+        var result = reply
         if let batch = outer.batch {
             guard case .done(let answers)? = reply.batchAnswer else { return }
-            (message, result) = (batch.commands[0], answers[0])
+            message = batch.commands[0]
+            result = answers[0]
         }
         guard message.service == Revocations.number else { return }
         let name = TextKey(message.key)

@@ -53,7 +53,9 @@ package struct AccessFuzzer {
         mode = prng.chance(1, in: 8) ? prng.pick([.watch, .watch, .open]) : .closed
         var host = try SingleNode(mode, limits, seed: prng.next())
         operatorConnection = try host.connect()
-        (self.prng, self.host, self.limits) = (prng, host, limits)
+        self.prng = prng
+        self.host = host
+        self.limits = limits
     }
 
     private mutating func act() throws(Violation) {
@@ -99,7 +101,8 @@ package struct AccessFuzzer {
     }
 
     mutating func drawToken(for request: ClientRequest) -> Access {
-        let (issuer, user) = (prng.pick(Self.issuers), prng.pick(Self.users))
+        let issuer = prng.pick(Self.issuers)
+        let user = prng.pick(Self.users)
         let caller = issuer + (user.map { "/" + $0 } ?? "")
         let needs = withUnsafePointer(to: host.node) {
             PermissionModel.needs(of: request, by: caller, $0)
@@ -171,7 +174,8 @@ package struct AccessFuzzer {
     {
         let client = clients[index]
         if let rival { try submit(rival) }
-        let (isValid, isAllowed) = (!hasEnded(client.token), allows(client.token, request))
+        let isValid = !hasEnded(client.token)
+        let isAllowed = allows(client.token, request)
         let isRefused = mode == .closed && !(isValid && isAllowed)
         let isLimited = !isRefused && exceedsLimits(client.token, request)
         let last = host.node.raft.log.lastIndex
@@ -277,7 +281,8 @@ package struct AccessFuzzer {
                     "\(request) still waits at \(host.wall) with \(client.token as Any)")
             }
         }
-        (host.closed, host.notes) = ([], [])
+        host.closed = []
+        host.notes = []
         let count = clients.count { $0.request != nil }
         try require(
             host.node.core.waitCount == count,

@@ -35,7 +35,8 @@ struct AttachmentFuzzer {
             id: NodeID(1), members: [NodeID(1)], incarnation: Incarnation(1), boot: Boot(1),
             seed: prng.next())
         configuration.access = .closed
-        (configuration.state.imagesPerPage, configuration.state.expiriesPerEntry) = (2, 2)
+        configuration.state.imagesPerPage = 2
+        configuration.state.expiriesPerEntry = 2
         host = try SingleNode(configuration, DurableState())
         moderator = try host.connect(user: "op")
         earlier = host.node.state
@@ -62,7 +63,8 @@ struct AttachmentFuzzer {
     }
 
     private mutating func changeRoom() throws(Violation) {
-        let (room, user) = (rooms[rooms.count - 1], prng.pick(Self.users))
+        let room = rooms[rooms.count - 1]
+        let user = prng.pick(Self.users)
         let action: RoomCommand.Action = prng.pick([
             .addUser(user), .removeUser(user), .removeUser(user), .setClosed(false),
             .setRole(user, prng.pick(UserRole.allCases)), .setClosed(true), .deleteRoom,
@@ -102,7 +104,8 @@ struct AttachmentFuzzer {
     // MARK: Users
 
     private mutating func drawToken() -> Access {
-        var (write, read) = (prng.chance(3, in: 4) ? ["own-image*:"] : [], [String]())
+        var write = prng.chance(3, in: 4) ? ["own-image*:"] : []
+        var read = [String]()
         for scope in Self.scopes
         where prng.chance(["room*:", "user*:"].contains(scope) ? 4 : 1, in: 6) {
             if prng.chance(2, in: 3) { write.append(scope) } else { read.append(scope) }
@@ -152,7 +155,8 @@ struct AttachmentFuzzer {
     }
 
     private mutating func sendRequest(isBehind: Bool) throws(Violation) {
-        let (token, request) = (drawToken(), drawRequest())
+        let token = drawToken()
+        let request = drawRequest()
         let isAllowed = allows(request, token)
         var target = isBehind ? try restarted() : host
         let connection = try target.connect()

@@ -20,7 +20,8 @@ package enum Fuzzer: String, CaseIterable, Sendable {
         case .access: try AccessFuzzer.run(steps: 250, &prng)
         case .node:
             let options = Options.draw(mix: .swarm, seed: seed, duration: .seconds(8), pace: 1)
-            var (world, fuzzer) = (World(seed: seed, options: options), NodeFuzzer(prng))
+            var world = World(seed: seed, options: options)
+            var fuzzer = NodeFuzzer(prng)
             while world.phase == .chaos, world.advance() { try fuzzer.visit(&world) }
         case .rejoin:
             let settings = "focus chat\nchat-updates yes\nhistory \(prng.pick([8, 64, 1_000]))"

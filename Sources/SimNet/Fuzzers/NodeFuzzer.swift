@@ -29,8 +29,10 @@ struct NodeFuzzer {
     }
 
     private mutating func run(_ original: Node, at start: Instant) throws(Violation) {
-        var (node, now) = (original, start)
-        (chunk, completions) = (nil, [])
+        var node = original
+        var now = start
+        chunk = nil
+        completions = []
         var history: [String] = []
         // Most copies get only one kind of input, so that the events build on each other.
         let theme = prng.int(in: 0..<8)
@@ -54,7 +56,8 @@ struct NodeFuzzer {
 
     /// The instant at which a timer ends, or the one just before it.
     private mutating func boundary(after now: Instant, _ node: Node) -> Instant {
-        let (contact, timeouts) = (node.raft.lastLeaderContact ?? now, node.raft.configuration)
+        let contact = node.raft.lastLeaderContact ?? now
+        let timeouts = node.raft.configuration
         let times = [
             node.deadline ?? now, contact + timeouts.electionLower, now + timeouts.electionUpper,
             now + .seconds(prng.pick([1, 5, 60])),
@@ -96,7 +99,8 @@ struct NodeFuzzer {
         hello.incarnation = prng.chance(3, in: 4) ? known ?? Incarnation(1) : Incarnation(2)
         if prng.chance(1, in: 6) { hello.configured.append(local.stranger) }
         if prng.chance(1, in: 3) {
-            let (oldest, newest) = (own.oldestVersion, own.newestVersion)
+            let oldest = own.oldestVersion
+            let newest = own.newestVersion
             hello.newestVersion = prng.pick([oldest - 1, oldest, Members.since, newest + 1])
             hello.oldestVersion = min(hello.newestVersion, prng.pick([oldest, newest, newest + 1]))
         }

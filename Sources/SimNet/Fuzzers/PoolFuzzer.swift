@@ -52,7 +52,8 @@ struct PoolFuzzer {
     private init(_ limits: NodeLimits, _ seeded: Prng) throws(Violation) {
         var prng = seeded
         host = try SingleNode(.closed, limits, seed: prng.next())
-        (self.limits, self.prng) = (limits, prng)
+        self.limits = limits
+        self.prng = prng
     }
 
     // MARK: The model
@@ -97,7 +98,8 @@ struct PoolFuzzer {
         expecting error: RequestError?
     ) throws(Violation) {
         let connection = try host.connect(user: caller)
-        let (before, used) = (host.node.pendingBytes, host.node.state.byteCount)
+        let before = host.node.pendingBytes
+        let used = host.node.state.byteCount
         try host.step(.request(connection, .service(message, request: nil)))
         let answer = host.takeMessages(for: connection).first
         try require(
@@ -115,8 +117,10 @@ struct PoolFuzzer {
     private static let overhead = 400
 
     private mutating func changeState() throws(Violation) {
-        let (caller, name) = (prng.pick(Self.callers), "k\(prng.below(16))")
-        let (used, limit) = (host.node.state.byteCount, limits.stateBytes)
+        let caller = prng.pick(Self.callers)
+        let name = "k\(prng.below(16))"
+        let used = host.node.state.byteCount
+        let limit = limits.stateBytes
         if used > limit - limit / 6, prng.chance(1, in: 4) {
             // Deleting always works, even with an idempotency key.
             let remove = ServiceMessage.cache(name, .remove(ifVersion: nil))
@@ -158,7 +162,8 @@ struct PoolFuzzer {
 
     /// Callers are charged for what they have added since the state became 80 % full.
     private mutating func applyNext() throws(Violation) -> Bool {
-        let (used, before) = (host.node.state.byteCount, serviceBytes)
+        let used = host.node.state.byteCount
+        let before = serviceBytes
         let index = host.node.state.applied.index.next
         guard try host.advance() else { return false }
         guard host.node.state.applied.index == index else { return true }
@@ -203,7 +208,8 @@ struct PoolFuzzer {
 
     /// A caller without rooms may always create one within the limit.
     private mutating func fillRooms() throws(Violation) {
-        let (connections, limit) = (try connectCallers(), limits.roomLimit)
+        let connections = try connectCallers()
+        let limit = limits.roomLimit
         var rooms: [UniqueID] = []
         for number in 0..<limit + 8 {
             let who = rooms.count < limit - limit / 10 - 1 ? 0 : prng.int(in: 0..<3)
@@ -234,7 +240,8 @@ struct PoolFuzzer {
 
     /// An unfinished upload counts with its declared length.
     private mutating func fillImageQuota() throws(Violation) {
-        let (connections, limit) = (try connectCallers(), Int(limits.imageQuota))
+        let connections = try connectCallers()
+        let limit = Int(limits.imageQuota)
         for number in 0..<20 {
             let who = prng.int(in: 0..<3)
             if charges.count > 4, prng.chance(1, in: 5) {

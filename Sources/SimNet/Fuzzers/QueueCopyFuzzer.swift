@@ -17,8 +17,10 @@ struct QueueCopyFuzzer: Checker {
         case readOnly
         case wrongPassword
         case restart
-        /// Another program deletes a list, or changes one of its elements.
-        case deletedList, changedElement
+        /// Another program deletes a list.
+        case deletedList
+        /// Another program changes an element of a list.
+        case changedElement
         /// A node crashes or returns.
         case membership
         case noLeader
@@ -36,7 +38,8 @@ struct QueueCopyFuzzer: Checker {
     /// How many lists of other programs had the name of a queue.
     private var foreignCount = 0
     /// How many commands changed Redis, and how many of them began a list anew.
-    private var (writes, rebuilds) = (0, 0)
+    private var writes = 0
+    private var rebuilds = 0
 
     init(_ prng: Prng) {
         self.prng = prng
@@ -60,7 +63,8 @@ struct QueueCopyFuzzer: Checker {
         // Redis keeps a body that was given up until the list is verified.
         let hasLostBody = expected.values.contains { $0.contains(Queues.lostBody) }
         let isDamaged = fault == .deletedList || fault == .changedElement || hasLostBody
-        let (start, rebuildsBefore) = (clock, rebuilds)
+        let start = clock
+        let rebuildsBefore = rebuilds
         // A tick copies or verifies about 1 MiB.
         var ticks = 16 + 12 * (queues.nominalByteCount >> 20) + 4 * packs.count
         repeat {
@@ -93,7 +97,9 @@ struct QueueCopyFuzzer: Checker {
 
     /// The queues without about half of their blocks, which go to `packs`.
     private mutating func evicting(_ complete: Queues) -> Queues {
-        var (queues, sweep, found) = (complete, BlockSweep(), BlockSweep.Found())
+        var queues = complete
+        var sweep = BlockSweep()
+        var found = BlockSweep.Found()
         _ = queues.payloads.loadAll { _ in nil }
         queues.payloads.sweep(&sweep, into: &found, maxBytes: .max) { _ in prng.chance(1, in: 2) }
         for (reference, _) in found.written { queues.payloads.evict(reference) }
@@ -178,7 +184,8 @@ struct QueueCopyFuzzer: Checker {
         _ position: Int, _ event: QueueCopy.Event, _ fault: Fault?
     ) throws(Violation) {
         var events = [event]
-        var (next, isAuthenticated) = (0, copies[position].isConnected)
+        var next = 0
+        var isAuthenticated = copies[position].isConnected
         var mustClose = isSilent[position]
         if case .closed = event { mustClose = false }
         isSilent[position] = false

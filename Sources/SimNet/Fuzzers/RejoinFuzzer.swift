@@ -94,7 +94,8 @@ struct RejoinFuzzer {
         with start: DeliveryStart, expectingMessagesAfter last: UInt64,
         changesAfter revision: UInt64?
     ) throws(Violation) {
-        let (stored, client) = (try history(), try host.connect())
+        let stored = try history()
+        let client = try host.connect()
         let request: ChatRequest = prng.pick([
             .joinWithUpdates(room: room, user: Self.user, start),
             .watchRoom(room: room, user: Self.user, start),

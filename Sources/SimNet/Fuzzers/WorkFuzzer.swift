@@ -15,14 +15,16 @@ struct WorkFuzzer {
         let kind = prng.below(6)
         guard kind < 3 else { return }
         var limits = NodeLimits()
-        (limits.callerWork, limits.lendsSpareWork) = (NodeLimits.production.callerWork, true)
+        limits.callerWork = NodeLimits.production.callerWork
+        limits.lendsSpareWork = true
         if kind == 2 {
             limits.stateBytes = prng.int(in: 200_000..<400_000)
         } else {
             limits.workUnit = .milliseconds(1) / Int64(unitsPerMillisecond)
         }
         var host = try SingleNode(.closed, limits, seed: prng.next())
-        let (greedy, modest) = (try host.connect(user: "eve"), try host.connect(user: "ben"))
+        let greedy = try host.connect(user: "eve")
+        let modest = try host.connect(user: "ben")
         var fuzzer = WorkFuzzer(prng: prng, host: host, greedy: greedy, modest: modest)
         switch kind {
         case 0: try fuzzer.readInboxes()
@@ -49,7 +51,8 @@ struct WorkFuzzer {
     }
 
     private mutating func postToWatchers() throws(Violation) {
-        let (room, count) = (try createRoom("hall"), prng.int(in: 100..<150))
+        let room = try createRoom("hall")
+        let count = prng.int(in: 100..<150)
         for number in 0..<count {
             let watcher = try host.connect(user: "u\(number)")
             _ = try host.ask(.chat(.watchRoom(room: room, user: nil, DeliveryStart())), on: watcher)

@@ -45,8 +45,10 @@ struct Coverage {
 
     func result<M>(of simulation: Simulation<M>) -> SimulationResult {
         var result = SimulationResult()
-        (result.seeds, result.steps) = (seeds, Int(statistics.events))
-        (result.requests, result.responses) = (requests, responses)
+        result.seeds = seeds
+        result.steps = Int(statistics.events)
+        result.requests = requests
+        result.responses = responses
         for (fault, count) in zip(Fault.allCases, statistics.faults)
         where count > 0 && !fault.isConsequence {
             result.faults["\(fault)"] = Int(count)

@@ -127,7 +127,9 @@ struct HostScenario: PlannedRun {
             return background.contains(kind) ? value : 0
         }
         var options = FaultOptions()
-        (options.nodes, options.duration, options.settling) = (hosts, duration, settling)
+        options.nodes = hosts
+        options.duration = duration
+        options.settling = settling
         options.latency = .microseconds(power(6..<12))
         options.jitter = .microseconds(power(6..<14))
         options.diskLatency = .microseconds(power(6..<12))
@@ -158,7 +160,8 @@ struct HostScenario: PlannedRun {
         options.stallPeriod = .zero
         options.downtime = faultDuration / (2 << Int64(prng.below(4)))
         options.cut = faultDuration / (2 << Int64(prng.below(2)))
-        (options.pause, options.diskStall) = (options.cut, options.cut)
+        options.pause = options.cut
+        options.diskStall = options.cut
         // Heavy faults leave little progress to disturb, so most seeds get light ones.
         let intensity = 1 << prng.int(in: 0..<4)
         for (kind, faults) in Self.plannedFaults where kinds.contains(kind) {

@@ -50,7 +50,8 @@ extension HostRun {
     }
 
     private mutating func sendRequest(_ client: Int, to host: Int) {
-        let (settings, number) = (simulation.clients[client], clients[client].sent)
+        let settings = simulation.clients[client]
+        let number = clients[client].sent
         // Each request has a stream of its own, so that it stays the same when others are removed.
         var prng = Stream.calls(number &* 32 &+ client).prng(environment.seed)
         let latency = prng.interval(from: .microseconds(100), to: .milliseconds(2))
@@ -79,7 +80,8 @@ extension HostRun {
     }
 
     mutating func onRequest(_ event: Scheduled) {
-        let (host, call) = (Int(event.host), Int(event.payload))
+        let host = Int(event.host)
+        let call = Int(event.payload)
         guard event.epoch == environment.hosts[host].processEpoch else { return }
         // As on a live host, IDs repeat across hosts and restarts.
         processes[host].requests.append(call)
@@ -106,7 +108,8 @@ extension HostRun {
     /// A response after the timeout is part of the history too: a more patient client would use it.
     mutating func onResponse(_ event: Scheduled) {
         let call = Int(event.payload)
-        let (client, host) = (calls[call].client, calls[call].host)
+        let client = calls[call].client
+        let host = calls[call].host
         guard let response = calls[call].emitted else { return }
         historyLength += 1
         calls[call].returned = historyLength
@@ -186,7 +189,8 @@ extension HostRun {
         let threeRounds = (timeout + Self.probePause) * Int64(3 * hosts.count)
         // The clocks of the hosts are good for two and a half hours.
         let limit = min(max(simulation.settleLimit, threeRounds), .seconds(1_800))
-        (probeDeadline, isServing) = (environment.now + limit.nanoseconds, !retriesProbes)
+        probeDeadline = environment.now + limit.nanoseconds
+        isServing = !retriesProbes
         for client in clients.indices {
             clients[client].silentHosts = hosts.indices.map { ($0 + client) % hosts.count }
             clients[client].firstProbe = clients[client].sent

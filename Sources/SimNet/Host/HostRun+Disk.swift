@@ -69,8 +69,12 @@ extension HostRun {
         let isFull: Bool
         let downtime: Interval?
         switch fault.action {
-        case .fillDisk(_, let time): (isFull, downtime) = (true, time)
-        case .failSync(_, let time): (isFull, downtime) = (false, time)
+        case .fillDisk(_, let time):
+            isFull = true
+            downtime = time
+        case .failSync(_, let time):
+            isFull = false
+            downtime = time
         default: return false
         }
         let affected = operations.indices.filter {

@@ -97,7 +97,8 @@ struct SequentialModel<State: Hashable, Request: Equatable, Response: Equatable>
         }
         let answered = calls.indices.filter { isDefinite(calls[$0].response) }
             .sorted { calls[$0].returned < calls[$1].returned }
-        var (low, high) = (0, answered.count - 1)
+        var low = 0
+        var high = answered.count - 1
         while low < high {
             let middle = (low + high) / 2
             if check(history(through: answered[middle]), limit: limit) == .impossible {

@@ -95,7 +95,8 @@ struct RunLog {
     /// Returns true if the label has changed.
     @discardableResult
     private mutating func setLabel(_ label: String?, of host: Int, at now: Int64) -> Bool {
-        let (text, before) = (label ?? "", spans[host].label)
+        let text = label ?? ""
+        let before = spans[host].label
         if !labels.contains(text) { labels.append(text) }
         spans[host].label = timeline.intern(text)
         spans[host].color = UInt64(labels.firstIndex(of: text) ?? 0)
@@ -126,7 +127,9 @@ struct RunLog {
     // MARK: Clients
 
     mutating func invoked<Request, Response>(_ call: ClientCall<Request, Response>, at now: Int64) {
-        let (text, client, host) = (Self.text(call.request), call.client, call.host)
+        let text = Self.text(call.request)
+        let client = call.client
+        let host = call.host
         operations.append(
             Timeline.Operation(
                 client: client, invoked: now, text: "\(call.number): \(text)", host: host))

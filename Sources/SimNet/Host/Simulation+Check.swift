@@ -197,7 +197,8 @@ private struct HostShrinker<M: HostMachine>: PlanShrinker {
     /// Fixes the time and host of each request, so that removing one does not move the others. The
     /// faults stay as they are, so that their script fails without this list too.
     mutating func shrinkRequests() {
-        (runs, steps) = (0, 0)
+        runs = 0
+        steps = 0
         var run = HostRun(simulation, best)
         run.run()
         var candidate = best
@@ -219,7 +220,8 @@ private struct HostShrinker<M: HostMachine>: PlanShrinker {
         runs += 1
         steps += run.environment.statistics.events
         guard run.violation?.checker == property else { return false }
-        (best, failsAt) = (candidate, Interval(nanoseconds: run.environment.now))
+        best = candidate
+        failsAt = Interval(nanoseconds: run.environment.now)
         return true
     }
 }

@@ -167,7 +167,10 @@ public struct Simulation<M: HostMachine> {
     /// strike: a bug that one fault exposes is often hidden by another (Groce and others, "Swarm
     /// testing", 2012).
     public func faults(_ kinds: FaultKinds) -> Self {
-        with { ($0.faultKinds, $0.scriptedFaults) = (kinds, nil) }
+        with {
+            $0.faultKinds = kinds
+            $0.scriptedFaults = nil
+        }
     }
 
     /// Injects exactly these faults in place of drawn ones. They must strike within `duration`.
@@ -179,7 +182,10 @@ public struct Simulation<M: HostMachine> {
         precondition(
             faults.allSatisfy { $0.planned.action.hosts.allSatisfy((0..<hostCount).contains) },
             "the hosts of this script are numbered from 1 to \(hostCount)")
-        return with { ($0.faultKinds, $0.scriptedFaults) = (background, faults) }
+        return with {
+            $0.faultKinds = background
+            $0.scriptedFaults = faults
+        }
     }
 
     /// Sets how long faults strike and clients send requests. By default, each seed draws a time of
@@ -191,7 +197,10 @@ public struct Simulation<M: HostMachine> {
         let settle = settle ?? settleLimit
         precondition(duration >= .zero && settle >= .zero, "a duration cannot be negative")
         precondition(duration + settle <= .seconds(7_200), "a run lasts at most two hours")
-        return with { ($0.faultDuration, $0.settleLimit) = (duration, settle) }
+        return with {
+            $0.faultDuration = duration
+            $0.settleLimit = settle
+        }
     }
 
     /// Sets the short text, such as "leader", that traces and reports show for a machine's state.

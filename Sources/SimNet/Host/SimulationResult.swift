@@ -52,9 +52,13 @@ public struct SimulationFailure: Error, CustomStringConvertible {
         _ violation: Violation, _ scenario: HostScenario, drawnFaults: Int, trace: [String],
         milestones: [Int], report: ReportData?
     ) {
-        (seed, property, message) = (scenario.seed, violation.checker, violation.message)
-        (script, background) = (scenario.script ?? [], scenario.background)
-        (duration, source) = (scenario.faultDuration, scenario.source)
+        seed = scenario.seed
+        property = violation.checker
+        message = violation.message
+        script = scenario.script ?? []
+        background = scenario.background
+        duration = scenario.faultDuration
+        source = scenario.source
         requests = scenario.requests
         self.drawnFaults = drawnFaults
         self.trace = trace

@@ -27,7 +27,8 @@ struct Twins<M: HostMachine> {
             + " shared state."
         if outbox.effects != effects {
             let common = zip(effects, outbox.effects).prefix { $0 == $1 }.count
-            let (one, other) = (effects.dropFirst(common), outbox.effects.dropFirst(common))
+            let one = effects.dropFirst(common)
+            let other = outbox.effects.dropFirst(common)
             return "effect \(common + 1) is \(one.first.map(RunLog.text) ?? "missing") in one and "
                 + "\(other.first.map(RunLog.text) ?? "missing") in the other." + hint
         }

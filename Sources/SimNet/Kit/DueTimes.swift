@@ -44,8 +44,12 @@ package struct DueTimes: Sendable {
         if case .every(let period) = rule {
             return Int((end.milliseconds - start.milliseconds + period - 1) / period)
         }
-        var (count, time) = (0, start)
-        while time < end { (count, time) = (count + 1, first(after: time)) }
+        var count = 0
+        var time = start
+        while time < end {
+            count = count + 1
+            time = first(after: time)
+        }
         return count
     }
 
@@ -129,9 +133,8 @@ private struct Crontab: Sendable {
         let weekday = SimTimeZone.weekday(local)
         let isLast =
             matchesLastDay && CivilTime(WallTime(milliseconds: local + 86_400_000)).day == 1
-        let (isDay, isWeekday) = (
-            fields[2][date.day] || isLast, fields[4][weekday] || weekday == 0 && fields[4][7]
-        )
+        let isDay = fields[2][date.day] || isLast
+        let isWeekday = fields[4][weekday] || weekday == 0 && fields[4][7]
         return fields[3][date.month] && (matchesEitherDay ? isDay || isWeekday : isDay && isWeekday)
     }
 }

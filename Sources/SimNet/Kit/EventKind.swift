@@ -1,9 +1,35 @@
 /// The cases of `NodeEvent` and `StorageResult`, for counting.
 package enum EventKind: Int, CaseIterable, Sendable {
-    case tick, peerUp, peerDown, peer, persisted, snapshotSaved, diskUsage, paused, connected
-    case access, request, disconnected, backlog, imageFile, called, wallClock, drain, transfer
-    case found, timeZone, entries, snapshotWritten, segmentClosed, blocks, compacted
-    case verifyBlocks, giveUpBlocks, job, verifyImages, giveUpImages
+    case tick
+    case peerUp
+    case peerDown
+    case peer
+    case persisted
+    case snapshotSaved
+    case diskUsage
+    case paused
+    case connected
+    case access
+    case request
+    case disconnected
+    case backlog
+    case imageFile
+    case called
+    case wallClock
+    case drain
+    case transfer
+    case found
+    case timeZone
+    case entries
+    case snapshotWritten
+    case segmentClosed
+    case blocks
+    case compacted
+    case verifyBlocks
+    case giveUpBlocks
+    case job
+    case verifyImages
+    case giveUpImages
 
     init(_ event: NodeEvent) {
         self =

@@ -85,8 +85,14 @@ package struct MessageCounts: Sendable {
 private struct MessageKinds: Sendable {
     /// The messages that share one range of kind bytes.
     enum Family {
-        case general, chatRequest, imageRequest, chatReply, imageReply
-        case command(UInt8), query(UInt8), answer(UInt8)
+        case general
+        case chatRequest
+        case imageRequest
+        case chatReply
+        case imageReply
+        case command(UInt8)
+        case query(UInt8)
+        case answer(UInt8)
 
         var number: Int {
             switch self {
@@ -138,7 +144,8 @@ private struct MessageKinds: Sendable {
     }
 
     func index(_ family: Family, _ kind: UInt8) -> Int? {
-        let (row, column) = (family.number, Int(kind))
+        let row = family.number
+        let column = Int(kind)
         return row < indexes.count && column < indexes[row].count ? indexes[row][column] : nil
     }
 
@@ -183,16 +190,51 @@ private struct MessageKinds: Sendable {
 
 /// The kinds of messages that belong to no service.
 private enum GeneralKind: UInt8, CaseIterable {
-    case openSession, numbered, watch, batch, batchWithKey, bulk, sessionOpened
+    case openSession
+    case numbered
+    case watch
+    case batch
+    case batchWithKey
+    case bulk
+    case sessionOpened
 }
 
 private enum ChatReplyKind: UInt8, CaseIterable {
-    case roomsList, roomsPage, globalRoomsList, roomCreated, createFailed, joined, joinFailed
-    case left, leaveFailed, messageSent, messageFailed, newMessage, memberJoined, memberLeft
-    case deletionBegun, deletionDone, deletionFailed, roomDeleted, answer
-    case watching, unwatched, watchEnded, history, changeDone, messageChanged, readPosition, signal
-    case listening, stoppedListening, requestFailed, markedRead, roomNotice, inboxChanged
-    case watcherBanned, restrictionChanged
+    case roomsList
+    case roomsPage
+    case globalRoomsList
+    case roomCreated
+    case createFailed
+    case joined
+    case joinFailed
+    case left
+    case leaveFailed
+    case messageSent
+    case messageFailed
+    case newMessage
+    case memberJoined
+    case memberLeft
+    case deletionBegun
+    case deletionDone
+    case deletionFailed
+    case roomDeleted
+    case answer
+    case watching
+    case unwatched
+    case watchEnded
+    case history
+    case changeDone
+    case messageChanged
+    case readPosition
+    case signal
+    case listening
+    case stoppedListening
+    case requestFailed
+    case markedRead
+    case roomNotice
+    case inboxChanged
+    case watcherBanned
+    case restrictionChanged
 
     static func of(_ reply: ChatReply) -> (ChatReplyKind, RequestError?) {
         switch reply {
@@ -236,7 +278,12 @@ private enum ChatReplyKind: UInt8, CaseIterable {
 }
 
 private enum ImageReplyKind: UInt8, CaseIterable {
-    case readyForPiece, safe, wrongOffset, bytes, notFound, failed
+    case readyForPiece
+    case safe
+    case wrongOffset
+    case bytes
+    case notFound
+    case failed
 
     init(_ reply: ImageReply) {
         self =

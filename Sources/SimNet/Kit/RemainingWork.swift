@@ -7,6 +7,8 @@ package struct RemainingWork: Equatable, Sendable {
     package let amount: Int
 
     package init(_ subject: String, _ amount: Int, checker: String) {
-        (self.subject, self.amount, self.checker) = (subject, amount, checker)
+        self.subject = subject
+        self.amount = amount
+        self.checker = checker
     }
 }

@@ -80,7 +80,8 @@ extension RequestRules {
 
     private static func isValid(_ definition: ScheduleDefinition) -> Bool {
         var message = NewMessage(definition.body)
-        (message.priority, message.attempts) = (definition.priority, definition.attempts)
+        message.priority = definition.priority
+        message.attempts = definition.attempts
         message.options = definition.options
         guard definition.body.count <= 64 << 10, isValid(message) else { return false }
         switch definition.timing {

@@ -109,7 +109,8 @@ package enum RequestRules {
         guard (1...maxBatchCommands).contains(batch.commands.count),
             batch.key.map(isIdempotencyKey) ?? true
         else { return false }
-        var (grants, isCovered) = (0, true)
+        var grants = 0
+        var isCovered = true
         for command in batch.commands {
             let verdict = isValid(command)
             guard !command.isQuery, command.service != 0, verdict != false else { return false }

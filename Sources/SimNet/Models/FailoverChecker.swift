@@ -50,7 +50,8 @@ package struct FailoverChecker: Checker {
         guard node.pointee.state.clusterVersion >= Operation.withdrawSince,
             node.pointee.state.applied.index == node.pointee.raft.log.last.index
         else { return }
-        let (term, raft) = (node.pointee.raft.term, node.pointee.configuration.raft)
+        let term = node.pointee.raft.term
+        let raft = node.pointee.configuration.raft
         let waiting = node.withNode { $0.state.waiting }
         for member in node.pointee.state.members.map(\.id) where dead.contains(member) {
             let index = suspicions.firstIndex { $0.dead == member && $0.leader == id }

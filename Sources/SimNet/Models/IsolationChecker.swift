@@ -51,7 +51,8 @@ package struct IsolationChecker: Checker {
             guard let access = connections[id, connection].access else { return }
             let steps = exhaustedSteps[id]
             connections.update(id, connection) {
-                ($0.request, $0.exhaustedSteps) = (request, steps)
+                $0.request = request
+                $0.exhaustedSteps = steps
             }
             isGreedyStep = access.user == SimUsers.greedyUser
             guard case .service(let message, _) = request, let batch = message.batch,

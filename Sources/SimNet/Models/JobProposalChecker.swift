@@ -202,13 +202,16 @@ package struct JobProposalChecker: Checker {
         let end = min(wall, schedule.definition.endAt ?? wall)
         let grace = node.pointee.configuration.state.scheduleGrace.milliseconds
         // After downtime, one run decides all missed times, and only the last may get a job.
-        var (last, count) = (run.expected, 1)
+        var last = run.expected
+        var count = 1
         var next = dueTimes.first(after: last)
         let wasDown = wall.milliseconds - last.milliseconds > grace
         var limit = Int.max
         if case .cron = schedule.definition.timing { limit = Self.maxMissedPerRun }
         while wasDown, next <= end, count <= limit {
-            (last, next, count) = (next, dueTimes.first(after: next), count + 1)
+            last = next
+            next = dueTimes.first(after: next)
+            count = count + 1
         }
         let isMissed =
             wasDown && next <= end

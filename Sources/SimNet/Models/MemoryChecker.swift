@@ -87,7 +87,8 @@ package struct MemoryChecker: Checker {
         let tail = node.pointee.configuration.limits.logTailBytes
         guard tail > 0 else { return }
         let log = node.pointee.raft.log
-        var (bytes, index) = (log.residentBytes, log.lastIndex)
+        var bytes = log.residentBytes
+        var index = log.lastIndex
         while index > min(before.applied, before.durable), let entry = log.entry(at: index) {
             bytes -= entry.residentSize
             index = index.previous

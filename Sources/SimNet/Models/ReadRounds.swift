@@ -49,7 +49,8 @@ struct ReadRounds: Sendable {
             else { return true }
             nodes.update(id) { $0.requests.remove(at: position) }
             guard index != nil, leader.term == message.term else { return true }
-            let (round, voters) = (leader.requests[position].round, voters())
+            let round = leader.requests[position].round
+            let voters = voters()
             return voters.count { $0 == id || leader.confirmed[$0] ?? 0 > round } > voters.count / 2
         default: break
         }

@@ -42,5 +42,8 @@ package struct ReadinessChecker: Checker {
                 + "\(node.withNode { $0.servedCount }) client requests are waiting")
     }
 
-    package mutating func crashed(_ id: NodeID) { (unreadySince[id], lastTick[id]) = (nil, .zero) }
+    package mutating func crashed(_ id: NodeID) {
+        unreadySince[id] = nil
+        lastTick[id] = .zero
+    }
 }

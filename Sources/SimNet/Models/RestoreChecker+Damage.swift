@@ -45,7 +45,8 @@ extension RestoreChecker {
             _ kind: EntryKind, _ payload: [UInt8] = [], term: UInt64 = 0,
             after delay: Interval = .zero
         ) -> (digest: UInt64, mismatch: LogIndex?) {
-            var (copy, effects) = (state, EntryEffects())
+            var copy = state
+            var effects = EntryEffects()
             let entry = Entry(
                 index: state.applied.index.next, term: Term(state.applied.term.rawValue + term),
                 stamp: state.stamp + delay, kind: kind, payload: payload)

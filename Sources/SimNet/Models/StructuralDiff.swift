@@ -13,7 +13,8 @@ enum StructuralDiff {
         if let a = a as? any Writable { return a.isEqual(to: b) ? nil : ": \(a) and \(b)" }
         if let a = a as? PackedValue { return a.isEqual(to: b) ? nil : ": a packed value" }
         if let a = a as? any Sequence { return elementsDifference(a, b) }
-        let (left, right) = (Mirror(reflecting: a).children, Mirror(reflecting: b).children)
+        let left = Mirror(reflecting: a).children
+        let right = Mirror(reflecting: b).children
         guard left.count > 0 else { return "\(a)" == "\(b)" ? nil : ": \(a) and \(b)" }
         // Some queues remove their front lazily, so only their elements are compared, as `==` does.
         let isQueue = left.contains { $0.label == "head" }

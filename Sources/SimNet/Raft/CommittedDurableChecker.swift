@@ -165,7 +165,10 @@ package struct CommittedDurableChecker: Checker {
             records[id] = Record()
         }
         if now.isInRepair {
-            records.update(id) { ($0.incarnation, $0.isInRepair) = (now.incarnation, true) }
+            records.update(id) {
+                $0.incarnation = now.incarnation
+                $0.isInRepair = true
+            }
             return
         }
         var terms: [Term] = []

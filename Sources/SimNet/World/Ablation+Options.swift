@@ -23,7 +23,9 @@ extension Options {
             case .clientGarbage: garbageChance = 0
             case .clockDrift: clockDrift = 0
             case .stepFailed: failingSteps = []
-            case .segmented: (bytes, load.speaksHTTP) = (false, false)
+            case .segmented:
+                bytes = false
+                load.speaksHTTP = false
             default: break
             }
         }

@@ -52,7 +52,8 @@ struct WebSocketEnds: Sendable {
     var comparableCount = Int.max
 
     mutating func garble() {
-        (isGarbled, comparableCount) = (true, min(comparableCount, expected.count))
+        isGarbled = true
+        comparableCount = min(comparableCount, expected.count)
     }
 
     /// How many bytes the client sent, and how many of them reached the host's end.
@@ -464,7 +465,8 @@ extension JoinReply {
     /// The message has only the revision after which the client gets changes, not the room's.
     fileprivate var normalized: JoinReply {
         var reply = self
-        (reply.room.description, reply.room.creator) = ("", "")
+        reply.room.description = ""
+        reply.room.creator = ""
         reply.room.details?.revision = 0
         if revision == nil { reply.room = reply.room.withoutUnrequestedDetails }
         return reply

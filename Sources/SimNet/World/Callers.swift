@@ -10,7 +10,10 @@ extension Workload {
             adjust: (inout WorkloadOptions) -> Void = { _ in }
         ) {
             let added = client(first + clients.count, simulation, think: think, run, nodes, seed) {
-                ($0.user, $0.keys, $0.usesSession, $0.isIrregular) = (user, [user], false, false)
+                $0.user = user
+                $0.keys = [user]
+                $0.usesSession = false
+                $0.isIrregular = false
                 adjust(&$0)
             }
             clients.append(added)
@@ -20,7 +23,8 @@ extension Workload {
             // Its two connections often lead to different nodes.
             for _ in 0..<2 {
                 add(SimUsers.greedyUser, greedy, think: .milliseconds(250)) {
-                    ($0.fillBytes, $0.isSoleCaller) = (Options.greedyStateBytes, false)
+                    $0.fillBytes = Options.greedyStateBytes
+                    $0.isSoleCaller = false
                 }
             }
             let modest = ServiceSimulation(Locks.number, LockWorkload.self)
@@ -29,7 +33,8 @@ extension Workload {
         let revoking = ServiceSimulation(Revocations.number, RevocationWorkload.self)
         add("operator", revoking, think: .seconds(1)) {
             // With a session, no revocation can take effect after the command that lifts it.
-            ($0.usesSession, $0.keysOutlastRun) = (true, false)
+            $0.usesSession = true
+            $0.keysOutlastRun = false
             if run.upgrades { $0.repeatsWithChanges = false }
             if run.load.combinesRequests { $0.keys += ["user0", "user3", "user5", "application"] }
             if run.load.usesSources { $0.keys += workers }
@@ -48,7 +53,10 @@ struct GreedyWorkload: ServiceWorkload {
     private var wasFull = false
     private(set) var isSatisfied = false
 
-    init(_ options: WorkloadOptions, _ id: ClientID) { (self.options, self.id) = (options, id) }
+    init(_ options: WorkloadOptions, _ id: ClientID) {
+        self.options = options
+        self.id = id
+    }
 
     var plannedCount: Int { planned.count }
     var remainingOperations: Int { keys.count }

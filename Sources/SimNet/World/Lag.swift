@@ -47,8 +47,10 @@ struct BallastWorkload: ServiceWorkload {
 
     static func client(_ number: Int, _ load: Load, _ nodes: [NodeID], _ prng: Prng) -> SimClient {
         var options = WorkloadOptions()
-        (options.user, options.usesSession) = (user, false)
-        (options.burstPeriod, options.maxOperations) = (load.lagPeriod * load.pace, load.operations)
+        options.user = user
+        options.usesSession = false
+        options.burstPeriod = load.lagPeriod * load.pace
+        options.maxOperations = load.operations
         options.timeout = load.clientTimeout(options.timeout)
         let simulation = ServiceSimulation(Cache.number, Self.self)
         return .service(

@@ -32,7 +32,8 @@ extension World {
 
     mutating func endLeaving() {
         leftoverChecks += 1
-        (phase, verdict) = (.finished, .held)
+        phase = .finished
+        verdict = .held
     }
 
     /// Everything that a node still holds in memory or on disk although nothing needs it.
@@ -73,7 +74,8 @@ extension World {
     private func leftoverFiles(_ host: Int) -> [(name: String, count: Int)] {
         var temporary = 0
         var snapshots = 0
-        var (logBytes, snapshotBytes) = (0, options.limits.snapshotLogBytes)
+        var logBytes = 0
+        var snapshotBytes = options.limits.snapshotLogBytes
         for name in environment.hosts[host].disk.listing {
             switch DataFile(name: name) {
             case .temporary: temporary += 1

@@ -9,7 +9,8 @@ extension Statistics {
                 name: name, applies: applies ? 1 : 0, on: isOn ? 1 : 0, acted: isOn && acted ? 1 : 0
             )
         }
-        let (packs, tokens) = (options.usesPacks, options.load.tokens)
+        let packs = options.usesPacks
+        let tokens = options.load.tokens
         let isLogOnDisk = options.limits.logTailBytes > 0
         mechanisms = [
             row("old log entries only on disk", isLogOnDisk, acted: sent(.entries)),

@@ -292,7 +292,10 @@ extension Options: CustomStringConvertible {
         if load.sharesMessageIDs { parts.append("sharesMessageIDs") }
         if load.changesMembers { parts.append("changesMembers") }
         var calm = Options()
-        if reportsPauses { (calm.raft, calm.limits) = (.production, .production) }
+        if reportsPauses {
+            calm.raft = .production
+            calm.limits = .production
+        }
         func add(_ names: String...) {
             for name in names {
                 guard let field = OptionField.named(name), !field.isEqual(self, calm) else {

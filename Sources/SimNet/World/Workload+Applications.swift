@@ -9,11 +9,12 @@ extension Workload {
         return (first..<first + run.load.pipelines).map { number in
             var options = WorkloadOptions()
             options.keys = ["pipeline \(number)", "successors \(number)"]
-            (options.thinkTime, options.maxOperations) = (.milliseconds(150), run.load.operations)
-            (options.pace, options.timeout) = (
-                run.load.pace, run.load.clientTimeout(options.timeout)
-            )
-            (options.fillBytes, options.usesSession) = (run.limits.stateBytes, false)
+            options.thinkTime = .milliseconds(150)
+            options.maxOperations = run.load.operations
+            options.pace = run.load.pace
+            options.timeout = run.load.clientTimeout(options.timeout)
+            options.fillBytes = run.limits.stateBytes
+            options.usesSession = false
             options.fillsDisk = run.disks.areSmall
             return .service(
                 ServiceClient(
@@ -38,8 +39,10 @@ extension Workload {
         return zip(first..., kinds.filter { $0.bytes > 0 }).map { number, kind in
             let think = Interval.milliseconds(kind.simulation.service == Cache.number ? 800 : 200)
             return client(number, kind.simulation, think: think, run, nodes, seed) { options in
-                (options.tag, options.keys) = (kind.name, ["\(kind.name) 0", "\(kind.name) 1"])
-                (options.fillBytes, options.editsEveryMessage) = (kind.bytes, kind.name == "bot")
+                options.tag = kind.name
+                options.keys = ["\(kind.name) 0", "\(kind.name) 1"]
+                options.fillBytes = kind.bytes
+                options.editsEveryMessage = kind.name == "bot"
                 // As one caller, they share a work budget and a part of the reserve.
                 options.user = run.limits.callerConnections == 0 ? "application" : kind.name
                 options.isSoleCaller = false

@@ -7,13 +7,18 @@ extension Workload {
         _ load: Load, isByteMode: Bool = false, _ prng: inout Prng
     ) -> SimClient {
         var options = WorkloadOptions()
-        (options.tag, options.user, options.keys) = (tag, tag, settings.otherUsers)
-        (options.thinkTime, options.timeout) = (settings.thinkTime * 2 / 3, settings.timeout)
+        options.tag = tag
+        options.user = tag
+        options.keys = settings.otherUsers
+        options.thinkTime = settings.thinkTime * 2 / 3
+        options.timeout = settings.timeout
         if load.hasHotSpot { options.burstPeriod = settings.burstPeriod }
         if load.hasBusyBackend {
-            (options.thinkTime, options.burstPeriod) = (options.thinkTime / 4, nil)
+            options.thinkTime = options.thinkTime / 4
+            options.burstPeriod = nil
         }
-        (options.maxOperations, options.pace) = (load.operations, load.pace)
+        options.maxOperations = load.operations
+        options.pace = load.pace
         options.speaksHTTP = load.speaksHTTP
         options.speaksJSON = isByteMode && !load.speaksHTTP
         options.usesSession = !load.speaksHTTP && prng.chance(1, in: 4)

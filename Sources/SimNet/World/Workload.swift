@@ -266,7 +266,10 @@ public enum Workload {
     ) {
         settings.timeout = load.clientTimeout(settings.timeout)
         if load.hasBursts { settings.burstPeriod = think }
-        if load.hasChatBursts { (settings.burstChance, settings.maxBurstSize) = (200, 32) }
+        if load.hasChatBursts {
+            settings.burstChance = 200
+            settings.maxBurstSize = 32
+        }
         if load.sharesUsers { settings.user = "user\(number / 2)" }
         settings.sharesMessageIDs = load.sharesMessageIDs
     }
@@ -290,7 +293,8 @@ public enum Workload {
         -> WorkloadOptions
     {
         var options = WorkloadOptions()
-        (options.timeScale, options.pace) = (load.stretch, load.pace)
+        options.timeScale = load.stretch
+        options.pace = load.pace
         options.repeatsWithChanges = load.repeatsWithChanges
         options.removesMembers = load.removesMembers
         options.variesSizes = load.variesSizes

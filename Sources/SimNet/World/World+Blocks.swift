@@ -6,7 +6,9 @@ extension World {
     /// The packs have every block that the snapshot names, and nothing but the blocks of their
     /// index. Call it only while no write is pending.
     mutating func checkPacks(_ host: Int, of writer: LogWriter, snapshot: Snapshot?) {
-        let (id, disk, packs) = (hosts[host].id, environment.hosts[host].disk, writer.files.packs)
+        let id = hosts[host].id
+        let disk = environment.hosts[host].disk
+        let packs = writer.files.packs
         let readable = packs.read(packs.names).perform(on: DiskFiles(disk: disk)).blocks
         let present = Set(readable.map(\.name))
         let chunks = hosts[host].packs.isIncomplete ? [] : snapshot?.chunks ?? []
@@ -35,9 +37,8 @@ extension World {
         guard options.usesPacks, exchange(&hosts[host].storage.needsPackCheck, with: false),
             let writer = hosts[host].storage.writer
         else { return }
-        let (disk, pinned) = (
-            environment.hosts[host].disk, hosts[host].storage.backups.map(\.snapshot)
-        )
+        let disk = environment.hosts[host].disk
+        let pinned = hosts[host].storage.backups.map(\.snapshot)
         let snapshots = disk.listing.compactMap { name -> LogIndex? in
             if case .snapshot(let index) = DataFile(name: name) { index } else { nil }
         }

@@ -1,7 +1,9 @@
 /// A client's connection as the network sees it.
 package struct ClientLink: Sendable {
     enum State: Equatable, Sendable {
-        case closed, opening, open
+        case closed
+        case opening
+        case open
     }
 
     var state = State.closed

@@ -31,7 +31,11 @@ extension World {
 
     /// What happens to one file of a copy of the directory.
     private enum FileDamage: CaseIterable {
-        case unreadable, missing, bitFlipped, shortened, extended
+        case unreadable
+        case missing
+        case bitFlipped
+        case shortened
+        case extended
         /// It has the content of another file of the directory.
         case swapped
         /// It has the content of another node's file.

@@ -126,7 +126,9 @@ extension World {
     func unfinishedImageWork(on members: [Int]) -> [String] {
         var work: [String] = []
         for host in members where !imageChecks.clients.isEmpty {
-            let (id, disk, images) = (hosts[host].id, hosts[host].images, nodes[host].state.images)
+            let id = hosts[host].id
+            let disk = hosts[host].images
+            let images = nodes[host].state.images
             for (key, _) in disk.files where images[key.text] == nil {
                 work.append("\(id) keeps the file of the removed image \(key.text)")
             }

@@ -43,7 +43,8 @@ extension World {
     /// The node must refuse that for any image of which a copy is left.
     mutating func attendToImages(_ host: Int) {
         guard phase != .chaos || !options.load.removesMembers else { return }
-        let (images, report) = (nodes[host].state.images, nodes[host].imageReport(limit: 100))
+        let images = nodes[host].state.images
+        let report = nodes[host].imageReport(limit: 100)
         let members = memberHosts(of: host)
         var accepted: [String] = []
         for item in report.items {

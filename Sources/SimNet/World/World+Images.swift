@@ -59,7 +59,8 @@ extension World {
     mutating func damageImages() {
         let intact = fullyReplicatedImages()
         guard let newest = intact.last, phase == .chaos else { return }
-        let (host, chance) = (stepFailures.prng.int(in: hosts.indices), options.imageFailureChance)
+        let host = stepFailures.prng.int(in: hosts.indices)
+        let chance = options.imageFailureChance
         if fails(.imageRot, chance: 2 * chance, host) {
             damage(newest, on: [host])
         } else if fails(.imageLoss, chance: chance, host) {

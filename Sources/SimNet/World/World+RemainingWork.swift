@@ -91,7 +91,8 @@ extension World {
         let applied = core.map { nodes[$0].state.applied.index }.max() ?? .zero
         var found = work("elections", isCurrent && !hasLostQuorum ? 0 : 1)
         for host in core {
-            let (id, isUp) = (hosts[host].id, environment.hosts[host].status == .up)
+            let id = hosts[host].id
+            let isUp = environment.hosts[host].status == .up
             let lag = max(
                 applied - nodes[host].state.applied.index, committed - nodes[host].raft.commitIndex)
             found += work("starts of \(id)", isUp ? 0 : 1)

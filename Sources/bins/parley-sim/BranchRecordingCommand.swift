@@ -120,7 +120,10 @@ struct BranchRecordingCommand {
         /// The exit code; 2 for bad arguments.
         let code: Int32
 
-        init(_ message: String, code: Int32 = 1) { (self.message, self.code) = (message, code) }
+        init(_ message: String, code: Int32 = 1) {
+            self.message = message
+            self.code = code
+        }
     }
 
     /// One recording of a node, and the time that it covers.

@@ -135,7 +135,8 @@ private func summary(_ configuration: ExploreConfiguration) -> String {
 private func jsonLine(
     _ result: ExploreResult, _ arguments: ExploreArguments, _ wall: Double
 ) -> String {
-    let (counts, configuration) = (result.counts, arguments.configuration)
+    let counts = result.counts
+    let configuration = arguments.configuration
     var fields: JSONFields = [
         "name": configuration.name, "ending": result.stopReason.rawValue, "states": counts.states,
         "transitions": counts.transitions, "depth": counts.depth,

@@ -38,9 +38,11 @@ struct FuzzCommand {
     func perform() -> Int32 {
         let names = run.settings.fuzzers.map(\.rawValue).joined(separator: " ")
         let command = "\(program) fuzz \(names) --seeds"
-        let (start, runner) = (seconds(), Runner(run))
+        let start = seconds()
+        let runner = Runner(run)
         runner.run(replayCommand: command)
-        let (total, wall) = (runner.total, seconds() - start)
+        let total = runner.total
+        let wall = seconds() - start
         if run.json {
             var fields: JSONFields = ["seeds": total.seeds, "failed": total.failures.count]
             if let first = total.failures.first {

@@ -30,7 +30,8 @@ struct RecordingCost {
             recorded = min(recorded, time { bytes = record(initialNode) })
         }
         let count = Double(events.count)
-        let (plainCost, recordedCost) = (Int(plain * 1e9 / count), Int(recorded * 1e9 / count))
+        let plainCost = Int(plain * 1e9 / count)
+        let recordedCost = Int(recorded * 1e9 / count)
         return
             "  cost:     \(plainCost) ns per step without the recorder, \(recordedCost) ns with it, "
             + "\(bytes / events.count) bytes per step; best of \(rounds) rounds of "

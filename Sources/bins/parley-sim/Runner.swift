@@ -74,7 +74,8 @@ final class Runner {
         let now = seconds()
         // Skipped seeds count as done.
         let done = Int(next - arguments.seeds.lowerBound) - started.count
-        let (seedCount, failed) = (arguments.seeds.count, total.failures.count)
+        let seedCount = arguments.seeds.count
+        let failed = total.failures.count
         let rate = Double(done) / max(now - start, 0.001)
         let remaining = min(
             Double(seedCount - done) / max(rate, 0.001),

@@ -30,7 +30,8 @@ enum TrapGuard {
         newArgv[arguments.count] = strdup("--trapped")
         newArgv[arguments.count + 1] = buffer
         newArgv[arguments.count + 2] = nil
-        (argv, cursor) = (newArgv, buffer)
+        argv = newArgv
+        cursor = buffer
         // A process that was started from a signal handler inherits its blocked signals.
         var emptySet = sigset_t()
         sigemptyset(&emptySet)

@@ -72,7 +72,10 @@ final class NodeLink: WebSocketClientHandler {
     private func connect(to url: WebSocketURL) {
         let previous = exchange(&client, with: nil)
         previous?.abandon("connecting to another node")
-        (hasOpened, isActive, needsRenewal, sentToken) = (false, true, false, nil)
+        hasOpened = false
+        isActive = true
+        needsRenewal = false
+        sentToken = nil
         do {
             let endpoint = Endpoint(host: url.host, port: url.port)
             let hasScheme = url.isEncrypted || plaintextURLs.contains(url)

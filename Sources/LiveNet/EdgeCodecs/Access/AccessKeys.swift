@@ -43,7 +43,10 @@ public final class AccessKeys {
     public func access(in token: [UInt8], at now: WallTime) throws(TokenError) -> Access {
         guard token.count <= Self.maximumLength else { throw .tooLong }
         let versions = issuers.values.reduce(0) { $0 + $1.keyVersion }
-        if versions != keyVersions { (cache, keyVersions) = (TokenCache(), versions) }
+        if versions != keyVersions {
+            cache = TokenCache()
+            keyVersions = versions
+        }
         let access: Access
         if let cached = cache.access(in: token) {
             access = cached
@@ -66,7 +69,8 @@ public final class AccessKeys {
         }
         guard let signature = Base64URL.decode(parts[2]) else { throw .malformed }
         try parse(parts[0])
-        let (algorithm, keyID) = (reader.string("alg")?.asName, reader.string("kid"))
+        let algorithm = reader.string("alg")?.asName
+        let keyID = reader.string("kid")
         guard reader.kind("crit") == .missing else { throw .critical }
         let claims = JSONObject(try parse(parts[1]))
         guard let name = try text("iss")?.asName else { throw .missing("iss") }

@@ -25,7 +25,9 @@ struct TokenCache {
         let entries = access.read.count + access.write.count
         let size = 2 * token.count + entries * MemoryLayout<Scope>.stride + 200
         if young.count == Self.limits.tokens || bytes + size > Self.limits.bytes {
-            (old, young, bytes) = (young, [:], 0)
+            old = young
+            young = [:]
+            bytes = 0
         }
         young[Token(bytes: token)] = access
         bytes += size

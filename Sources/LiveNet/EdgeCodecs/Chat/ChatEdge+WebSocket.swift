@@ -24,7 +24,9 @@ extension ChatEdge {
         MessageType("join_room", member + start + [Fields.updates]) {
             ChatJSON.joinFailed($0.sentRoom, $1, $2, &$3)
         } handler: {
-            let (room, user, start) = ($0.room, $0.user, $0.deliveryStart)
+            let room = $0.room
+            let user = $0.user
+            let start = $0.deliveryStart
             if $0[Fields.updates] { return .chat(.joinWithUpdates(room: room, user: user, start)) }
             return .chat(.joinRoom(room: room, user: user, since: start.since, limit: start.limit))
         },
@@ -40,7 +42,8 @@ extension ChatEdge {
             error: { ChatJSON.deletionFailed($0.sentRoom, nil, $1, $2, &$3) },
             handler: { .chat(.deleteRoom(room: $0.room, user: $0.user)) }),
         chat("watch_room", [Fields.actingUser] + start + [Fields.roomID]) {
-            let (user, start) = ($0[Fields.actingUser], $0.deliveryStart)
+            let user = $0[Fields.actingUser]
+            let start = $0.deliveryStart
             return .watchRoom(room: $0.room, user: user, start)
         },
         chat("unwatch_room", [Fields.roomID], error: "watch_room") { .unwatchRoom(room: $0.room) },
@@ -50,7 +53,8 @@ extension ChatEdge {
         MessageType("send_message", member + Fields.draft, reply: "message_") {
             ChatJSON.messageFailed($0.sentRoom, $0[Fields.clientMessageID], $1, $2, &$3)
         } handler: {
-            let (room, user) = ($0.room, $0.user)
+            let room = $0.room
+            let user = $0.user
             return .chat(ChatRequest(sending: $0.draft, to: room, as: user))
         },
         chat(
@@ -60,33 +64,40 @@ extension ChatEdge {
                 Fields.roomID,
             ], reply: "history", error: "history"
         ) {
+            let user = $0[Fields.actingUser]
             // An invalid epoch is refused even if the range does not need one.
-            let (user, _, range) = ($0[Fields.actingUser], $0[Fields.epoch], $0.historyRange)
+            _ = $0[Fields.epoch]
+            let range = $0.historyRange
             if !range.isValid {
                 $0.reject(Fields.historyLimit, mustBe: "from 1 to \(HistoryRange.maximumLimit)")
             }
             return .getHistory(room: $0.room, user: user, range)
         },
         chat("edit_message", oneMessage + [Fields.newContent, Fields.newData, Fields.roomID]) {
-            let (user, sequence, edit) = ($0[Fields.actingUser], $0.sequence, $0.edit)
+            let user = $0[Fields.actingUser]
+            let sequence = $0.sequence
+            let edit = $0.edit
             if edit == MessageEdit() {
                 $0.reject("content or data", because: "An edit needs content, data or both.")
             }
             return .editMessage(room: $0.room, user: user, sequence: sequence, edit)
         },
         chat("delete_message", oneMessage + [Fields.roomID]) {
-            let (user, sequence) = ($0[Fields.actingUser], $0.sequence)
+            let user = $0[Fields.actingUser]
+            let sequence = $0.sequence
             return .deleteMessage(room: $0.room, user: user, sequence: sequence)
         },
         chat("mark_read", oneMessage + [Fields.roomID], reply: "read_position") {
-            let (user, sequence) = ($0[Fields.actingUser], $0.sequence)
+            let user = $0[Fields.actingUser]
+            let sequence = $0.sequence
             return .markRead(room: $0.room, user: user, sequence: sequence)
         },
     ]
 
     private static let userTypes = [
         chat("signal", Fields.signal + [Fields.receiver, Fields.roomID]) {
-            let (user, name) = ($0[Fields.actingUser], $0.nonEmpty(Fields.signalName))
+            let user = $0[Fields.actingUser]
+            let name = $0.nonEmpty(Fields.signalName)
             let receiver = $0[Fields.receiver].map(Signal.Target.user)
             if receiver != nil, $0[Fields.roomID] != nil {
                 $0.reject("room_id or to_user", because: "Send room_id or to_user, not both.")
@@ -95,7 +106,8 @@ extension ChatEdge {
             return .signal(Signal(to: target, from: user, name: name, data: $0[Fields.data]))
         },
         chat("listen", [Fields.sender, Fields.readPositions, Fields.inbox]) {
-            let (user, positions) = ($0.user, $0[Fields.readPositions])
+            let user = $0.user
+            let positions = $0[Fields.readPositions]
             if $0[Fields.inbox] { return .listenWithInbox(user: user, withPositions: positions) }
             return positions ? .listenWithPositions(user: user) : .listen(user: user)
         },
@@ -134,7 +146,8 @@ extension MessageRequest {
     }
 
     fileprivate var deliveryStart: DeliveryStart {
-        let (since, epoch) = (self[Fields.since], self[Fields.epoch] ?? History.currentEpoch)
+        let since = self[Fields.since]
+        let epoch = self[Fields.epoch] ?? History.currentEpoch
         return DeliveryStart(
             since: since.map { History.sequence(of: $0, in: epoch) },
             limit: ifSent(Fields.historyLimit).map { UInt64($0) },
@@ -154,8 +167,11 @@ extension MessageRequest {
     }
 
     fileprivate func roomCreation() -> ChatRequest {
-        let (name, creator) = (nonEmpty(Fields.roomName), nonEmpty(Fields.creator))
-        let (text, users, isPrivate) = (self[Fields.description], users(), self[Fields.isPrivate])
+        let name = nonEmpty(Fields.roomName)
+        let creator = nonEmpty(Fields.creator)
+        let text = self[Fields.description]
+        let users = users()
+        let isPrivate = self[Fields.isPrivate]
         guard isPrivate else {
             if !users.isEmpty { rejectInPublicRoom(Fields.users) }
             if !roles().isEmpty { rejectInPublicRoom(Fields.roles) }

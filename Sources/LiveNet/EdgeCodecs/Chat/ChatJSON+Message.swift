@@ -11,7 +11,8 @@ extension ChatJSON {
     ) {
         let name = cause?.name ?? message.reportedError?.cause
         let restriction = cause?.restriction
-        let (limit, cause) = (cause?.limit, cause?.text)
+        let limit = cause?.limit
+        let cause = cause?.text
         switch message {
         case .chat(let reply): encode(reply, in: cluster, cause, &out)
         case .sessionOpened(let session):
@@ -258,7 +259,8 @@ extension ChatJSON {
     private static func failed(
         _ request: FailedRequest, _ error: RequestError, _ cause: String?, _ out: inout [UInt8]
     ) {
-        var (action, cause) = (RoomCommand.Action?.none, cause)
+        var action = RoomCommand.Action?.none
+        var cause = cause
         switch request {
         case .watch(let room): out.text(#"{"type":"watch_room_error","data":{"room_id":"#, room)
         case .history(let room): out.text(#"{"type":"history_error","data":{"room_id":"#, room)

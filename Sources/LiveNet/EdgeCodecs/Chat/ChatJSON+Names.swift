@@ -42,7 +42,8 @@ extension ChatJSON {
     /// Checks the names of the request in the reader, and replaces variants with the documented names.
     static func normalize(_ text: [UInt8], _ reader: JSONReader) -> Names {
         var (type, data): (RequestParameter?, RequestParameter?)
-        var (others, names) = ([RequestParameter](), Names())
+        var others = [RequestParameter]()
+        var names = Names()
         for part in RequestParameter.all(in: text) ?? [] where !part.isNull {
             switch FieldNames.spelling(of: part.name, among: ["type", "data"]) {
             case "type" where type == nil: type = part
@@ -165,7 +166,8 @@ private struct NameResolver {
             return fields.append(RequestParameter(name: name, value: part.value))
         }
         guard first != part.value else { return }
-        let (old, new) = (ChatJSON.excerpt(first), ChatJSON.excerpt(part.value))
+        let old = ChatJSON.excerpt(first)
+        let new = ChatJSON.excerpt(part.value)
         names.refuse(part.name, "is \(new), but \(name) is also \(old); send it once")
     }
 

@@ -56,7 +56,9 @@ package final class MessageRequest: FieldSource {
     /// Replaces the fields with those in the reader. Returns false unless the type is known.
     func load(defaultType: String = "") -> Bool {
         reader.find(Self.envelope, into: &members)
-        let (name, data, hasOthers) = (members[0], members[1].kind, members.hasOthers)
+        let name = members[0]
+        let data = members[1].kind
+        let hasOthers = members.hasOthers
         // Most requests have the type of the previous one, and hashing the name is slow.
         if !name.equals(type.name) {
             guard let next = MessageType.all[name.string?.asName ?? defaultType] else {
@@ -67,7 +69,8 @@ package final class MessageRequest: FieldSource {
         reader.find(type.fieldNames, in: "data", into: &members)
         isCanonical = !hasOthers && !members.hasOthers && (data == .object || data == .missing)
         if !rejections.isEmpty { rejections = [] }
-        (error, ignored) = (nil, nil)
+        error = nil
+        ignored = nil
         return true
     }
 

@@ -17,12 +17,14 @@ extension Optional: MessageValue where Wrapped: MessageValue {
 }
 
 extension String: MessageValue {
-    static let (expectation, placeholder) = ("a string", "")
+    static let expectation = "a string"
+    static let placeholder = ""
     static func read(_ value: JSONReader.Value, _: () -> [UInt8]?) -> Self? { value.string }
 }
 
 extension Bool: MessageValue {
-    static let (expectation, placeholder) = ("true or false", false)
+    static let expectation = "true or false"
+    static let placeholder = false
     static func read(_ value: JSONReader.Value, _: () -> [UInt8]?) -> Self? { value.bool }
 }
 
@@ -38,12 +40,14 @@ extension MessageValue where Self: FixedWidthInteger {
 }
 
 extension [UInt8]: MessageValue {
-    static let (expectation, placeholder) = ("a JSON value", [UInt8]())
+    static let expectation = "a JSON value"
+    static let placeholder = [UInt8]()
     static func read(_: JSONReader.Value, _ json: () -> [UInt8]?) -> Self? { json() }
 }
 
 extension MessageEdit.DataEdit: MessageValue {
-    static let (expectation, placeholder) = ("a JSON value", Self.keep)
+    static let expectation = "a JSON value"
+    static let placeholder = Self.keep
     static func read(_ value: JSONReader.Value, _ json: () -> [UInt8]?) -> Self? {
         .set(value.kind == .null ? nil : json())
     }

@@ -9,7 +9,8 @@ struct ReplyObject {
 
     /// Nil if the member is absent, null or of another type.
     subscript<Value: MessageValue>(name: StaticString) -> Value? {
-        let (outer, inner) = (key ?? name, key == nil ? nil : name)
+        let outer = key ?? name
+        let inner = key == nil ? nil : name
         let value = reader.value(outer, inner)
         guard value.kind != .missing, value.kind != .null else { return nil }
         return Value.read(value) { reader.text(outer, inner) }
@@ -89,7 +90,8 @@ struct ReplyObject {
                     ? .banned : isRemoved ? .removed : LeaveReason(text: text("reason")),
                 at: time("timestamp"))
         case "rooms_list":
-            let (rooms, next) = (try list("rooms") { try $0.summary() }, self["next"] as String?)
+            let rooms = try list("rooms") { try $0.summary() }
+            let next = self["next"] as String?
             return next.map { .roomsPage(rooms, next: $0) } ?? .roomsList(rooms)
         case "global_rooms_list":
             return .globalRoomsList(try list("rooms") { try $0.summary() }, reach)
@@ -248,7 +250,9 @@ struct ReplyObject {
         var reach = Reach(
             available: (try? names("nodes_available"))?.map { ClusterName($0) } ?? [],
             unavailable: (try? names("nodes_unavailable"))?.map { ClusterName($0) } ?? [])
-        (reach.isOld, reach.next, reach.isBanned) = (flag("outdated"), self["next"], isBanned)
+        reach.isOld = flag("outdated")
+        reach.next = self["next"]
+        reach.isBanned = isBanned
         reach.ban = restrictionDetails
         return reach
     }

@@ -194,8 +194,10 @@ enum RoomShapes {
     // MARK: Outcomes
 
     static let signalSent = Shape.status("signal sent")
-    static let (updated, deleted) = (done("room updated"), done("room deleted"))
-    static let (closed, reopened) = (done("room closed"), done("room reopened"))
+    static let updated = done("room updated")
+    static let deleted = done("room deleted")
+    static let closed = done("room closed")
+    static let reopened = done("room reopened")
     static let userAdded = Shape<(room: UniqueID, user: String, role: UserRole?)> {
         $0.include(doneForUser("user added")) { ($0.room, $0.user) }
         $0.optional("role", "The role that you sent.") { $0.role }

@@ -18,7 +18,8 @@ extension RouteRequest: FieldSource {
                 "\"\(name.prefix(64))\" is not understood. A room is public unless it has "
                     + "\"private\": true.")
         }
-        let (name, users) = (self[RoomFields.roomName], self[RoomFields.users])
+        let name = self[RoomFields.roomName]
+        let users = self[RoomFields.users]
         var command = RoomCommand.creation(
             description: self[RoomFields.description],
             users: self[RoomFields.isPrivate] ? users : nil,

@@ -48,7 +48,8 @@ extension ImageEdge {
                 HTTPResponseSpec(404, "there is no such room"),
             ]
         ) { request in
-            let (isUnfinished, start) = (request[isUnfinished], request[CommonFields.after] ?? "")
+            let isUnfinished = request[isUnfinished]
+            let start = request[CommonFields.after] ?? ""
             return request[owner].map { .images(of: $0, onlyUnfinished: isUnfinished, from: start) }
                 ?? request[room].map { .images(in: $0, onlyUnfinished: isUnfinished, from: start) }
                 ?? .images(isUnfinished ? .uploads : .list, start)
@@ -109,7 +110,8 @@ extension ImageEdge {
     }
 
     private static func create(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        let (length, metadata) = (request[length], request[metadata])
+        let length = request[length]
+        let metadata = request[metadata]
         if request.dataLength > length {
             throw .invalid(
                 "Upload-Length",

@@ -12,7 +12,8 @@ struct UploadMetadata: Equatable, Sendable {
         "pairs of a name, a space and a value in Base64, separated by commas, in at most \(maxBytes) bytes"
     ) { raw throws(HTTPProblem) in
         guard try raw.text().utf8.count <= maxBytes else { throw raw.invalid("is too long") }
-        var (rooms, users) = (Set<UniqueID?>(), Set<String>())
+        var rooms = Set<UniqueID?>()
+        var users = Set<String>()
         let text = try raw.text().split(separator: ",", omittingEmptySubsequences: false).map {
             pair in
             let key = pair.drop { $0 == " " }.prefix { !" =:".contains($0) }

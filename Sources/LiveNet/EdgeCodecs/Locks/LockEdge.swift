@@ -197,7 +197,8 @@ public enum LockEdge: ServiceEdge {
     public static func response(_ answer: ServiceMessage, in context: ResponseContext)
         -> HTTPResponse
     {
-        let (name, leader) = (answer.key, context.leader)
+        let name = answer.key
+        let leader = context.leader
         switch answer.answer(of: Locks.self) {
         case .granted(let grant)?: return acquired.response((name, grant, leader))
         case .renewed(let grant)?: return renewed.response((name, grant, leader))
@@ -232,7 +233,9 @@ public enum LockEdge: ServiceEdge {
     private static func list(
         _ found: [NamedLock], _ next: String?, _ leader: NodeID?
     ) -> HTTPResponse {
-        var (locks, next, size) = ([NamedLock](), next, 0)
+        var locks = [NamedLock]()
+        var next = next
+        var size = 0
         for lock in found {
             // The graph repeats all holders of a lock for each waiter.
             size += (lock.view.holders.count + 1) * (lock.view.waiters.count + 1) * 100

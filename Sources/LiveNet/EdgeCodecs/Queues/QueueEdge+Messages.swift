@@ -100,13 +100,15 @@ extension QueueEdge {
 
     private static func newMessage(_ request: RouteRequest) -> NewMessage {
         var message = NewMessage(request.data)
-        (message.delay, message.at) = (request[delay], request[at])
+        message.delay = request[delay]
+        message.at = request[at]
         message.priority = request[QueueFields.priority]
         message.attempts = request[QueueFields.attempts]
         message.limit = request[QueueFields.limit]
         message.options = JobOptions(request)
         if let key = request[dedup] { message.deduplicationID = key }
-        (message.jobKey, message.replaces) = (request[QueueFields.key] ?? "", request[replaces])
+        message.jobKey = request[QueueFields.key] ?? ""
+        message.replaces = request[replaces]
         return message
     }
 
@@ -130,7 +132,8 @@ extension QueueEdge {
         .ok("the job, or several", consumed), HTTPResponseSpec(404, "the queue is empty"),
     ]
     static let consumed = Shape<(home: Home, jobs: [Delivery], isSingle: Bool)> {
-        let (one, many) = ("message consumed", "messages consumed")
+        let one = "message consumed"
+        let many = "messages consumed"
         $0.member("status", .status(one, many)) { $0.isSingle ? one : many }
         $0.when({ $0.isSingle }) {
             $0.include(QueueShapes.delivery) { .init(queue: $0.home.queue, job: $0.jobs[0]) }
@@ -145,7 +148,8 @@ extension QueueEdge {
 
     private static func receiveOptions(_ request: RouteRequest) -> ReceiveOptions {
         var options = ReceiveOptions()
-        (options.count, options.wait) = (request[count], request[wait])
+        options.count = request[count]
+        options.wait = request[wait]
         options.visibility = request[QueueFields.visibility]
         options.isFinal = request[ack] != nil
         options.isProvisional = request[isProvisional] && options.wait > .zero

@@ -8,7 +8,8 @@ extension QueueEdge {
                 example: #"{"receipt": "8-9", "result": {"width": 640}}"#, repair: droppingResult),
             responses: [.ok("it is recorded", acknowledged), stale], isShareable: true
         ) { request in
-            let (receipt, isDropped) = (request[QueueFields.receipt], request[isResultDropped])
+            let receipt = request[QueueFields.receipt]
+            let isDropped = request[isResultDropped]
             if request[requiresResult], case let result?? = request[result] {
                 return .queue(request.key, .completeIfRoom(receipt, result: result))
             }
@@ -40,7 +41,8 @@ extension QueueEdge {
                 example: #"{"receipt": "8-9", "progress": {"done": 3}}"#),
             responses: [.ok("it is recorded", extended), stale]
         ) { request in
-            let (receipt, lease) = (request[QueueFields.receipt], request[QueueFields.visibility])
+            let receipt = request[QueueFields.receipt]
+            let lease = request[QueueFields.visibility]
             if request[isBlocked] { return .queue(request.key, .extendBlocked(receipt, lease)) }
             return .queue(
                 request.key,
@@ -153,12 +155,13 @@ extension QueueEdge {
     }
 
     private static func giveBack(_ request: RouteRequest) -> QueueCommand {
-        let (receipt, delay) = (request[QueueFields.receipt], request[retryDelay])
+        let receipt = request[QueueFields.receipt]
+        let delay = request[retryDelay]
         var failure = JobFailure(isFinal: request[isFinal])
         guard !request[refund] else { return .refund(receipt, delay: delay ?? .zero) }
-        (failure.error, failure.worker, failure.trace) = (
-            request[error], request[worker], request[trace]
-        )
+        failure.error = request[error]
+        failure.worker = request[worker]
+        failure.trace = request[trace]
         // A plain `giveBack` cannot tell a delay of 0 from none, which means the job's backoff.
         guard failure != JobFailure() || delay == .zero else {
             return .giveBack(receipt, delay: delay ?? .zero)
@@ -170,7 +173,9 @@ extension QueueEdge {
     /// Drops a result that is nested too deeply or is not JSON, as with Python's `NaN`.
     private static func droppingResult(_ body: [UInt8]) -> [UInt8]? {
         var outline: [UInt8] = []
-        var (depth, isInString, isEscaped) = (0, false, false)
+        var depth = 0
+        var isInString = false
+        var isEscaped = false
         for byte in body {
             let isOpening = !isInString && (byte == UInt8(ascii: "{") || byte == UInt8(ascii: "["))
             let isClosing = !isInString && (byte == UInt8(ascii: "}") || byte == UInt8(ascii: "]"))

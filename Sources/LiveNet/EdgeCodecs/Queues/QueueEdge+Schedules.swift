@@ -153,7 +153,8 @@ extension QueueEdge {
         definition.options = JobOptions(request)
         definition.skipsOverlap = request[skipsOverlap]
         definition.isPaused = request[isSchedulePaused]
-        (definition.startAt, definition.endAt) = (request[startAt], request[endAt])
+        definition.startAt = request[startAt]
+        definition.endAt = request[endAt]
         if let start = definition.startAt, let end = definition.endAt, end < start {
             throw .invalid("end_at", "end_at is before start_at.")
         }
@@ -161,7 +162,8 @@ extension QueueEdge {
     }
 
     private static func timing(_ request: RouteRequest) throws(HTTPProblem) -> ScheduleTiming {
-        let (name, host) = (request[timeZone], request.context.host)
+        let name = request[timeZone]
+        let host = request.context.host
         if let interval = request[every] { return .every(interval) }
         guard let text = request[cron] else {
             throw .invalid("schedule", "A schedule needs either cron or every.")

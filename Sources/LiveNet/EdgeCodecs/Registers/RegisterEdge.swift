@@ -115,7 +115,8 @@ extension RegisterEdge {
         MessageType(name, fields + MessageRequest.numberingFields, reply: "register_") {
             encode(failure: $2, $1, $0.echo(keyField)?.unlessEmpty, into: &$3)
         } handler: {
-            let (key, value) = ($0.nonEmpty(keyField), Array($0[value].utf8))
+            let key = $0.nonEmpty(keyField)
+            let value = Array($0[value].utf8)
             return .writeRegister(key: key, operation($0, value), request: $0.numbering)
         }
     }

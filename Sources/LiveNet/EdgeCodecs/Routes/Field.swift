@@ -91,7 +91,8 @@ public final class Field<Value: Equatable & Sendable>: AnyField, @unchecked Send
         _ name: String, _ type: FieldType<Wrapped>, _ description: String
     ) where Value == Wrapped? {
         self.init(required: name, type.map { value, _ in value }, description)
-        (isRequired, fallback) = (false, .some(nil))
+        isRequired = false
+        fallback = .some(nil)
     }
 
     /// A field with a default, which is written as a client would send it.
@@ -104,12 +105,14 @@ public final class Field<Value: Equatable & Sendable>: AnyField, @unchecked Send
         value.appendJSON(to: &json)
         fallback = try? type.parse(RawValue(field: self, content: .json(json[...], JSONReader())))
         precondition(fallback != nil, "the default of \(name) is invalid")
-        (isRequired, defaultText) = (false, String(decoding: json, as: UTF8.self))
+        isRequired = false
+        defaultText = String(decoding: json, as: UTF8.self)
     }
 
     /// Both fields have one value, and must agree if both are sent. Either satisfies a requirement.
     func alias(of other: Field<Value>) -> Self {
-        (original, isRequired) = (other, false)
+        original = other
+        isRequired = false
         return self
     }
 }

@@ -160,7 +160,8 @@ extension FieldType<UInt64> {
 extension FieldType<Interval> {
     /// A number of seconds, possibly fractional.
     static func seconds(_ bounds: ClosedRange<Interval>) -> Self {
-        let (minimum, maximum) = (secondsText(bounds.lowerBound), secondsText(bounds.upperBound))
+        let minimum = secondsText(bounds.lowerBound)
+        let maximum = secondsText(bounds.upperBound)
         var schema = Schema.number
         schema.keywords += ["minimum: \(minimum)", "maximum: \(maximum)"]
         return Self(schema, "a number of seconds from \(minimum) to \(maximum)") {

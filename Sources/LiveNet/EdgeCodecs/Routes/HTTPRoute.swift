@@ -123,7 +123,8 @@ public final class HTTPRoute: Sendable {
         guard let index = nameIndex, itemIndex == nil, requestSegments.count > segments.count else {
             return nil
         }
-        let (start, end) = (segments[..<index], segments[(index + 1)...])
+        let start = segments[..<index]
+        let end = segments[(index + 1)...]
         guard requestSegments.starts(with: start),
             requestSegments.suffix(end.count).elementsEqual(end)
         else {

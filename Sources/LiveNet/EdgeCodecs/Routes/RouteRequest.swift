@@ -73,10 +73,15 @@ public final class RouteRequest {
 
     /// Forgets the request. It must be called before the next `read`, also after a refusal.
     func reset() {
-        (context.host, context.counts, dataLength) = (nil, ParseCounts(), 0)
+        context.host = nil
+        context.counts = ParseCounts()
+        dataLength = 0
         while !values.isEmpty { values.removeLast() }
         if !data.isEmpty { data = [] }
-        if !ignoredNames.isEmpty || !deferred.isEmpty { (ignoredNames, deferred) = ([], []) }
+        if !ignoredNames.isEmpty || !deferred.isEmpty {
+            ignoredNames = []
+            deferred = []
+        }
     }
 
     // MARK: Values

@@ -72,7 +72,10 @@ struct RawJSON: SchemaValue {
 
     /// Earlier versions stored messages and values that are not JSON. Those become a string, so that
     /// they cannot break the response.
-    init(stored bytes: [UInt8]) { (self.bytes, isChecked) = (bytes, false) }
+    init(stored bytes: [UInt8]) {
+        self.bytes = bytes
+        isChecked = false
+    }
 
     func appendJSON(to json: inout [UInt8]) {
         if isChecked || JSONSyntax.isValue(bytes) { return json.append(bytes: bytes) }

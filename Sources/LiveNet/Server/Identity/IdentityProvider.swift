@@ -173,7 +173,8 @@ public final class IdentityProvider: @unchecked Sendable {
     }
 
     private func report(_ failures: [String], to log: Log) {
-        let (name, count) = (LogValue.text(issuer.name), LogValue.int(issuer.keyCount))
+        let name = LogValue.text(issuer.name)
+        let count = LogValue.int(issuer.keyCount)
         for failure in failures {
             log.warning(
                 "the keys of an issuer cannot be loaded: "

@@ -145,10 +145,14 @@ final class ImageDirectory {
 
     /// Returns the images whose writes may not be durable, and why.
     func sync() -> (failed: [String], error: Int32?) {
-        var (failed, error) = ([String](), Int32?.none)
+        var failed = [String]()
+        var error = Int32?.none
         let files = exchange(&unsynced, with: [])
         for (id, file) in files {
-            if fdatasync(file) != 0 { (failed, error) = (failed + [id], errno) }
+            if fdatasync(file) != 0 {
+                failed = failed + [id]
+                error = errno
+            }
             Glibc.close(file)
         }
         // A readable name alone is not worth a sync: it is assigned again if it gets lost.
@@ -182,7 +186,8 @@ final class ImageDirectory {
                 rename(part, "\(path)/\(new)") == 0
             else { return false }
         }
-        (names[id], separateFiles[id]) = (new, nil)
+        names[id] = new
+        separateFiles[id] = nil
         return true
     }
 
@@ -196,7 +201,8 @@ final class ImageDirectory {
         guard let entries = listDirectory(path) else { return false }
         var idsByInode: [UInt: String] = [:]
         var others: [(UInt, String)] = []
-        (names, separateFiles) = ([:], [:])
+        names = [:]
+        separateFiles = [:]
         for (file, name) in entries {
             if let id = ImageName.id(of: name) {
                 idsByInode[file] = id

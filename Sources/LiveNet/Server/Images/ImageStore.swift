@@ -36,7 +36,8 @@ final class ImageStore: @unchecked Sendable {
         onResult: @escaping (UInt64, ImageFileResult) -> Void
     ) throws(StartError) {
         directory = try ImageDirectory(path: path, user: path == dataPath + "/images" ? nil : user)
-        var (own, data) = (stat(), stat())
+        var own = stat()
+        var data = stat()
         sharesDataDisk =
             stat(path, &own) == 0 && stat(dataPath, &data) == 0 && own.st_dev == data.st_dev
         self.loop = loop

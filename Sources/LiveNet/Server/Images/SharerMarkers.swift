@@ -14,7 +14,8 @@ struct SharerMarkers {
     private let own: DirectorySharer
 
     init(in directory: String, own: DirectorySharer) {
-        (path, self.own) = (directory + "/.members", own)
+        path = directory + "/.members"
+        self.own = own
         for sharer in read() { unlink(file(of: sharer)) }
         _ = others()
     }

@@ -25,7 +25,8 @@ public struct EnvironmentFile {
                 "systemd refuses a file with NUL bytes, such as UTF-16: save it as UTF-8")
         }
         var parser = EnvironmentParser(bytes, systemdVersion: systemdVersion)
-        var (line, counted) = (1, 0)
+        var line = 1
+        var counted = 0
         while let statement = parser.next() {
             line +=
                 TextFile.lines(of: Array(bytes[counted..<statement.range.lowerBound])).count - 1

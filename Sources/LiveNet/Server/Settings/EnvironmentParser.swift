@@ -5,7 +5,11 @@
 struct EnvironmentParser {
     /// A comment, an assignment, or a line that is neither.
     struct Statement {
-        enum Kind { case comment, assignment, other }
+        enum Kind {
+            case comment
+            case assignment
+            case other
+        }
 
         var kind = Kind.other
         /// Its bytes in the file, without the line break at the end.

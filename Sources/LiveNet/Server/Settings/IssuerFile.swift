@@ -84,7 +84,8 @@ struct IssuerFile {
                 }
             }
         }
-        let (write, read) = (try scopes("write"), try scopes("read"))
+        let write = try scopes("write")
+        let read = try scopes("read")
         guard !write.isEmpty || !read.isEmpty else {
             throw SettingError("it allows nothing: add \"write\" or \"read\"")
         }
@@ -92,7 +93,8 @@ struct IssuerFile {
             if case .bool(let isSet) = fields[name] ?? .bool(false) { return isSet }
             throw SettingError("\"\(name)\" must be true or false")
         }
-        let (isReadOnly, forbidsSending) = (try flag("read_only"), try flag("no_send"))
+        let isReadOnly = try flag("read_only")
+        let forbidsSending = try flag("no_send")
         guard !isReadOnly || write.isEmpty else {
             throw SettingError("\"read_only\" contradicts \"write\"")
         }

@@ -34,7 +34,8 @@ extension NodeSettings {
         limits.userRate =
             try source.number("USER_RATE_LIMIT", of: "requests a second", in: 0...1_000_000) ?? 0
         if let percent = try source.number("CALLER_WORK_LIMIT", of: "percent", in: 0...100) {
-            (limits.callerWork, limits.lendsSpareWork) = (percent, false)
+            limits.callerWork = percent
+            limits.lendsSpareWork = false
         }
         limits.callerConnections =
             try source.number("CALLER_CONNECTIONS", of: "connections", in: 0...10_000_000) ?? 0
@@ -61,7 +62,8 @@ extension NodeSettings {
     mutating func setStateLimit(_ explicit: Int?, memoryLimit: Int?) {
         let share = memoryLimit.map { max(($0 >> 20 - 128) / 3, 16) << 20 } ?? .max
         limits.setStateLimit(explicit ?? min(share, NodeLimits().stateBytes))
-        (memoryWarning, stateLimitNote) = (nil, nil)
+        memoryWarning = nil
+        stateLimitNote = nil
         if explicit == nil, let memoryLimit, share < NodeLimits().stateBytes {
             stateLimitNote =
                 "STATE_LIMIT defaults to \(share >> 20)M, because memory is limited to \(memoryLimit >> 20)M"

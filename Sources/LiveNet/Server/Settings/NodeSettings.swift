@@ -112,7 +112,8 @@ public struct NodeSettings: Sendable {
                 ? PeerList.number(atEndOf: $0)
                 : nil
         }
-        let (node, name) = (NodeID(number ?? 1), source["NODE_ID"] ?? "")
+        let node = NodeID(number ?? 1)
+        let name = source["NODE_ID"] ?? ""
         // In a list of members, the host parley-2.ns1 is node2.
         let label = PeerList.hostName(Endpoint(host: name, port: 0))
         let first = PeerList.number(atEndOf: label)
@@ -170,9 +171,11 @@ public struct NodeSettings: Sendable {
         let shared = try source.key("ENCRYPTION_KEY")
         clientKey = shared ?? .none
         if let clusterKey = try source.key("CLUSTER_KEY") {
-            (self.key, keySource) = (clusterKey, .cluster)
+            self.key = clusterKey
+            keySource = .cluster
         } else if let shared {
-            (self.key, keySource) = (shared, .clients)
+            self.key = shared
+            keySource = .clients
         }
         let isInsecure = try source.flag("INSECURE")
         if keySource == .none, !isInsecure,

@@ -41,7 +41,9 @@ struct SettingSource {
         }
         if let path = path("CONFIG_FILE") {
             let read = try SettingsFile(path: path)
-            (file, filePeers, ignored) = (read.values, read.peers, read.ignored)
+            file = read.values
+            filePeers = read.peers
+            ignored = read.ignored
         }
         // Other programs use REDIS_PASSWORD_FILE too.
         let redis = self["REDIS_HOST"] == nil ? [] : ["REDIS_PASSWORD"]

@@ -57,13 +57,15 @@ public enum SettingValue {
 
     /// True if a name is probably a typo of a known one: `pers` for `PEERS`.
     static func isLikelyIntended(_ known: String, by name: String) -> Bool {
-        let (long, short) = (folded(name), folded(known))
+        let long = folded(name)
+        let short = folded(known)
         return editDistance(name, known) < 2 || short.count > 4 && long.hasPrefix(short)
     }
 
     /// The Levenshtein distance between the folded names.
     static func editDistance(_ one: String, _ other: String) -> Int {
-        let (a, b) = (Array(folded(one)), Array(folded(other)))
+        let a = Array(folded(one))
+        let b = Array(folded(other))
         var row = Array(0...b.count)
         for (i, one) in a.enumerated() {
             var diagonal = i

@@ -350,7 +350,10 @@ extension Chat {
         if entry.version.supports(.federatedRejoins), hosted.lastSequence == nil {
             // A legacy system has replaced the cluster. It does not number its calls, so stop
             // expecting numbers.
-            clusters.table.update(name) { ($0.watermark, $0.outgoingVisit) = ((0, 0), 0) }
+            clusters.table.update(name) {
+                $0.watermark = (0, 0)
+                $0.outgoingVisit = 0
+            }
         }
         rooms.mirror(
             hosted, of: name, members: members, messages: messages, at: at,

@@ -64,7 +64,8 @@ extension Rooms {
         var limits = limits
         if entry.version.supports(.packs) {
             // A mirror stays in memory, so it keeps the default limits instead of none.
-            let (none, defaults) = (HistoryLimits.unlimited, StateLimits())
+            let none = HistoryLimits.unlimited
+            let defaults = StateLimits()
             if limits.historyCount == none { limits.historyCount = defaults.historyCount }
             if limits.historyBytes == none { limits.historyBytes = defaults.historyBytes }
         }

@@ -175,7 +175,8 @@ extension Federation {
         if let (cluster, item) = outboxItem(before: pending, result, node),
             let number = node.state.clusters.table[cluster]?.outbox.lastNumber(of: item)
         {
-            (held.cluster, held.number) = (cluster, number)
+            held.cluster = cluster
+            held.number = number
         } else if !awaitsHistory(for: held, &node) {
             return reply(to: pending, result, &node)
         }

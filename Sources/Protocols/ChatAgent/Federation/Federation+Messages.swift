@@ -73,7 +73,8 @@ extension Federation {
                 continue
             }
             forwards[index - 1].isInFlight = true
-            let (name, new) = (node.configuration.federation.name, forward.message)
+            let name = node.configuration.federation.name
+            let new = forward.message
             call(
                 forward.host,
                 .forwardMessage(

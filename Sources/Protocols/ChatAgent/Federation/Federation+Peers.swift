@@ -42,7 +42,8 @@ extension Federation {
         let limit = limit ?? node.configuration.federation.timeout(of: call)
         let deadline = node.now + limit
         let id = open(OpenCall(cluster: cluster, purpose: purpose, deadline: deadline))
-        var (call, context) = (call, context)
+        var call = call
+        var context = context
         if peerStatuses[cluster]?.understandsContext != true {
             context = CallContext()
             if case .messageBroadcast(let room, let message) = call {

@@ -143,7 +143,9 @@ public struct Scope: Equatable, Sendable {
     /// Parses an entry. Returns nil for one without a colon, such as `lock`, which covers nothing.
     public init?(_ text: String) {
         guard text != "*" else {
-            (kind, name, isPrefix) = ("*", "", true)
+            kind = "*"
+            name = ""
+            isPrefix = true
             return
         }
         guard let colon = text.utf8.firstIndex(of: UInt8(ascii: ":")) else { return nil }
@@ -204,12 +206,15 @@ extension Access: Wire {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        var (issued, isReadOnly, maxUploadSize) = (WallTime?.none, false, UInt64?.none)
+        var issued = WallTime?.none
+        var isReadOnly = false
+        var maxUploadSize = UInt64?.none
         var forbidsSending = false
         var forbidsCreating = false
         var issuer: String = try reader.read()
         while issuer.isEmpty {
-            (issued, issuer) = (try reader.read(), try reader.read())
+            issued = try reader.read()
+            issuer = try reader.read()
             guard issued == nil, !issuer.isEmpty else { break }
             switch issuer {
             case Self.noCreateMarker

@@ -1,6 +1,8 @@
 /// The `cause` field of an error: a moderator's or an operator's decision about the user.
 public enum RefusalCause: String, Sendable {
-    case banned, muted, revoked
+    case banned
+    case muted
+    case revoked
 }
 
 /// What a client is told about an error, beyond its code.
@@ -13,10 +15,14 @@ public struct FailureCause: Equatable, Sendable {
     package var restriction: RestrictionDetails?
 
     package init(_ text: String, name: RefusalCause? = nil) {
-        (self.text, limit, self.name) = (text, nil, name)
+        self.text = text
+        limit = nil
+        self.name = name
     }
     package init(_ limit: Limit, text: String? = nil) {
-        (self.text, self.limit, name) = (text ?? limit.message, limit, nil)
+        self.text = text ?? limit.message
+        self.limit = limit
+        name = nil
     }
     init(like error: RequestError) { self.init("\(error.roomExplanation)", name: error.cause) }
     package init(revoked access: Access) {

@@ -21,8 +21,10 @@ package struct Admission: Equatable, Sendable {
     init(_ limits: NodeLimits, access: AccessMode) {
         isClosed = access == .closed
         maxStateBytes = min(limits.stateBytes, DiskUsage.maxBytes)
-        (maxRequests, maxRequestBytes) = (limits.pendingRequests, limits.pendingBytes)
-        (rates, budgets) = (RateLimits(limits), WorkBudgets(limits, access: access))
+        maxRequests = limits.pendingRequests
+        maxRequestBytes = limits.pendingBytes
+        rates = RateLimits(limits)
+        budgets = WorkBudgets(limits, access: access)
     }
 
     var stateLimit: Int { min(maxStateBytes, disks.state) }
@@ -38,7 +40,8 @@ package struct Admission: Equatable, Sendable {
         func exceeds(_ callerUsed: Int, _ used: Int, _ limit: Int) -> Bool {
             callerUsed > 0 && callerUsed >= limit - used
         }
-        let (own, all) = (load.caller, load.all)
+        let own = load.caller
+        let all = load.all
         if exceeds(own.pending + load.callerLists, all.pending, maxRequests)
             || exceeds(own.pendingBytes, all.pendingBytes, maxRequestBytes)
         {
@@ -103,7 +106,8 @@ package struct Admission: Equatable, Sendable {
         guard used < limit || isWait else { return used >= maxStateBytes ? .state : .disk }
         guard isClosed, let caller = info.caller, load.knowsCallers else { return nil }
         // The caller may send as much to each of the other nodes at the same time.
-        let (own, members) = (load.caller, load.members)
+        let own = load.caller
+        let members = load.members
         let pendingSize =
             own.pendingBytes == 0 ? 0 : own.pendingBytes + own.pending * NodeCore.commandOverhead
         let inFlight = (pendingSize + info.precedingSize) * members
@@ -222,7 +226,8 @@ package struct Admission: Equatable, Sendable {
             net.size = info.messages.count * NodeCore.commandOverhead
             return checkGrowth(net, load) ?? checkLog(info, load, room: disks.log)
         }
-        let (bounds, caller) = (bounds, isClosed ? info.caller : nil)
+        let bounds = bounds
+        let caller = isClosed ? info.caller : nil
         var available = headroom.available(for: work, by: caller, used: load.stateBytes, bounds)
         if work.total <= 0 {
             // The finished job was in a pack, and its successor needs memory until it moves there too.
@@ -280,7 +285,8 @@ package struct Admission: Equatable, Sendable {
     package mutating func updateLedger(_ changes: [StateChange], isMetered: Bool) {
         guard isMetered, isClosed else {
             if !ledger.isEmpty || !sourceLedger.isEmpty {
-                (ledger, sourceLedger) = (StateLedger(), StateLedger())
+                ledger = StateLedger()
+                sourceLedger = StateLedger()
             }
             return
         }

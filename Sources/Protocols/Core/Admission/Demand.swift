@@ -10,7 +10,10 @@ package struct Demand: Equatable, Sendable {
     package init() {}
 
     package mutating func record(_ caller: TextKey, at now: Instant) {
-        if caller != latest { (latest, othersUntil) = (caller, max(othersUntil, latestUntil)) }
+        if caller != latest {
+            latest = caller
+            othersUntil = max(othersUntil, latestUntil)
+        }
         latestUntil = now + Self.life
     }
 

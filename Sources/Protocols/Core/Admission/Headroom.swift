@@ -5,7 +5,9 @@ public struct JobLease: Wire {
     public var delivery: UInt64
 
     public init(queue: String, message: UInt64, delivery: UInt64) {
-        (self.queue, self.message, self.delivery) = (queue, message, delivery)
+        self.queue = queue
+        self.message = message
+        self.delivery = delivery
     }
 
     public func write(to writer: inout ByteWriter) {

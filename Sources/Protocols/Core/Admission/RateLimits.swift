@@ -31,8 +31,11 @@ struct RateLimits: Equatable, Sendable {
     private static let maxUsers = 100_000
 
     init(_ limits: NodeLimits) {
-        (rate, burst, userRate) = (limits.rateLimit, limits.rateBurst, limits.userRate)
-        (callerRate, maxConnections) = (limits.callerRate, limits.callerConnections)
+        rate = limits.rateLimit
+        burst = limits.rateBurst
+        userRate = limits.userRate
+        callerRate = limits.callerRate
+        maxConnections = limits.callerConnections
     }
 
     mutating func take(_ cost: Int, from connection: ConnectionID, _ now: Instant) -> Limit? {

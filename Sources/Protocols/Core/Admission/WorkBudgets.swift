@@ -48,7 +48,9 @@ package struct WorkBudgets: Equatable, Sendable {
 
     init(_ limits: NodeLimits, access: AccessMode) {
         percent = access == .closed ? limits.callerWork : 0
-        (lends, unit, maxBytes) = (limits.lendsSpareWork, limits.workUnit, limits.pendingBytes)
+        lends = limits.lendsSpareWork
+        unit = limits.workUnit
+        maxBytes = limits.pendingBytes
     }
 
     var isEnabled: Bool { percent > 0 }
@@ -73,7 +75,8 @@ package struct WorkBudgets: Equatable, Sendable {
         for _ in 0..<2 { _ = fullAt.popFirst(through: now) }
         let isLent = lends && spareWork(for: caller, now) > 0
         func drained(_ fullAt: Instant, percent: Int, burst: Interval) -> Instant {
-            let (start, refill) = (max(fullAt, now), unit * Int64(work * 100 / percent))
+            let start = max(fullAt, now)
+            let refill = unit * Int64(work * 100 / percent)
             guard lends else { return start + refill }
             // Time that nobody else needed is not paid back.
             return isLent
@@ -155,7 +158,8 @@ package struct WorkBudgets: Equatable, Sendable {
 
 extension WorkBudgets {
     func checkInvariants(_ check: inout Invariants) {
-        var (sums, total) = (CallerLoads(), 0)
+        var sums = CallerLoads()
+        var total = 0
         for (key, request) in delayed {
             sums.change(key.first, pendingBytes: request.bytes)
             total += request.bytes

@@ -89,7 +89,8 @@ public struct IdempotencyKeys: TableService {
     }
 
     private func hasRoom(_ entry: borrowing AppliedEntry) -> Bool {
-        let (count, limit) = (table.count, entry.limits.idempotencyKeyCount)
+        let count = table.count
+        let limit = entry.limits.idempotencyKeyCount
         guard let caller = entry.caller else { return count < limit }
         // The caller's keys continue with a colon, and a semicolon is the next character.
         let prefix = Self.scope("", to: caller)
@@ -120,7 +121,8 @@ public struct IdempotencyKeys: TableService {
 
     /// Contiguous bytes compare several times as fast as `utf8` views.
     private static func starts(_ text: String, with prefix: String) -> Bool {
-        var (text, prefix) = (text, prefix)
+        var text = text
+        var prefix = prefix
         return text.withUTF8 { text in prefix.withUTF8 { text.starts(with: $0) } }
     }
 

@@ -17,7 +17,8 @@ package struct RoomAuthorizer {
 
     /// What a request does in a room.
     package enum Use {
-        case read, write
+        case read
+        case write
         /// Changes the list of a private room, restricts a user, or updates, closes or reopens a room.
         case moderate
         /// Reads a `Roster`.

@@ -28,7 +28,9 @@ package struct ImagePermissions {
 
     package init(_ access: Access, _ state: ReplicatedState, isCaughtUp: Bool) {
         self.access = access
-        (images, rooms, revocations) = (state.images, state.rooms, state.revocations)
+        images = state.images
+        rooms = state.rooms
+        revocations = state.revocations
         self.isCaughtUp = isCaughtUp
     }
 

@@ -18,7 +18,8 @@ package struct MembershipChanges: Equatable, Sendable {
 
     /// The next step toward the desired membership, if one is possible now.
     mutating func nextStep(_ view: MembershipView, _ marks: inout MarkSet) -> Raft.Event? {
-        let (raft, state) = (view.raft, view.state)
+        let raft = view.raft
+        let state = view.state
         let caughtUp = committedBefore
         let planned = caughtUp.term == raft.term ? voterChange : nil
         voterChange = nil
@@ -66,7 +67,8 @@ package struct MembershipChanges: Equatable, Sendable {
     private mutating func confirm(
         _ voters: [NodeID], _ planned: VoterChange?, _ view: MembershipView
     ) -> Bool {
-        let (raft, members) = (view.raft, view.members)
+        let raft = view.raft
+        let members = view.members
         guard let planned, planned.voters == voters else {
             voterChange = .init(voters: voters, since: view.now, index: raft.commitIndex)
             return false

@@ -19,7 +19,8 @@ package struct SplitBrainGuard: Equatable, Sendable {
     private static let checkTime = Interval.seconds(3)
 
     mutating func beginCheck(of peers: [NodeID], at now: Instant) {
-        (unheard, checkUntil) = (peers.map { NodeID($0.number) }, now + Self.checkTime)
+        unheard = peers.map { NodeID($0.number) }
+        checkUntil = now + Self.checkTime
         updateObstacle()
     }
 

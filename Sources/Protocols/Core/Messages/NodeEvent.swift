@@ -104,8 +104,10 @@ public enum CloseReason: Equatable, Sendable {
     case tooSlow
     /// The client has presented no token, or a narrower one than before: 4401.
     case noAccess
-    /// The client's token has ended: 4401.
-    case expired, revoked
+    /// The client's token has expired: 4401.
+    case expired
+    /// The client's token has been revoked: 4401.
+    case revoked
 
     public var code: UInt16 {
         switch self {

@@ -11,8 +11,10 @@ extension NodeLimits {
         // request to /health takes about ten events.
         limits.applyBatch = 96
         limits.commandsPerEntry = 64
-        (limits.callerWork, limits.lendsSpareWork) = (20, true)
-        (limits.roomLimit, limits.memberLimit) = (10_000, 10_000)
+        limits.callerWork = 20
+        limits.lendsSpareWork = true
+        limits.roomLimit = 10_000
+        limits.memberLimit = 10_000
         return limits
     }
 
@@ -25,7 +27,9 @@ extension NodeLimits {
 
     /// Sets `rateLimit` and the limits that follow from it.
     package mutating func setRateLimit(_ rate: Int) {
-        (rateLimit, rateBurst, callerRate) = (rate, max(1, 2 * rate), 10 * rate)
+        rateLimit = rate
+        rateBurst = max(1, 2 * rate)
+        callerRate = 10 * rate
     }
 }
 

@@ -105,7 +105,8 @@ extension Command {
         _ body: (RequestNumbering, _ caller: String?, _ isJobWork: Bool, EncodedCommand) -> Void
     ) throws(DecodeError) {
         var reader = ByteReader(payload, in: 1..<payload.count)
-        var (command, caller) = (EncodedCommand(in: payload), nil as String?)
+        var command = EncodedCommand(in: payload)
+        var caller: String?
         while !reader.isAtEnd {
             let header = try RequestNumbering(ofCommand: &reader)
             caller = try Command.caller(from: &reader, previous: caller)

@@ -128,7 +128,8 @@ extension PackedOutcome {
 
 extension OutcomeWindow {
     func checkInvariants(_ check: inout Invariants, acknowledgedBelow: UInt64) {
-        var (previous, bytes) = (0 as UInt64, 0)
+        var previous = 0 as UInt64
+        var bytes = 0
         for item in items[head...] {
             check("acknowledged outcomes are forgotten", item.sequence >= acknowledgedBelow)
             check("outcomes are in order, one per request", item.sequence > previous)

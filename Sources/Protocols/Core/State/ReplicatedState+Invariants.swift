@@ -38,9 +38,11 @@ extension ReplicatedState {
 
     /// The cluster version has not changed since then.
     private func latestUpgradeTime(in log: RaftLog) -> ClusterTime {
-        var (index, time) = (applied.index, stamp)
+        var index = applied.index
+        var time = stamp
         while let entry = log.entry(at: index) {
-            (index, time) = (index.previous, entry.stamp)
+            index = index.previous
+            time = entry.stamp
             if entry.kind == .clusterVersion { break }
         }
         return time
@@ -52,7 +54,8 @@ extension ReplicatedState {
         let hasExpiredAnswer = sessions.tickets.nextExpiry.map { $0 <= stamp } ?? false
         let keySweep = services.chat.rooms.dueKeySweep(at: stamp)
         guard hasExpiredAnswer || keySweep != nil else { return }
-        var (next, effects) = (self, EntryEffects())
+        var next = self
+        var effects = EntryEffects()
         let empty = Entry(
             index: applied.index.next, term: applied.term, stamp: stamp, kind: .noop, payload: [])
         next.apply(empty, into: &effects)

@@ -138,8 +138,10 @@ public struct ReplicatedState: Equatable, Sendable {
         swap(&entry.effects, &effects)
         report.marks = entry.marks
         report.changed = entry.changedKeys
-        (report.work, report.charges) = (entry.work, entry.charges)
-        (report.unfinished, report.earlyStops) = (entry.unfinished, entry.earlyStops)
+        report.work = entry.work
+        report.charges = entry.charges
+        report.unfinished = entry.unfinished
+        report.earlyStops = entry.earlyStops
         if isMetered { report.stateChanges = entry.stateChanges }
         return report
     }
@@ -147,7 +149,8 @@ public struct ReplicatedState: Equatable, Sendable {
     private mutating func applyMembership(_ payload: [UInt8], _ entry: inout AppliedEntry) {
         guard let membership = try? MembershipPayload(decoding: payload) else { return }
         if effectiveVersion.supports(.retirement) {
-            let (voters, learners) = (members, learners)
+            let voters = members
+            let learners = learners
             services.change(Members.self) {
                 $0.follow(membership, after: voters, learners: learners)
             }
@@ -243,8 +246,10 @@ public struct ReplicatedState: Equatable, Sendable {
     private mutating func run(
         _ entry: inout AppliedEntry, _ command: (inout Self, inout AppliedEntry) -> PackedOutcome
     ) {
-        let (sessionBytes, position) = (sessions.byteCount, entry.effects.list.count)
-        let (ticket, workBefore) = (entry.ticket, entry.work)
+        let sessionBytes = sessions.byteCount
+        let position = entry.effects.list.count
+        let ticket = entry.ticket
+        let workBefore = entry.work
         // The outcome precedes the events that the command causes, so reserve its position.
         entry.effects.list.append(.outcome(ticket, .plain(.done)))
         let outcome = command(&self, &entry)

@@ -255,7 +255,8 @@ public struct ServiceTable: Sendable {
         _ index: Int, _ entry: inout AppliedEntry, key: String? = nil,
         _ change: (inout any Service, inout AppliedEntry) -> Void
     ) {
-        let (before, known) = (summaries[index], entry.changed.count)
+        let before = summaries[index]
+        let known = entry.changed.count
         let metered = entry.stateChanges.count
         change(&others[index], &entry)
         summarize(index)
@@ -298,7 +299,9 @@ public struct ServiceTable: Sendable {
 extension ServiceTable {
     /// The cached values agree with the services.
     func checkInvariants(_ check: inout Invariants) {
-        var (bytes, nominalBytes, expiry) = (0, 0, nil as ClusterTime?)
+        var bytes = 0
+        var nominalBytes = 0
+        var expiry: ClusterTime?
         for service in others {
             bytes += service.byteCount
             nominalBytes += service.nominalByteCount
@@ -312,9 +315,13 @@ extension ServiceTable {
     }
 
     private func checkSummaries(_ check: inout Invariants) {
-        var (excess, sizes, owner, follows) = (0, BlockSizes(), nil as Int?, false)
+        var excess = 0
+        var sizes = BlockSizes()
+        var owner: Int?
+        var follows = false
         for (index, service) in others.enumerated() {
-            let (actual, cached) = (service.summary, summaries[index].values)
+            let actual = service.summary
+            let cached = summaries[index].values
             check(
                 "a service is summarized after each change",
                 cached.byteCount == actual.byteCount && cached.nextExpiry == actual.nextExpiry

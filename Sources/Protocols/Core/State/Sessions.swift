@@ -264,7 +264,8 @@ public struct Sessions: Equatable, Sendable {
         for (id, session) in table where session.node == nil {
             let count = held(session)
             if (-count, session.lastActive) < (-most, next.time) {
-                (next, most) = ((id, session.lastActive), count)
+                next = (id, session.lastActive)
+                most = count
             }
         }
         return next
@@ -343,7 +344,9 @@ public struct Sessions: Equatable, Sendable {
 
 extension Sessions {
     package func checkInvariants(_ check: inout Invariants, at stamp: ClusterTime) {
-        var (bytes, clients, owners) = (nodes.count * Sessions.nodeBytes, 0, OwnerTotals())
+        var bytes = nodes.count * Sessions.nodeBytes
+        var clients = 0
+        var owners = OwnerTotals()
         for (id, session) in table {
             check("no session was active in the future", session.lastActive <= stamp)
             check("a closing session is not open", !closing.contains(id))

@@ -123,7 +123,9 @@ extension Tickets {
     var nextExpiry: ClusterTime? { expiries.next }
 
     func checkInvariants(_ check: inout Invariants) {
-        var (waiting, bytes, answered) = (0, 0, 0)
+        var waiting = 0
+        var bytes = 0
+        var answered = 0
         for (ticket, held) in table {
             check(
                 "a ticket expires once it is answered",

@@ -10,7 +10,8 @@ extension NodeCore {
     @discardableResult
     package mutating func stepStorage(_ event: NodeStorage.Event) -> Woken {
         // An effect may cause another step, so the outbox is not reused.
-        var (out, woken) = (Outbox<NodeStorage.Effect>(), Woken())
+        var out = Outbox<NodeStorage.Effect>()
+        var woken = Woken()
         updateStorageInputs()
         storage.step(event, &state, at: now, into: &out)
         raft.condition = storage.condition
@@ -56,13 +57,14 @@ extension NodeCore {
     }
 
     private mutating func updateStorageInputs() {
-        (storage.log.role, storage.log.term, storage.log.leader) = (
-            raft.role, raft.term, raft.leader
-        )
+        storage.log.role = raft.role
+        storage.log.term = raft.term
+        storage.log.leader = raft.leader
         let contact = raft.role == .leader || raft.leader == nil ? nil : raft.lastLeaderContact
         storage.log.leaderContact = contact
         storage.log.quorum = raft.quorum
-        (storage.log.commitIndex, storage.log.durableIndex) = (raft.commitIndex, raft.durableIndex)
+        storage.log.commitIndex = raft.commitIndex
+        storage.log.durableIndex = raft.durableIndex
         storage.log.purgeThrough = raft.purgeThrough
         if storage.log.snapshot?.point != raft.snapshot?.point {
             storage.log.snapshot = raft.snapshot
@@ -72,7 +74,8 @@ extension NodeCore {
             if case .snapshot = $0.state { true } else { false }
         }
         storage.log.incoming = raft.incoming?.progress
-        (storage.log.isRestoring, storage.log.isCaughtUp) = (restoration.isSome, session != nil)
+        storage.log.isRestoring = restoration.isSome
+        storage.log.isCaughtUp = session != nil
         storage.peers = storagePeers
     }
 

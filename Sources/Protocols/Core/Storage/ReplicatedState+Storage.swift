@@ -1,9 +1,13 @@
 extension ReplicatedState: StoredState {
     package var summary: StateSummary {
         var summary = StateSummary()
-        (summary.applied, summary.stamp, summary.version) = (applied, stamp, effectiveVersion)
-        (summary.byteCount, summary.snapshotExcess) = (byteCount, services.snapshotExcess)
-        (summary.blocks, summary.history) = (services.blockSizes, services.chat.rooms.blockSizes)
+        summary.applied = applied
+        summary.stamp = stamp
+        summary.version = effectiveVersion
+        summary.byteCount = byteCount
+        summary.snapshotExcess = services.snapshotExcess
+        summary.blocks = services.blockSizes
+        summary.history = services.chat.rooms.blockSizes
         summary.hasJobs = services.hasJobs
         return summary
     }
@@ -24,9 +28,13 @@ extension ReplicatedState: StoredState {
     package func historyBlocks(from position: inout BlockSweep) -> (
         blocks: [BlockReference], isLast: Bool
     ) {
-        var (found, visited) = ([BlockReference](), 0)
+        var found = [BlockReference]()
+        var visited = 0
         for (room, _) in rooms.table.elements(from: position.room) {
-            if room != position.room { (position.room, position.sequence) = (room, 0) }
+            if room != position.room {
+                position.room = room
+                position.sequence = 0
+            }
             while true {
                 guard visited < Self.sliceCount else { return (found, false) }
                 let blocks = rooms.blocks(

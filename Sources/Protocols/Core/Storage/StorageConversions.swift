@@ -51,12 +51,16 @@ extension StorageConfiguration {
     init(_ node: NodeConfiguration) {
         self.init(id: node.id, newestVersion: node.versions.upperBound)
         let limits = node.limits
-        (electionLower, electionUpper) = (node.raft.electionLower, node.raft.electionUpper)
+        electionLower = node.raft.electionLower
+        electionUpper = node.raft.electionUpper
         requestTimeout = limits.requestTimeout
-        (blockIdleTime, erasureDelay) = (limits.blockIdleTime, limits.erasureDelay)
+        blockIdleTime = limits.blockIdleTime
+        erasureDelay = limits.erasureDelay
         stateBytes = min(limits.stateBytes, DiskUsage.maxBytes)
-        (logTailBytes, blockCacheBytes) = (limits.logTailBytes, limits.blockCacheBytes)
+        logTailBytes = limits.logTailBytes
+        blockCacheBytes = limits.blockCacheBytes
         historyBlockBytes = node.state.historyBlockBytes
-        (snapshotLogBytes, snapshotPartBytes) = (limits.snapshotLogBytes, limits.snapshotPartBytes)
+        snapshotLogBytes = limits.snapshotLogBytes
+        snapshotPartBytes = limits.snapshotPartBytes
     }
 }

@@ -54,8 +54,12 @@ package struct Finding: Equatable, Sendable {
         _ name: Name, _ subject: some CustomStringConvertible, _ severity: Severity,
         _ facts: String, remedy: String, run command: String? = nil
     ) {
-        (self.name, self.subject, self.severity) = (name, subject.description, severity)
-        (self.facts, self.remedy, self.command) = (facts, remedy + (command ?? ""), command)
+        self.name = name
+        self.subject = subject.description
+        self.severity = severity
+        self.facts = facts
+        self.remedy = remedy + (command ?? "")
+        self.command = command
     }
 }
 

@@ -81,7 +81,8 @@ package struct Health: Sendable {
         {
             record.onsets = record.onsets.suffix(Self.recurrences - 1) + [now]
         }
-        (record.finding, record.lastSeen) = (finding, now)
+        record.finding = finding
+        record.lastSeen = now
         records[key] = record
         return key
     }

@@ -229,7 +229,8 @@ extension Vitals {
 
     private var jobFindings: [Finding] {
         var found = skippingSources.map { key, reason, skipped in
-            let (queue, source) = (key.first.text, key.second.text)
+            let queue = key.first.text
+            let source = key.second.text
             return Finding(
                 .sourceSkipping, "\(queue)/\(source)", .warning,
                 "the source \(source) of queue \(queue) skips events (\(skipped) so far)",

@@ -41,7 +41,8 @@ extension Node {
     package var vitals: Vitals {
         var vitals = Vitals(of: configuration.id)
         let connected = connectedMembers
-        (vitals.term, vitals.voters) = (raft.term, members)
+        vitals.term = raft.term
+        vitals.voters = members
         vitals.unreachable = members.filter { $0 != configuration.id && !connected.contains($0) }
         // Omit those that are gone again, such as a node that was started once without its disk.
         vitals.newcomers = newcomers.filter(connected.contains)

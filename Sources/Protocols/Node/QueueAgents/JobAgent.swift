@@ -14,7 +14,8 @@ struct JobAgent: ServiceAgent {
             case .service(let message, let numbering) = request
         else { return }
         let size = info.size + info.precedingSize
-        var (needsRoom, jobs) = (false, info.precedingJobs)
+        var needsRoom = false
+        var jobs = info.precedingJobs
         let adapted = message.mapCommands {
             guard var command = $0.command(to: Queues.self) else { return $0 }
             if case .receive(let options) = command {
@@ -30,9 +31,12 @@ struct JobAgent: ServiceAgent {
         guard adapted != message else { return }
         request = .service(adapted, request: numbering)
         let old = exchange(&info, with: RequestInfo(adapted, numbering: numbering))
-        (info.caller, info.idempotencyKey) = (old.caller, old.idempotencyKey)
-        (info.precedingSize, info.changedBlocks) = (old.precedingSize, old.changedBlocks)
-        (info.work, info.deliveryWork) = (old.work, old.deliveryWork)
+        info.caller = old.caller
+        info.idempotencyKey = old.idempotencyKey
+        info.precedingSize = old.precedingSize
+        info.changedBlocks = old.changedBlocks
+        info.work = old.work
+        info.deliveryWork = old.deliveryWork
         info.precedingRewriteBytes = old.precedingRewriteBytes
         info.payloadBlocks = info.grants.flatMap { $0.finalReceive?.readBlocks ?? [] }
         if needsRoom { info.growth = .full }

@@ -49,7 +49,8 @@ extension Node {
         }
         let next = message.mapCommands { .queue($0.key, .receive(options)) }
         var info = RequestInfo(next)
-        (info.caller, info.retries) = (pending.caller, pending.retries + 1)
+        info.caller = pending.caller
+        info.retries = pending.retries + 1
         // Even if its wait is used up, it has waited, and so gets jobs only with a valid token.
         if pending.maxWait > .zero { info.maxWait = max(info.maxWait, Interval(nanoseconds: 1)) }
         info.payloadBlocks = options.readBlocks ?? []

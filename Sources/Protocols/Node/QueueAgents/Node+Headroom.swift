@@ -15,10 +15,12 @@ extension Node {
             return core.admission.checkSpace(forWaitingReceive: info, load, deliverable: jobs)
         }
         guard info.growth == .full else { return limit }
-        let (job, access) = (core.clients.jobs[connection], core.clients.access(of: connection))
+        let job = core.clients.jobs[connection]
+        let access = core.clients.access(of: connection)
         let isHandler = job?.isPlausible(in: queues, for: access, mode: core.configuration.access)
         var queue = isHandler == true ? job?.queue : nil
-        var (work, willFail) = (JobWork(), false)
+        var work = JobWork()
+        var willFail = false
         for message in info.messages {
             let command = message.command(to: Queues.self)
             // A receipt that this node does not know yet is checked when its batch is applied.

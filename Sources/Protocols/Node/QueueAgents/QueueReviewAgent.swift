@@ -35,7 +35,8 @@ struct QueueReviewAgent: ServiceAgent {
 
     mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout AgentContext) {
         guard searchAtSize != .max, node.state.byteCount >= searchAtSize else { return }
-        (isSearchDue, wakeAt) = (true, node.now)
+        isSearchDue = true
+        wakeAt = node.now
     }
 
     mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout AgentContext) {

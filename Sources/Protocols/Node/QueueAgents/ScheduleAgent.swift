@@ -127,7 +127,8 @@ extension ScheduleAgent: ServiceAgent {
             return
         }
         let isOlder = !node.state.effectiveVersion.supports(.provisionalDeliveries)
-        let (zone, grace) = (zone(of: schedule), node.configuration.state.scheduleGrace)
+        let zone = zone(of: schedule)
+        let grace = node.configuration.state.scheduleGrace
         var schedule = schedule
         // An older cluster cannot record that this node's rules differ from the stored ones.
         if isOlder { schedule.definition.timing = schedule.definition.timing.using(zone) }

@@ -28,9 +28,15 @@ public enum Recording {
 
     enum Kind: UInt8, WireCase {
         case configuration = 1
-        case durable, snapshotChunk, entry, started, dataBlock
+        case durable
+        case snapshotChunk
+        case entry
+        case started
+        case dataBlock
         case event = 16
-        case check, fullCheck, end
+        case check
+        case fullCheck
+        case end
     }
 
     /// Identifies the recording of one boot. It is the same in all parts, and unique in practice.

@@ -22,7 +22,8 @@ public enum ReplayDifference: String, Equatable, Sendable {
 /// Feeds a recording to a new node and compares the digests. Copying the value branches the replay.
 public struct Replay: Sendable {
     private enum Phase: Sendable {
-        case configuration, durable
+        case configuration
+        case durable
         /// This many chunks and entries remain.
         case content(chunks: Int, entries: Int)
         case running

@@ -60,7 +60,8 @@ struct BlockDamage: Equatable, Sendable {
     /// True at most once per `pause`, if the snapshot must be replaced.
     mutating func takeSnapshotRequest(at now: Instant, pause: Interval) -> Bool {
         guard needsSnapshot, snapshotAt <= now else { return false }
-        (needsSnapshot, snapshotAt) = (false, now + pause)
+        needsSnapshot = false
+        snapshotAt = now + pause
         return true
     }
 
@@ -86,12 +87,19 @@ struct BlockLocator: Equatable, Sendable {
 
     mutating func add(_ name: BlockName) { next[name] = Nothing() }
 
-    mutating func remove(_ name: BlockName) { (current[name], next[name]) = (nil, nil) }
+    mutating func remove(_ name: BlockName) {
+        current[name] = nil
+        next[name] = nil
+    }
 
     /// Walks one slice. `hasUnused` is true if a walk has ended without finding all of its blocks.
     mutating func advance(in state: some StoredState) -> (found: [BlockReference], hasUnused: Bool)
     {
-        if current.isEmpty { (current, next, position) = (next, OrderedMap(), BlockSweep()) }
+        if current.isEmpty {
+            current = next
+            next = OrderedMap()
+            position = BlockSweep()
+        }
         let (blocks, isLast) = state.historyBlocks(from: &position)
         let found = blocks.filter { current.removeValue(forKey: $0.name) != nil }
         return (found, isLast && !exchange(&current, with: OrderedMap()).isEmpty)

@@ -97,7 +97,8 @@ extension NodeStorage {
     }
 
     mutating func evictBlocks(isTick: Bool, _ state: inout some StoredState) {
-        let (resident, limit) = (summary.blocks.resident, residentLimit)
+        let resident = summary.blocks.resident
+        let limit = residentLimit
         let isExceeded = resident > limit && exceedsCache(besides: 0)
         eviction.exceededSince = isExceeded ? eviction.exceededSince ?? eviction.lap.number : nil
         if resident <= limit - limit / 4 { eviction.laps = nil }
@@ -115,7 +116,8 @@ extension NodeStorage {
         eviction.sweepAt = now + Self.period
         // On a full disk, the blocks that have a copy can still be evicted.
         let maxBytes = min(BlockEviction.sliceBytes, roomForBlocks)
-        let (stamp, idleTime) = (summary.stamp, configuration.blockIdleTime)
+        let stamp = summary.stamp
+        let idleTime = configuration.blockIdleTime
         let laps = eviction.laps
         eviction.sweep.tails =
             !hasRoomToRewriteBlocks ? .never : eviction.lap.writesAllTails ? .all : .long
@@ -135,7 +137,8 @@ extension NodeStorage {
         if written > 0 { eviction.lap.hasWritten = true }
         if found.isLast { finishLap(writing: written) }
         guard !found.written.isEmpty else { return }
-        let (references, copies) = (found.written.map(\.reference), found.written.map(\.block))
+        let references = found.written.map(\.reference)
+        let copies = found.written.map(\.block)
         writes.append(Write(names: copies.map(\.name), references: references))
         emit(.disk(.blocks(.write(copies, usedAt: summary.applied.index, damaged: false))))
     }

@@ -90,7 +90,8 @@ extension NodeStorage {
             let streamEnd = BlockManifest.streamChunkCount(firstChunk: first)
             fetching.transfer = BlockExchange.Transfer(streamEnd: streamEnd)
         }
-        (fetching.held, fetching.fetch) = ([], [])
+        fetching.held = []
+        fetching.fetch = []
         fetching.arrivingUntil = now + configuration.requestTimeout
         // Not even the snapshot's file fits beside the old blocks. They stay if another program has
         // left less than the old data needs, because they might not fit again.
@@ -189,7 +190,8 @@ extension NodeStorage {
             log.incoming?.awaits(held.chunk, in: log.term) != true
                 || !peers.connected.contains(held.leader)
         {
-            (fetching.held, fetching.fetch) = ([], [])
+            fetching.held = []
+            fetching.fetch = []
         }
         if fetching.fetch.isEmpty {
             guard condition.isIncomplete, log.canTakeSnapshot, !log.isRestoring,
@@ -200,7 +202,8 @@ extension NodeStorage {
         }
         if isOutOfSpace { makeSpace() }
         requestBlocks()
-        let (ticket, index) = (fetching.ticket + 1, fetching.fetch[0].index)
+        let ticket = fetching.ticket + 1
+        let index = fetching.fetch[0].index
         if let names = fetching.fetch[0].beginBatch(ticket: ticket) {
             fetching.ticket = ticket
             emit(.disk(.blocks(.use(names, at: index, ticket: ticket))))
@@ -276,7 +279,8 @@ extension NodeStorage {
         if let time = fetch.skippedAt, now - time < configuration.electionUpper { return }
         saveRepairs()
         guard writes.isEmpty else { return }
-        (fetching.fetch, fetching.requestSnapshotAt) = ([], nil)
+        fetching.fetch = []
+        fetching.requestSnapshotAt = nil
         fetching.oversizedCount = 0
         condition.isIncomplete = false
         emit(.resume(at: now))

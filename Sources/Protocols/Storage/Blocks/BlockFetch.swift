@@ -24,7 +24,10 @@ struct BlockFetch: Equatable, Sendable {
 
     private static let batchCount = 2_048
 
-    init(_ names: [BlockName], at index: LogIndex) { (self.index, unchecked) = (index, names) }
+    init(_ names: [BlockName], at index: LogIndex) {
+        self.index = index
+        unchecked = names
+    }
 
     var isDone: Bool { ticket == nil && wanted.isEmpty && unchecked.isEmpty }
 
@@ -38,9 +41,16 @@ struct BlockFetch: Equatable, Sendable {
         return names
     }
 
-    mutating func onLookup(missing: [BlockName]) { (ticket, wanted) = (nil, missing) }
+    mutating func onLookup(missing: [BlockName]) {
+        ticket = nil
+        wanted = missing
+    }
 
-    mutating func beginRound() { (source, asked, deadline) = (nil, [:], nil) }
+    mutating func beginRound() {
+        source = nil
+        asked = [:]
+        deadline = nil
+    }
 
     /// The peer to ask; nil at the end of the round.
     mutating func chooseSource(among peers: [NodeID], at now: Instant) -> NodeID? {
@@ -81,6 +91,7 @@ struct BlockFetch: Equatable, Sendable {
     private mutating func leaveSource(hasAnswered: Bool) {
         if let source { asked[source] = hasAnswered }
         wanted += exchange(&denied, with: [])
-        (source, deadline) = (nil, nil)
+        source = nil
+        deadline = nil
     }
 }

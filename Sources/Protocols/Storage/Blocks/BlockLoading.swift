@@ -22,7 +22,8 @@ package enum BlockWaiter: Comparable, Sendable {
 
 /// How a wait for blocks has ended.
 package enum LoadResult: Equatable, Sendable {
-    case loaded, failed
+    case loaded
+    case failed
     /// A read lacks a block that no connected member has. Some answers can do without it.
     case unavailable
 }
@@ -98,7 +99,9 @@ extension NodeStorage {
     /// Starts the next read of the disk, unless one is in progress.
     mutating func loadBlocks(_ state: some StoredState) {
         guard loads.reading.isEmpty, !loads.queue.isEmpty else { return }
-        var (names, known, bytes) = ([BlockName](), Set<BlockName>(), 0)
+        var names = [BlockName]()
+        var known = Set<BlockName>()
+        var bytes = 0
         while bytes < BlockLoads.batchBytes, loads.reading.count < BlockLoads.batchCount,
             let wait = loads.queue.popFirst()?.value
         {

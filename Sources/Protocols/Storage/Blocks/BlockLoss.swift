@@ -19,7 +19,9 @@ public enum BlockLoss: Wire {
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 1:
-            let (room, first, end) = try (reader.uniqueID(), reader.number(), reader.number())
+            let room = try reader.uniqueID()
+            let first = try reader.number()
+            let end = try reader.number()
             guard first < end else { throw .malformed }
             self = .messages(room: room, first..<end)
         case 2: self = .payloads(block: try reader.read())

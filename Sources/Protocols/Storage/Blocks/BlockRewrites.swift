@@ -59,7 +59,8 @@ extension NodeStorage {
             mark(.applyAwaitedRoom)
             return true
         }
-        (rewrites.entry, rewrites.clearedIndex) = (nil, entry.index)
+        rewrites.entry = nil
+        rewrites.clearedIndex = entry.index
         return false
     }
 
@@ -71,7 +72,9 @@ extension NodeStorage {
         guard
             exceedsCache(besides: 0) || localLogRoom <= min(maxCost, summary.history.stored)
         else { return nil }
-        var (known, cost, loaded) = (Set<BlockName>(), 0, 0)
+        var known = Set<BlockName>()
+        var cost = 0
+        var loaded = 0
         for block in state.blocks(readBy: entry).flatMap(\.blocks)
         where known.insert(block.name).inserted {
             if state.isEvicted(block) {

@@ -42,7 +42,11 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
         var deadline = Instant.distantFuture
     }
 
-    private enum Retry: Equatable, Sendable { case none, requested, running }
+    private enum Retry: Equatable, Sendable {
+        case none
+        case requested
+        case running
+    }
 
     private var records = OrderedMap<Name, Record>()
     /// The items that wait for their first round. They go before the lap.
@@ -149,7 +153,8 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
         guard let index = rounds.firstIndex(where: { $0.request == nil && !$0.sources.isEmpty })
         else { return nil }
         lastRequest += 1
-        (rounds[index].request, rounds[index].deadline) = (lastRequest, now + timeout)
+        rounds[index].request = lastRequest
+        rounds[index].deadline = now + timeout
         return Request(
             id: lastRequest, source: rounds[index].sources[0], names: rounds[index].names)
     }
@@ -169,7 +174,8 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
                 vainLaps = 0
             }
             rounds[index].sources.removeFirst()
-            (rounds[index].request, rounds[index].deadline) = (nil, .distantFuture)
+            rounds[index].request = nil
+            rounds[index].deadline = .distantFuture
         }
         for name in lacks {
             records.update(name) { if !$0.lackedBy.contains(source) { $0.lackedBy.append(source) } }
@@ -200,12 +206,14 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
         where rounds[index].request != nil && rounds[index].sources[0] == peer {
             rounds[index].deadline = .zero
         }
-        (lapAt, vainLaps) = (.zero, 0)
+        lapAt = .zero
+        vainLaps = 0
     }
 
     /// Begins the next lap without a pause, because an operator may have restored a file.
     package mutating func retryAll() {
-        (lapAt, vainLaps) = (.zero, 0)
+        lapAt = .zero
+        vainLaps = 0
         retry = failedCount > 0 ? .requested : .none
     }
 

@@ -88,7 +88,9 @@ package struct Scrub: Equatable, Sendable {
             // An item may be larger than the bytes of a period, which the next ones make up for.
             let percent = Int64(100 * batch.bytes / bytesPerPeriod)
             dueAt = max(dueAt, now - NodeStorage.period) + NodeStorage.period * percent / 100
-        case .rewinding: (mode, hasSkippedDamage) = (.verifying(count: 0), false)
+        case .rewinding:
+            mode = .verifying(count: 0)
+            hasSkippedDamage = false
         case .verifying(let count):
             mode = batch.isLast ? .background : .verifying(count: count + batch.count)
         }

@@ -35,7 +35,8 @@ extension NodeStorage {
     mutating func updateDeadBlocks(_ usage: DiskUsage, _ budget: DiskBudget) {
         disk.dead.packedBytes = max(disk.dead.packedBytes, summary.blocks.stored)
         guard disk.dead.packedBytes > 0 else { return disk.dead.threshold = .max }
-        let (snapshot, spare) = (nextSnapshotBytes, budget.logRoom - budget.margin / 2)
+        let snapshot = nextSnapshotBytes
+        let spare = budget.logRoom - budget.margin / 2
         let worthwhile = min(max(usage.logBallast / 4, snapshot / 8), budget.logRoom / 2)
         // If the state has grown, a purge must still fit afterward.
         let shortfall = spaceForSnapshot(usage) + snapshotGrowth - usage.available
@@ -56,6 +57,7 @@ extension NodeStorage {
     /// The driver frees the blocks that none of the `kept` snapshots uses.
     mutating func onCompaction(keeping kept: [LogIndex]) {
         if kept.count == 1 { disk.dead.packedBytes -= exchange(&disk.dead.coveredBytes, with: 0) }
-        (disk.deletingUntil, disk.isSnapshotOptional) = (now + .seconds(1), false)
+        disk.deletingUntil = now + .seconds(1)
+        disk.isSnapshotOptional = false
     }
 }

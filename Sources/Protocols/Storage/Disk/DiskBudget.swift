@@ -47,7 +47,8 @@ public struct DiskBudget: Equatable, Sendable {
     /// The size of the largest state that fits beside the images.
     func stateLimit(imageBytes: Int) -> Int {
         let room = isOverrun ? 0 : room(imageBytes: imageBytes)
-        var (fits, exceeds) = (0, DiskUsage.maxBytes)
+        var fits = 0
+        var exceeds = DiskUsage.maxBytes
         while exceeds - fits > 1 {
             let size = (fits + exceeds) / 2
             if Self.footprint(stateBytes: size) <= room { fits = size } else { exceeds = size }
@@ -62,9 +63,11 @@ extension DiskBudget: Wire {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        (capacity, bytes) = (try reader.diskBytes(), try reader.diskBytes())
+        capacity = try reader.diskBytes()
+        bytes = try reader.diskBytes()
         logRoom = try reader.diskBytes()
-        (holdsImages, isOverrun) = (try reader.read(), try reader.read())
+        holdsImages = try reader.read()
+        isOverrun = try reader.read()
     }
 }
 

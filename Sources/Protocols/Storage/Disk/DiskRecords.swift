@@ -10,9 +10,8 @@ extension NodeStorage {
         }
         let largest = disk.reports.values.map(\.budget.bytes).max() ?? 0
         for member in peers.voters.map(\.id) {
-            let (reported, recorded) = (
-                disk.reports[member]?.budget, state.recordedDisk(of: member)
-            )
+            let reported = disk.reports[member]?.budget
+            let recorded = state.recordedDisk(of: member)
             if let reported, !reported.isOverrun {
                 // Other programs change the budget all the time. That matters only when it is tight.
                 let tolerance = max(reported.margin / 4, reported.logRoom / 8)

@@ -179,7 +179,8 @@ extension NodeStorage {
             let limit =
                 budget.stateLimit(imageBytes: state.imageBytes.declared) - summary.snapshotExcess
             if limit < limits.stateForJobs {
-                (limits.stateForJobs, limits.headroom) = (limit, headroom(of: budget))
+                limits.stateForJobs = limit
+                limits.headroom = headroom(of: budget)
                 limits.state = max(limit - limits.headroom, 0)
             }
             if budget.holdsImages {

@@ -20,7 +20,10 @@ public struct DiskUsage: Equatable, Sendable {
     /// The last part of the ballast is only for a restart.
     package static let startBallast = 128 << 10
 
-    public init(capacity: Int, free: Int) { (self.capacity, self.free) = (capacity, free) }
+    public init(capacity: Int, free: Int) {
+        self.capacity = capacity
+        self.free = free
+    }
 
     /// An upper bound for the size of a snapshot. All decisions about disk space derive from it, and
     /// assume only that it grows with the state.
@@ -52,10 +55,13 @@ extension DiskUsage: Wire {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        (capacity, free) = (try reader.diskBytes(), try reader.diskBytes())
-        (ballast, files) = (try reader.diskBytes(), try reader.diskBytes())
+        capacity = try reader.diskBytes()
+        free = try reader.diskBytes()
+        ballast = try reader.diskBytes()
+        files = try reader.diskBytes()
         unfinished = try reader.diskBytes()
-        (holdsImages, isBlocked) = (try reader.read(), try reader.read())
+        holdsImages = try reader.read()
+        isBlocked = try reader.read()
     }
 }
 

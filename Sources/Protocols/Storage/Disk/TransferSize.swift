@@ -20,7 +20,8 @@ extension NodeStorage {
             return false
         }
         if chunk.number == disk.transfer.chunks {
-            (disk.transfer.chunks, disk.transfer.bytes) = (chunk.number + 1, bytes)
+            disk.transfer.chunks = chunk.number + 1
+            disk.transfer.bytes = bytes
         }
         return true
     }

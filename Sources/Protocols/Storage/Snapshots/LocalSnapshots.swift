@@ -112,7 +112,8 @@ extension NodeStorage {
 
     /// With packs, messages are already written twice, so small snapshots are taken less often.
     private var logBytesPerSnapshot: Int {
-        let (least, last) = (configuration.snapshotLogBytes, snapshots.lastBytes)
+        let least = configuration.snapshotLogBytes
+        let last = snapshots.lastBytes
         let stored = summary.blocks.stored
         return max(least, last, stored == 0 ? 0 : min(stored, 8 * min(least, last)))
     }
@@ -203,7 +204,8 @@ extension NodeStorage {
             snapshots.draft[0].remaining = chunks.reversed()
         }
         // These chunks need no encoding, so a part can have more of them.
-        var (chunks, bytes) = ([[UInt8]](), 0)
+        var chunks = [[UInt8]]()
+        var bytes = 0
         while bytes < max(work, 4 * configuration.snapshotPartBytes),
             let chunk = snapshots.draft[0].remaining.popLast()
         {

@@ -12,7 +12,8 @@ package struct StateEncoder: Sendable {
     package init(
         at point: SnapshotPoint, _ parts: some SnapshotParts, header: (inout SnapshotWriter) -> Void
     ) {
-        (self.point, self.parts) = (point, parts)
+        self.point = point
+        self.parts = parts
         header(&writer)
     }
 

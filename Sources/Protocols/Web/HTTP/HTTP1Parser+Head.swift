@@ -186,7 +186,8 @@ extension HTTP1Parser {
 
     /// True for `host [":" port]`, where the host may be empty or an IP literal in brackets.
     static func isHost(_ bytes: [UInt8], in range: Range<Int>) -> Bool {
-        let (start, end) = (range.lowerBound, range.upperBound)
+        let start = range.lowerBound
+        let end = range.upperBound
         var colon = bytes.endOfRun(in: range, while: isHostByte)
         if start < end, bytes[start] == UInt8(ascii: "[") {
             // Allow hexadecimal groups, an embedded IPv4 address, and the zone ID that some clients

@@ -138,7 +138,8 @@ public struct HTTPFields: Equatable, Sendable {
 
     @usableFromInline
     func search(_ name: String, from offset: Int) -> Range<Int>? {
-        var (name, offset) = (name, offset)
+        var name = name
+        var offset = offset
         return name.withUTF8 { name in
             while let span = nextSpan(at: &offset) {
                 if bytes.equalsIgnoringCase(.init(name), in: span.name) { return span.value }

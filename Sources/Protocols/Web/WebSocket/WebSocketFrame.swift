@@ -151,8 +151,10 @@ public enum WebSocketFrame {
     static func fillHeader(at start: Int, in frames: inout [UInt8]) -> Int {
         let length = frames.count - start - 4
         if (126...0xFFFF).contains(length) {
-            (frames[start], frames[start + 1]) = (finalText, 126)
-            (frames[start + 2], frames[start + 3]) = (UInt8(length >> 8), UInt8(length & 0xFF))
+            frames[start] = finalText
+            frames[start + 1] = 126
+            frames[start + 2] = UInt8(length >> 8)
+            frames[start + 3] = UInt8(length & 0xFF)
         } else {
             let text = Array(frames.suffix(length))
             frames.removeLast(length + 4)

@@ -34,18 +34,34 @@ enum WebSocketHash {
     }
 
     private static func compress(_ schedule: [UInt32], into hash: inout [UInt32]) {
-        var (a, b, c, d, e) = (hash[0], hash[1], hash[2], hash[3], hash[4])
+        var a = hash[0]
+        var b = hash[1]
+        var c = hash[2]
+        var d = hash[3]
+        var e = hash[4]
         for round in 0..<80 {
             let mixed: UInt32
             let constant: UInt32
             switch round {
-            case 0..<20: (mixed, constant) = (b & c | ~b & d, 0x5A82_7999)
-            case 20..<40: (mixed, constant) = (b ^ c ^ d, 0x6ED9_EBA1)
-            case 40..<60: (mixed, constant) = (b & c | b & d | c & d, 0x8F1B_BCDC)
-            default: (mixed, constant) = (b ^ c ^ d, 0xCA62_C1D6)
+            case 0..<20:
+                mixed = b & c | ~b & d
+                constant = 0x5A82_7999
+            case 20..<40:
+                mixed = b ^ c ^ d
+                constant = 0x6ED9_EBA1
+            case 40..<60:
+                mixed = b & c | b & d | c & d
+                constant = 0x8F1B_BCDC
+            default:
+                mixed = b ^ c ^ d
+                constant = 0xCA62_C1D6
             }
             let next = rotated(a, by: 5) &+ mixed &+ e &+ constant &+ schedule[round]
-            (e, d, c, b, a) = (d, c, rotated(b, by: 30), a, next)
+            e = d
+            d = c
+            c = rotated(b, by: 30)
+            b = a
+            a = next
         }
         hash[0] &+= a
         hash[1] &+= b

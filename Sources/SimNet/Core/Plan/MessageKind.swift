@@ -3,7 +3,19 @@ public enum MessageKind: String, CaseIterable, Sendable {
     case any
     /// An append with entries. One without entries is a `probe`.
     case append
-    case probe, matched, rejected, heartbeat, heartbeatResponse, preVoteRequest, preVoteResponse
-    case voteRequest, voteResponse, snapshotChunk, snapshotResponse, timeoutNow, forward
-    case readRequest, readResponse
+    case probe
+    case matched
+    case rejected
+    case heartbeat
+    case heartbeatResponse
+    case preVoteRequest
+    case preVoteResponse
+    case voteRequest
+    case voteResponse
+    case snapshotChunk
+    case snapshotResponse
+    case timeoutNow
+    case forward
+    case readRequest
+    case readResponse
 }

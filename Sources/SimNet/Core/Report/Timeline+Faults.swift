@@ -110,7 +110,8 @@ extension Timeline {
         var side = Array(0..<nodes)
         for a in 0..<nodes {
             for b in 0..<nodes where a != b && !isCut(a, b) && !isCut(b, a) {
-                let (low, high) = (min(side[a], side[b]), max(side[a], side[b]))
+                let low = min(side[a], side[b])
+                let high = max(side[a], side[b])
                 for node in side.indices where side[node] == high { side[node] = low }
             }
         }

@@ -61,8 +61,14 @@ package struct Timeline: Sendable {
     /// A condition that lasts for a while, drawn as a bar.
     package struct Bar: Equatable, Sendable {
         package enum Kind: UInt8, CaseIterable, Sendable {
-            case pause, slowNode, slowDisk, stalledDisk, unreachable, apart
-            case cut, clogged
+            case pause
+            case slowNode
+            case slowDisk
+            case stalledDisk
+            case unreachable
+            case apart
+            case cut
+            case clogged
         }
         package var kind: Kind
         /// The node; -1 for the network.

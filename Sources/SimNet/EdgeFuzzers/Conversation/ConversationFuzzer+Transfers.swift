@@ -190,7 +190,8 @@ extension ConversationFuzzer {
         var range = drawRange(length)
         let current = "\"1f\""
         let others: [String?] = ["\"1f0\"", "W/" + current, "Fri, 01 Jan 2027 00:00:00 GMT"]
-        let (isReplaced, hasOldPart) = (prng.oneIn(10), prng.oneIn(8))
+        let isReplaced = prng.oneIn(10)
+        let hasOldPart = prng.oneIn(8)
         let ifMatch = prng.oneOf(isReplaced ? others : [nil, "*", "\"a\"," + current])
         let ifRange = prng.oneOf(hasOldPart ? others : [nil, current])
         if hasOldPart { range.bytes = nil }
@@ -240,7 +241,9 @@ extension ConversationFuzzer {
     private mutating func send(
         _ bytes: Range<Int>, after head: Response, startingWith event: ConversationEvent
     ) throws(Violation) {
-        var (event, head, rest) = (event, Optional(head), bytes)
+        var event = event
+        var head = Optional(head)
+        var rest = bytes
         while !rest.isEmpty {
             let read = ImageRequest.read(
                 id: "a", offset: UInt64(rest.lowerBound), count: UInt64(min(rest.count, 1 << 20)))

@@ -63,13 +63,16 @@ struct ConversationFuzzer {
         var prng = seeded
         var limits = EdgeLimits()
         limits.http.streamsPatches = true
-        (limits.allowsWebSocket, limits.reportsHeads) = (true, true)
+        limits.allowsWebSocket = true
+        limits.reportsHeads = true
         limits.maximumUnreadBytes = prng.oneOf([40, 200, 65_536])
-        (limits.maximumUnreadMessageBytes, limits.maximumAnonymousBytes) = (50, 20)
+        limits.maximumUnreadMessageBytes = 50
+        limits.maximumAnonymousBytes = 20
         limits.bodyTimeout = .seconds(3)
         codec.requiresTokens = prng.oneIn(2)
         conversation = Conversation(kind: .http, limits: limits, at: now)
-        (self.limits, self.prng) = (limits, prng)
+        self.limits = limits
+        self.prng = prng
     }
 
     // MARK: Steps
@@ -174,7 +177,8 @@ struct ConversationFuzzer {
     mutating func step(
         _ event: ConversationEvent, _ first: [Output] = [], then response: Response
     ) throws(Violation) {
-        var (event, first) = (event, first)
+        var event = event
+        var first = first
         if unread > limits.maximumUnreadBytes {
             try step(event, first)
             try require(conversation.status.wantsFlushReport, "\(history) asks for no report")
@@ -182,11 +186,13 @@ struct ConversationFuzzer {
             try checkFlow(pending: response.isProblem ? 50...200 : size...size)
             while !isOver, prng.oneIn(2) { try readSlowly(above: limits.maximumUnreadBytes) }
             guard !isOver else { return }
-            (event, first) = (report(prng.oneOf([0, 1, limits.maximumUnreadBytes])), [])
+            event = report(prng.oneOf([0, 1, limits.maximumUnreadBytes]))
+            first = []
         }
         var ending: [Output] = []
         if isSendingBody {
-            (ending, isOver) = ([.edge(.endOutput)], true)
+            ending = [.edge(.endOutput)]
+            isOver = true
         } else if response.closes {
             ending = disconnection()
         }
@@ -198,7 +204,8 @@ struct ConversationFuzzer {
     mutating func report(_ bytes: Int) -> ConversationEvent {
         if bytes < unread || lastReadAt == nil { lastReadAt = now + .microseconds(10) }
         if bytes == 0 { lastReadAt = nil }
-        (unread, isHeldBack) = (bytes, bytes > limits.maximumUnreadBytes)
+        unread = bytes
+        isHeldBack = bytes > limits.maximumUnreadBytes
         return .unread(bytes: bytes)
     }
 
@@ -339,7 +346,9 @@ struct ConversationFuzzer {
             return try step(event, [refusal] + Output.rejection(401).dropFirst())
         }
         try step(event, expects ? [.interim] : [])
-        (codec.action, codec.isDeferring, isPrivate) = (.respond(HTTPResponse(.ok)), false, false)
+        codec.action = .respond(HTTPResponse(.ok))
+        codec.isDeferring = false
+        isPrivate = false
         try step(.edge(.received(Array("0\r\n\r\n".utf8))), then: Response(status: 200))
     }
 
@@ -352,9 +361,11 @@ struct ConversationFuzzer {
             prng.oneOf([.heartbeat, .hostedRooms])
         }
         var plan = RPCPlan(refusing: .limit(""))
-        (plan.tasks, plan.isMulticall) = (calls.map { .federation($0, CallContext()) }, true)
+        plan.tasks = calls.map { .federation($0, CallContext()) }
+        plan.isMulticall = true
         var model = RPCRequest(plan, to: ClusterName("a"), at: nil)
-        (codec.hasLeader, codec.mayListRooms) = (prng.chance(2, in: 3), prng.chance(3, in: 4))
+        codec.hasLeader = prng.chance(2, in: 3)
+        codec.mayListRooms = prng.chance(3, in: 4)
         var (event, first) = try begin(.call(model), method: "POST")
         var isListing = false
         while let next = model.next {
@@ -382,7 +393,8 @@ struct ConversationFuzzer {
             let isRefused = !listsRooms || prng.oneIn(3)
             let answer: FederationAnswer = isRefused ? .refused(.unknown, "no") : .hostedRooms([])
             model.record(answer, toAll: isRefused && !codec.hasLeader)
-            (event, first) = (.answer(.chat(.answer(answer))), [])
+            event = .answer(.chat(.answer(answer)))
+            first = []
         }
         let body = model.response?.body ?? []
         try step(
@@ -401,13 +413,15 @@ struct ConversationFuzzer {
             "Connection: Upgrade", "Sec-WebSocket-Accept: \(acceptance)", "Upgrade: websocket",
         ]
         if unread > 0 { try step(report(unread), []) }
-        (codec.isAnonymous, isHeldBack) = (prng.oneIn(2), false)
+        codec.isAnonymous = prng.oneIn(2)
+        isHeldBack = false
         try step(
             .edge(.received(WebSocketHandshake.request(host: "node", target: "/", key: key))),
             [.response(101, fields: fields, body: []), .edge(.opened(isForeign: false))]
                 + connection() + (codec.requiresTokens ? [.conversation(.access(nil))] : []))
         try checkFlow(pending: 0...0)
-        var (backlog, heardAt) = (0, now)
+        var backlog = 0
+        var heardAt = now
         for _ in 0..<4 {
             let bytes = prng.near(prng.oneOf([0, 20, 50, backlog]))
             try step(.unread(bytes: bytes), [.conversation(.backlog(bytes))])
@@ -416,7 +430,8 @@ struct ConversationFuzzer {
             try checkFlow(isPaused: bytes > (codec.isAnonymous ? 20 : 50), pending: 0...0)
             try expect(conversation.status.deadline, heardAt + limits.pingInterval, history)
         }
-        let (text, held) = (prng.letters(30), prng.near(20))
+        let text = prng.letters(30)
+        let held = prng.near(20)
         let frame = FrameGenerator.encoded(0x81, text, key: 1)
         try step(.edge(.received(Array(frame[..<(6 + held)]))), [])
         var event = ConversationEvent.edge(.received(Array(frame[(6 + held)...])))
@@ -427,9 +442,12 @@ struct ConversationFuzzer {
                 (.serviceRestart, 1012), (.tooSlow, 1013), (.noAccess, 4401),
             ]
             let (reason, expected) = prng.oneOf(reasons)
-            (event, code, ending) = (.close(reason), expected, [])
+            event = .close(reason)
+            code = expected
+            ending = []
         }
-        (isConnected, isOver) = (false, true)
+        isConnected = false
+        isOver = true
         try step(
             event,
             [

@@ -30,7 +30,10 @@ struct UploadFrameFuzzer {
         if prng.oneIn(8) {
             now =
                 prng.oneIn(2) ? deadline ?? now + .seconds(20) : max(now, deadline?.previous ?? now)
-            if let deadline, now >= deadline { (expected, isOver) = ([.refuse("")], true) }
+            if let deadline, now >= deadline {
+                expected = [.refuse("")]
+                isOver = true
+            }
             event = .tick
         } else if !hasEnded, images.isEmpty || prng.oneIn(5) {
             event = receive()
@@ -57,7 +60,10 @@ struct UploadFrameFuzzer {
     private mutating func receive() -> FrameEvent {
         if prng.oneIn(8) {
             hasEnded = true
-            if images.isEmpty { (expected, isOver) = ([.close], true) }
+            if images.isEmpty {
+                expected = [.close]
+                isOver = true
+            }
             return .endOfStream
         }
         var messages: [UploadMessage] = prng.oneOf([[], [.other], [.leaderQuery]])
@@ -70,7 +76,8 @@ struct UploadFrameFuzzer {
             images.append(image)
             messages.append(.image(image))
         }
-        (hasPartialFrame, activeAt) = (prng.oneIn(2), now)
+        hasPartialFrame = prng.oneIn(2)
+        activeAt = now
         return .received(messages, hasPartialFrame: hasPartialFrame)
     }
 
@@ -114,7 +121,9 @@ struct UploadFrameFuzzer {
 
     private mutating func finish(error: String?) {
         expected.append(.finished(images.removeFirst(), error: error))
-        (handedOver, activeAt, isOver) = (nil, now, hasEnded && images.isEmpty)
+        handedOver = nil
+        activeAt = now
+        isOver = hasEnded && images.isEmpty
         if let next = images.first { expected.append(.begin(next)) }
         if isOver { expected.append(.close) }
     }

@@ -89,7 +89,8 @@ struct AddressFuzzer {
         let origin = prng.oneOf([nil, host, prng.oneOf(hosts).0])
         let site = prng.oneOf([nil, nil, "cross-site", "same-site"])
         let agent = prng.oneOf([nil, "Mozilla/5.0", "Mozilla/5.0", "curl/8"])
-        let (hasLanguage, hasMode) = (prng.oneIn(2), prng.oneIn(4))
+        let hasLanguage = prng.oneIn(2)
+        let hasMode = prng.oneIn(4)
         if let origin {
             let port = origin.hasPrefix("[") ? "" : prng.oneOf(["", ":3000"])
             request.fields.append("Origin", "http://" + prng.anyCase(origin) + port)

@@ -1,7 +1,12 @@
 /// Sends pipelined HTTP requests to a `ClientEdge` in arbitrary segments, answers them, and
 /// interrupts them. After each event, it compares the effects, the deadline and the memory in use.
 struct HTTPFuzzer {
-    private enum Phase { case reading, responding, lingering, finished }
+    private enum Phase {
+        case reading
+        case responding
+        case lingering
+        case finished
+    }
 
     private var prng: Prng
     private var limits = EdgeLimits()
@@ -122,7 +127,9 @@ struct HTTPFuzzer {
             ]
             return (phase, deadline) = (.finished, nil)
         }
-        (phase, deadline, keepsAlive) = (.responding, nil, request.keepsAlive)
+        phase = .responding
+        deadline = nil
+        keepsAlive = request.keepsAlive
         isStreaming = request.isStreamed
         expected.append(.request(isStreaming ? request.summary.withoutBody : request.summary))
         guard isStreaming else { return }
@@ -141,19 +148,22 @@ struct HTTPFuzzer {
             reject(rejection.status)
         } else if end == request.bytes.count {
             expected.append(.edge(.bodyEnd))
-            (isStreaming, deadline) = (false, nil)
+            isStreaming = false
+            deadline = nil
         }
     }
 
     private mutating func reject(_ status: UInt16, _ fields: [String] = []) {
         if limits.reportsHeads, phase == .reading { expected.append(.refusing) }
         expected += Output.rejection(status, fields: fields + ["Connection: close"])
-        (phase, deadline) = (.lingering, now + limits.lingerTimeout)
+        phase = .lingering
+        deadline = now + limits.lingerTimeout
     }
 
     private mutating func disconnect() {
         expected.append(.edge(.disconnect))
-        (phase, deadline) = (.finished, nil)
+        phase = .finished
+        deadline = nil
     }
 
     // MARK: Responses
@@ -210,7 +220,9 @@ struct HTTPFuzzer {
             return (phase, deadline) = (.lingering, now + limits.lingerTimeout)
         }
         start += requests.removeFirst().bytes.count
-        (phase, isFirst, isHeadComplete) = (.reading, false, false)
+        phase = .reading
+        isFirst = false
+        isHeadComplete = false
         deadline = now + (received == start ? limits.keepAliveTimeout : limits.handshakeTimeout)
         readRequest()
     }
@@ -245,7 +257,8 @@ struct HTTPFuzzer {
         case (.responding, .memoryExhausted):
             // A streamed body holds no memory here, so the driver has no reason to send this.
             guard !isStreaming else { return tick() }
-            (keepsAlive, consumed) = (false, received)
+            keepsAlive = false
+            consumed = received
         default: break
         }
         return event

@@ -30,7 +30,15 @@ struct GeneratedRequest {
 /// Generates a request that is often exactly at one of the limits, and sometimes has one defect.
 struct RequestGenerator {
     private enum Defect: CaseIterable {
-        case start, requestLine, lineEnd, field, host, length, coding, expectation, chunk
+        case start
+        case requestLine
+        case lineEnd
+        case field
+        case host
+        case length
+        case coding
+        case expectation
+        case chunk
     }
 
     private let limits: HTTP1Limits
@@ -112,7 +120,8 @@ struct RequestGenerator {
             if isHead { record("p", value) }
         }
         writeLine("", limit: max(0, limits.maximumFieldBytes - sectionBytes), else: 431)
-        (sectionBytes, sectionLines) = (0, 0)
+        sectionBytes = 0
+        sectionLines = 0
     }
 
     // MARK: The request line
@@ -147,7 +156,8 @@ struct RequestGenerator {
         var status: UInt16?
         if defect == .requestLine {
             let invalid = prng.oneOf(Self.invalidLines)
-            (line, status) = (invalid.line, invalid.status)
+            line = invalid.line
+            status = invalid.status
         }
         writeLine(line, limit: limits.maximumRequestLineBytes, else: 414)
         if let status { reject(status) }

@@ -30,7 +30,10 @@ struct ResponseFuzzer {
         try fuzzer.check()
     }
 
-    private init(prng: Prng, isForHead: Bool) { (self.prng, self.isForHead) = (prng, isForHead) }
+    private init(prng: Prng, isForHead: Bool) {
+        self.prng = prng
+        self.isForHead = isForHead
+    }
 
     private mutating func write(_ text: String, fails error: HTTP1Error? = nil) {
         stream += text.utf8

@@ -62,10 +62,12 @@ struct FlushFuzzer {
         }
         let index = prng.int(in: clients.indices)
         if clients[index].isClosed || prng.oneIn(6) {
-            (clients[index].isClosed, clients[index].backlog) = (true, 0)
+            clients[index].isClosed = true
+            clients[index].backlog = 0
         } else {
             clients[index].backlog += 100
-            (clients[index].isDirty, clients[index].hasReply) = (true, true)
+            clients[index].isDirty = true
+            clients[index].hasReply = true
             clients[index].state.addReply()
         }
     }
@@ -106,8 +108,12 @@ struct FlushFuzzer {
     private mutating func flush(_ index: Int, isPartial: Bool) {
         var client = clients[index]
         client.backlog = isPartial ? client.backlog / 2 : 0
-        (client.isDirty, client.waitingSince) = (client.backlog > 0, nil)
-        if client.backlog == 0 { (client.hasReply, client.hasLargeRoom) = (false, false) }
+        client.isDirty = client.backlog > 0
+        client.waitingSince = nil
+        if client.backlog == 0 {
+            client.hasReply = false
+            client.hasLargeRoom = false
+        }
         client.state.didFlush(backlog: client.backlog)
         clients[index] = client
     }

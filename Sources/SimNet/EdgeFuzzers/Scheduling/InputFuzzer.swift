@@ -44,7 +44,8 @@ struct InputFuzzer {
     private init(_ seeded: Prng) {
         prng = seeded
         var limits = NodeLimits.production
-        (limits.callerWork, limits.lendsSpareWork) = (prng.oneOf([0, 1, 20, 100]), prng.oneIn(2))
+        limits.callerWork = prng.oneOf([0, 1, 20, 100])
+        limits.lendsSpareWork = prng.oneIn(2)
         let access: AccessMode = prng.oneIn(5) ? prng.oneOf([.open, .watch]) : .closed
         scheduler = InputScheduler(limits: limits, access: access)
         share = access == .closed ? Int64(limits.callerWork) : 0
@@ -130,7 +131,8 @@ struct InputFuzzer {
             !waiting[..<index].contains { $0.isOrdered(with: input) },
             "\(input) overtakes an earlier input of its caller")
         try require(!isBusy, "an iteration still parses after \(now - iterationStart)")
-        let (name, expense) = (callers[input.caller].name, callers[input.caller].expense)
+        let name = callers[input.caller].name
+        let expense = callers[input.caller].expense
         try require(
             dueAt(input) <= now || expense.cost * 100 <= (now - expense.at) * share,
             "\(input) exceeds a share of \(share) % after \(expense)")

@@ -25,7 +25,9 @@ struct FrameGenerator {
     private var held: Int?
 
     init(isMasked: Bool, allowsCompression: Bool, limit: Int, _ prng: Prng) {
-        (self.isMasked, self.allowsCompression, self.limit) = (isMasked, allowsCompression, limit)
+        self.isMasked = isMasked
+        self.allowsCompression = allowsCompression
+        self.limit = limit
         self.prng = prng
         for _ in 0..<self.prng.int(in: 1..<6) where failure == nil {
             if self.prng.oneIn(3) { writeControls() } else { writeMessage() }
@@ -190,7 +192,8 @@ struct FrameGenerator {
             // The largest length that is too short for 8 bytes, or one with its highest bit set.
             write(opcode, [], width: 8)
             if prng.oneIn(2) { bytes[start + 2] = 0x80 }
-            (bytes[start + 8], bytes[start + 9]) = (0xFF, 0xFF)
+            bytes[start + 8] = 0xFF
+            bytes[start + 9] = 0xFF
             fail(1002, at: start + 10)
         default:
             let compressed: UInt8 = allowsCompression && held == nil ? 0xC9 : opcode | 0x40

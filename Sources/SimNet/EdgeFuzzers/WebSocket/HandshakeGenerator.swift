@@ -29,7 +29,10 @@ struct HandshakeGenerator {
         prng = seeded
         let (sent, acceptance) = prng.oneOf(Self.keys)
         key = [sent]
-        if prng.oneIn(3) { (upgrade, connection) = (["h2c, WebSocket"], ["keep-alive, upgrade"]) }
+        if prng.oneIn(3) {
+            upgrade = ["h2c, WebSocket"]
+            connection = ["keep-alive, upgrade"]
+        }
         var fields = [
             "Connection: Upgrade", "Sec-WebSocket-Accept: \(acceptance)", "Upgrade: websocket",
         ]
@@ -98,12 +101,22 @@ struct HandshakeGenerator {
             fields: [
                 "Connection: Upgrade, close", "Upgrade: websocket", "Sec-WebSocket-Version: 13",
             ])
-        (isAccepted, isCompressed, expected) = (false, false, Output.rejection(400))
+        isAccepted = false
+        isCompressed = false
+        expected = Output.rejection(400)
         switch prng.int(in: 0..<9) {
-        case 0: (upgrade, isUpgrade) = (prng.oneOf([[], ["h2c"]]), false)
-        case 1: (connection, isUpgrade) = (prng.oneOf([[], ["keep-alive"]]), false)
-        case 2: (line, isUpgrade) = ("GET /chat HTTP/1.0", false)
-        case 3: (version, expected) = (prng.oneOf([[], ["8"], ["13", "13"]]), upgradeRequired)
+        case 0:
+            upgrade = prng.oneOf([[], ["h2c"]])
+            isUpgrade = false
+        case 1:
+            connection = prng.oneOf([[], ["keep-alive"]])
+            isUpgrade = false
+        case 2:
+            line = "GET /chat HTTP/1.0"
+            isUpgrade = false
+        case 3:
+            version = prng.oneOf([[], ["8"], ["13", "13"]])
+            expected = upgradeRequired
         case 4:
             line = "POST /chat HTTP/1.1"
             expected = Output.rejection(405, fields: ["Allow: GET", "Connection: close"])

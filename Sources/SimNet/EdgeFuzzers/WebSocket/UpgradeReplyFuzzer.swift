@@ -39,14 +39,17 @@ struct UpgradeReplyFuzzer {
             "Connection: keep-alive, Upgrade", "Sec-WebSocket-Accept: \(acceptance)",
         ]
         let offered = prng.chance(3, in: 4)
-        var (isAccepted, status) = (false, UInt16?.some(101))
+        var isAccepted = false
+        var status = UInt16?.some(101)
         switch prng.int(in: 0..<12) {
         case 0:
             let code: UInt16 = prng.oneOf([100, 200, 599])
-            (lines[0], status) = ("HTTP/1.1 \(code) A", code)
+            lines[0] = "HTTP/1.1 \(code) A"
+            status = code
         case 1, 2:
             let rest = ["1.0 101", "1.1 10", "1.1 1010", "1.1 1x1", "1.1 099", "1.1 600"]
-            (lines[0], status) = ("HTTP/" + prng.oneOf(rest), nil)
+            lines[0] = "HTTP/" + prng.oneOf(rest)
+            status = nil
         case 3: lines.remove(at: prng.int(in: 1..<4))
         case 4: lines[3] += "a"
         case 5: lines.append(prng.oneOf([lines[3], "Upgrade: h2c", "Sec-WebSocket-Protocol: a"]))

@@ -1,7 +1,12 @@
 /// Opens a WebSocket at a `ClientEdge`, sends frames in arbitrary segments, falls silent, and closes
 /// from either side. After each event, it compares the effects, the deadline and the memory in use.
 struct WebSocketFuzzer {
-    private enum Phase { case open, closing, lingering, finished }
+    private enum Phase {
+        case open
+        case closing
+        case lingering
+        case finished
+    }
 
     private var prng: Prng
     private var limits = EdgeLimits()
@@ -59,12 +64,14 @@ struct WebSocketFuzzer {
     }
 
     private mutating func enter(_ phase: Phase, for timeout: Interval) {
-        (self.phase, deadline) = (phase, now + timeout)
+        self.phase = phase
+        deadline = now + timeout
     }
 
     private mutating func disconnect() {
         expected.append(.edge(.disconnect))
-        (phase, deadline) = (.finished, nil)
+        phase = .finished
+        deadline = nil
     }
 
     private mutating func expectClose(_ code: UInt16?, reported: UInt16, reason: String = "") {
@@ -172,7 +179,8 @@ struct WebSocketFuzzer {
         status.isOpen = phase == .open
         status.allowsCompression = phase == .open && handshake.isCompressed
         status.isLingering = phase == .lingering
-        (status.isFinished, status.wantsBytes) = (phase == .finished, phase != .finished)
+        status.isFinished = phase == .finished
+        status.wantsBytes = phase != .finished
         if phase == .open || phase == .closing {
             status.heldBytes = stream.heldBytes(at: received) ?? 0
         }
@@ -184,7 +192,9 @@ struct WebSocketFuzzer {
     /// Drivers and clients encode their messages without the edge.
     private mutating func checkEncoder() throws(Violation) {
         let payload = prng.letters(prng.near(prng.oneIn(40) ? 65_536 : prng.oneOf([9, 126])))
-        let (isText, isFinal, isCompressed) = (prng.oneIn(2), prng.oneIn(2), prng.oneIn(2))
+        let isText = prng.oneIn(2)
+        let isFinal = prng.oneIn(2)
+        let isCompressed = prng.oneIn(2)
         let key = prng.oneIn(2) ? UInt32(truncatingIfNeeded: prng.next()) : nil
         let first: UInt8 = (isText ? 1 : 2) | (isFinal ? 0x80 : 0) | (isCompressed ? 0x40 : 0)
         let frame = WebSocketFrame.encoded(
@@ -205,7 +215,8 @@ struct WebSocketFuzzer {
             isMasked: false, allowsCompression: limits.allowsCompression, limit: 130, prng.split())
         var parser = WebSocketParser(
             role: .client, maximumMessageBytes: 130, allowsCompression: limits.allowsCompression)
-        var (start, isOver) = (0, false)
+        var start = 0
+        var isOver = false
         while start < stream.bytes.count {
             let end = prng.segmentEnd(
                 from: start, to: stream.bytes.count, landmarks: stream.landmarks)

@@ -36,7 +36,8 @@ struct FederationRPCFuzzer {
 
     /// A call with a successful answer, and the members of that answer.
     private mutating func success() -> (FederationCall, FederationAnswer, String?) {
-        let (id, from) = (UniqueID(drawing: &prng), ClusterName("guest"))
+        let id = UniqueID(drawing: &prng)
+        let from = ClusterName("guest")
         let sequence: UInt64 = prng.oneOf([1, .max])
         let message = ChatMessage(
             id: id, sequence: sequence, user: "ann", content: "hi", at: Self.time)
@@ -95,7 +96,8 @@ struct FederationRPCFuzzer {
         if prng.oneIn(3) {
             let refusal = prng.oneOf(FederationRefusal.allCases)
             let isTemporary = refusal == .unavailable || refusal == .unknown
-            (answer, members) = (.refused(refusal, "no"), nil)
+            answer = .refused(refusal, "no")
+            members = nil
             switch call {
             case .joinRoom: members = "error_code message messages room_info success"
             case .leaveRoom, .memberDisconnected: members = "error_code message success"
@@ -120,9 +122,9 @@ struct FederationRPCFuzzer {
         } else {
             invalid.parameters[prng.int(in: 0..<invalid.parameters.count)] = .int(1)
         }
-        let (list, help, signature) = (
-            "system.listMethods", "system.methodHelp", "system.methodSignature"
-        )
+        let list = "system.listMethods"
+        let help = "system.methodHelp"
+        let signature = "system.methodSignature"
         let types = ["boolean", "string", "struct"].map(RPCValue.string)
         return prng.oneOf([
             Exchange(sent: invalid, fault: -32602), Exchange(sent: invalid, fault: -32602),

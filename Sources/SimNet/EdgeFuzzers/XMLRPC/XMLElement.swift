@@ -7,7 +7,9 @@ struct XMLElement: Equatable {
     var tail = ""
 
     init(_ name: String, text: String = "", _ children: [XMLElement] = []) {
-        (self.name, self.text, self.children) = (name, text, children)
+        self.name = name
+        self.text = text
+        self.children = children
     }
 
     /// Parses a document without attributes; nil if it is not well formed (XML 1.0).
@@ -36,7 +38,8 @@ struct XMLElement: Equatable {
     }
 
     private static func unescaped(_ bytes: ArraySlice<UInt8>) -> String? {
-        var (text, rest) = ([UInt8](), bytes)
+        var text = [UInt8]()
+        var rest = bytes
         while let byte = rest.popFirst() {
             guard byte >= 0x20 || byte == 0x09 || byte == 0x0A, byte != 0x3E else { return nil }
             let entities: [(String, UInt8)] =

@@ -17,7 +17,10 @@ struct XMLRPCFuzzer {
     /// An element that may have a child too many or too few, stray text, or another name.
     private mutating func element(_ name: String, _ children: [XMLElement]) -> XMLElement {
         var element = XMLElement(prng.oneIn(12) ? "ex:" + name : name, children)
-        if !children.isEmpty, prng.oneIn(4) { (element.text, element.tail) = ("\r\n\t", " ") }
+        if !children.isEmpty, prng.oneIn(4) {
+            element.text = "\r\n\t"
+            element.tail = " "
+        }
         guard prng.oneIn(rarity) else { return element }
         let index = prng.int(in: 0..<max(1, children.count))
         switch prng.int(in: 0..<8) {

@@ -17,7 +17,8 @@ extension ChatStep {
         guard let room = request.room.flatMap({ model.room($0, at: index) }) else {
             return nil
         }
-        var (start, revision) = (DeliveryStart(), UInt64?.none)
+        var start = DeliveryStart()
+        var revision = UInt64?.none
         var user: String?
         if case .joinWithUpdates(_, let name, _) = request { user = name }
         if case .watchRoom(_, let name, _) = request { user = name ?? token?.user }
@@ -30,7 +31,8 @@ extension ChatStep {
             revision = min(requested.revision?.inFirstEpoch ?? .max, room.revision)
         default: return nil
         }
-        let (since, limit) = (start.since?.inFirstEpoch, start.limit)
+        let since = start.since?.inFirstEpoch
+        let limit = start.limit
         let last = max(room.history.last, room.hostLast)
         let firstMissed = min(since ?? 0, last) + 1
         let firstWanted = max(firstMissed, last + 1 - min(limit ?? last, last))

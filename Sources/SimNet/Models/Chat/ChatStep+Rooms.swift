@@ -42,7 +42,8 @@ extension ChatStep {
         guard let number = model.number(of: id), let room = model.room(id, at: after) else {
             return nil
         }
-        let (lower, upper) = (range.after?.inFirstEpoch, range.before?.inFirstEpoch)
+        let lower = range.after?.inFirstEpoch
+        let upper = range.before?.inFirstEpoch
         let stored = (room.history.first..<room.history.last + 1).filter {
             $0 > lower ?? 0 && $0 < upper ?? .max
         }
@@ -152,12 +153,15 @@ extension ChatStep {
         -> RoomAnswer?
     {
         guard zip(all, all.dropFirst()).allSatisfy({ $0.sortKey > $1.sortKey }) else { return nil }
-        var (rest, count, cursor) = (all[...], paging.limit, anyCursor)
+        var rest = all[...]
+        var count = paging.limit
+        var cursor = anyCursor
         if case .inbox(let entries, let next) = actual {
             cursor = next ?? cursor
             // Where a later page begins depends on what has happened since the previous one.
             if paging.after != nil {
-                (rest, count) = (all.drop { $0 != entries.first }, entries.count)
+                rest = all.drop { $0 != entries.first }
+                count = entries.count
             }
         }
         return .inbox(Array(rest.prefix(count)), next: count < rest.count ? cursor : nil)

@@ -83,7 +83,8 @@ extension ModelChecker {
     package mutating func checkChat(
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect]
     ) throws(Violation) {
-        let (before, applied) = (chat.applied[id], node.pointee.state.applied.index)
+        let before = chat.applied[id]
+        let applied = node.pointee.state.applied.index
         var isRelevant = applied != before
         switch event {
         case .request, .disconnected, .access: isRelevant = true

@@ -29,7 +29,8 @@ struct FederationModel: Sendable {
         mutating func accept(_ call: CallPosition) -> Bool {
             guard call.number > 0 else { return true }
             guard call.stream != stream || call.number >= floor else { return false }
-            (stream, floor) = (call.stream, call.number)
+            stream = call.stream
+            floor = call.number
             return true
         }
     }

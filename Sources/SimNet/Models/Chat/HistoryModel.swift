@@ -22,7 +22,9 @@ struct HistoryModel: Sendable {
         func parts(limit: Int) -> [Block] {
             let total = encodedBytes
             guard total > limit, count > 1 else { return [self] }
-            var (first, second, bytes) = (self, self, 0)
+            var first = self
+            var second = self
+            var bytes = 0
             first.messages = []
             while bytes < total / 2, second.count > 1 {
                 bytes += second.messages[0].encodedBytes
@@ -115,7 +117,8 @@ struct HistoryModel: Sendable {
     }
 
     private func position(of sequence: UInt64) -> (block: Int, offset: Int) {
-        var (block, offset) = (0, Int(sequence - first))
+        var block = 0
+        var offset = Int(sequence - first)
         while offset >= blocks[block].count {
             offset -= blocks[block].count
             block += 1

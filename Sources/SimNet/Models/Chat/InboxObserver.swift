@@ -33,7 +33,9 @@ struct InboxObserver: Sendable {
         _ step: ChatStep, _ event: NodeEvent, _ effects: [NodeEffect],
         token: (ConnectionID) -> Access?
     ) throws(Violation) -> Int {
-        var (listeners, count, hasLoadedBlock) = (nodes[step.id], 0, false)
+        var listeners = nodes[step.id]
+        var count = 0
+        var hasLoadedBlock = false
         defer { nodes[step.id] = listeners }
         func position(_ id: ConnectionID, _ user: String) -> Int? {
             listeners.firstIndex { $0.connection == id && $0.user == TextKey(user) }
@@ -76,7 +78,8 @@ struct InboxObserver: Sendable {
         _ notice: InboxNotice, to listener: inout Listener, _ step: ChatStep, hasLoadedBlock: Bool
     ) throws(Violation) {
         if notice.needsReload {
-            (listener.isCurrent, listener.stale) = (true, [])
+            listener.isCurrent = true
+            listener.stale = []
             for record in step.model.records {
                 listener.rooms[record.id] = listener.freshEntry(record.id, step)
             }
@@ -127,7 +130,8 @@ extension InboxEntry {
     /// Who is online, and which node administers the room, cause no notice.
     fileprivate var withoutPresence: InboxEntry {
         var entry = self
-        (entry.room.memberCount, entry.room.creation.admin) = (0, NodeID(0))
+        entry.room.memberCount = 0
+        entry.room.creation.admin = NodeID(0)
         return entry
     }
 }

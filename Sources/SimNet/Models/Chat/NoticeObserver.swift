@@ -132,7 +132,8 @@ struct NoticeObserver: Sendable {
     private func requireNotices(
         to id: ConnectionID, of followed: Followed, among told: [ChatReply], _ step: ChatStep
     ) throws(Violation) -> Int {
-        let (room, users) = (followed.room, clients[step.id, id].users)
+        let room = followed.room
+        let users = clients[step.id, id].users
         guard users.count == 1,
             let record = step.model.number(of: room).map({ step.model.records[$0] }),
             record.events.last?.index ?? .zero > step.before,

@@ -106,7 +106,10 @@ struct ReplyObserver: Sendable {
                 + expectation(insteadOf: reply, requests, token, step))
         clients.update(step.id, id) {
             $0.answerCount += 1
-            if $0.answerCount == requests.count { ($0.requests, $0.answerCount) = ([], 0) }
+            if $0.answerCount == requests.count {
+                $0.requests = []
+                $0.answerCount = 0
+            }
             if case .joined(let join) = reply, !$0.left.contains(join.room.id) {
                 $0.joined.append(join.room.id)
             }
@@ -179,7 +182,8 @@ struct ReplyObserver: Sendable {
         where step.model.records[number].events.last?.index ?? .zero > step.before {
             let record = step.model.records[number]
             for event in record.events(in: step.entries) {
-                var (user, entries) = (String?.none, step.entries)
+                var user = String?.none
+                var entries = step.entries
                 switch event.notification {
                 case .memberJoined(_, let name, _, _), .memberLeft(_, let name, _, _, _):
                     user = name

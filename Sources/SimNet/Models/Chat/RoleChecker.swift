@@ -92,7 +92,8 @@ struct RoleChecker: Sendable {
     private mutating func finish(
         _ request: ServiceMessage, _ attempts: ArraySlice<Attempt>, _ answer: ServiceMessage?
     ) throws(Violation) -> Int {
-        var (rest, count) = (attempts, 0)
+        var rest = attempts
+        var count = 0
         for (index, part) in request.operations.enumerated() {
             let own = rest.prefix(part.batch?.commands.count ?? 1)
             rest = rest.dropFirst(own.count)

@@ -21,7 +21,8 @@ extension RoomModel {
     private mutating func execute(
         _ command: RoomCommand, for key: String, caller: String?
     ) throws(RoomFailure) -> RoomAnswer {
-        let (user, origin) = (command.requester.user ?? "", command.origin)
+        let user = command.requester.user ?? ""
+        let origin = command.origin
         let initiator = command.requester.user ?? caller ?? "[moderator]"
         func room() throws(RoomFailure) -> Int {
             guard let number = UniqueID(key).flatMap(find) else { throw .roomNotFound }
@@ -161,7 +162,10 @@ extension RoomModel {
                 if case .set(let data) = edit.data { new.data = data }
                 new.editedAt = command.origin.at
             } else {
-                (new.content, new.data, new.editedAt, new.isDeleted) = ("[deleted]", nil, nil, true)
+                new.content = "[deleted]"
+                new.data = nil
+                new.editedAt = nil
+                new.isDeleted = true
             }
             let isAuthor = command.requester.user?.hasSameBytes(old.user) == true
             let other = version.supports(.changeAuthors) && !isAuthor ? initiator : nil

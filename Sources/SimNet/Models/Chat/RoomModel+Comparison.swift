@@ -37,7 +37,8 @@ extension RoomModel {
     }
 
     private func difference(from rooms: Rooms, _ number: Int) -> String? {
-        let (model, id) = (self[number], records[number].id)
+        let model = self[number]
+        let id = records[number].id
         guard model.exists else {
             let isKept = rooms.table.contains(id) || rooms.room(named: model.creation.name) == id
             return isKept ? "outlived its removal in the reference model" : nil

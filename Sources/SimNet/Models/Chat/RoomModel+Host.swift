@@ -85,7 +85,8 @@ extension RoomModel {
     /// A cluster that enters a room again must not get the events of its previous stay. One of them
     /// may be in flight, so it is told whether each of their users is a member now.
     private mutating func replaceEvents(of number: Int, for name: ClusterName) {
-        let (id, members) = (records[number].id, self[number].members)
+        let id = records[number].id
+        let members = self[number].members
         var users: [TextKey] = []
         for case .memberEvent(_, var event) in federation[name].remove(where: { $0.eventRoom == id }
         )

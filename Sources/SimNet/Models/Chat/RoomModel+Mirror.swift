@@ -61,7 +61,8 @@ extension RoomModel {
         }
         if version.supports(.federatedRejoins), hosted.lastSequence == nil {
             // A legacy system numbers neither its calls nor its visits.
-            (federation[host].stream, federation[host].floor) = (0, 0)
+            federation[host].stream = 0
+            federation[host].floor = 0
             federation[host].outgoingVisit = 0
         }
         let number = mirror ?? createMirror(hosted, host, first: messages.first?.sequence, at)

@@ -106,7 +106,9 @@ struct RoomModel: Sendable {
     // MARK: Entries
 
     mutating func begin(_ index: LogIndex, _ stamp: ClusterTime, version: UInt32) {
-        (self.index, self.stamp, self.version) = (index, stamp, version)
+        self.index = index
+        self.stamp = stamp
+        self.version = version
     }
 
     /// Every entry ends with the calls to other clusters and with a little cleanup.
@@ -252,7 +254,8 @@ struct RoomModel: Sendable {
         _ number: Int, _ verdict: DeletionVerdict, notifying guests: [ClusterName]
     ) {
         guard let request = self[number].deletion else { return }
-        let (room, transaction) = (request.room, request.transaction)
+        let room = request.room
+        let transaction = request.transaction
         self[number].deletion = nil
         var item = OutboxItem.rollbackDeletion(room: room, transaction: transaction)
         if case .commit = verdict {
@@ -337,7 +340,8 @@ struct RoomModel: Sendable {
         guard !self[number].members.contains(user) else { return }
         let position = self[number].members.count { $0 < user }
         self[number].members.insert(user, at: position)
-        let (id, count) = (records[number].id, self[number].members.count)
+        let id = records[number].id
+        let count = self[number].members.count
         notify(
             number, .memberJoined(room: id, user: user.text, memberCount: count, at: at),
             cause: cause)
@@ -351,7 +355,8 @@ struct RoomModel: Sendable {
         guard let position = self[number].members.firstIndex(of: user) else { return }
         self[number].members.remove(at: position)
         self[number].leaving.removeAll { $0 == user }
-        let (id, count) = (records[number].id, self[number].members.count)
+        let id = records[number].id
+        let count = self[number].members.count
         let named: LeaveReason = reason == .removed && !self[number].isPrivate ? .banned : reason
         notify(
             number,
@@ -412,8 +417,10 @@ struct RoomModel: Sendable {
 
     mutating func append(_ message: ChatMessage, to number: Int) {
         records[number].messages.append(message)
-        let (id, count) = (records[number].id, records[number].messages.count)
-        let (stamp, limits) = (stamp, limits)
+        let id = records[number].id
+        let count = records[number].messages.count
+        let stamp = stamp
+        let limits = limits
         self[number].history.append(message, at: stamp, limits)
         self[number].messageCount = count
         notify(number, .newMessage(room: id, message))

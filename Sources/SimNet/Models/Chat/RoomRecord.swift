@@ -113,10 +113,11 @@ struct RoomRecord: Sendable {
             var details = RoomDetails(
                 isPrivate: isPrivate, lastSequence: history.last, revision: revision,
                 readSequence: user.map { readPositions[TextKey($0)] ?? 0 })
-            (details.isClosed, details.role, details.data) = (isClosed, role(of: user), data)
-            (details.isSubscribed, details.restriction) = (
-                isSubscribed(user), restriction(of: user)
-            )
+            details.isClosed = isClosed
+            details.role = role(of: user)
+            details.data = data
+            details.isSubscribed = isSubscribed(user)
+            details.restriction = restriction(of: user)
             details.restrictionDetails = records(of: user).first?.details
             details.unreadableCount = user.map { position(of: $0).unreadableCount } ?? 0
             return details
@@ -197,7 +198,8 @@ extension Array {
     /// first.
     func partitionPoint(_ isReached: (Element) -> Bool) -> Int {
         guard !isEmpty, isReached(self[count - 1]) else { return count }
-        var (low, high) = (0, count - 1)
+        var low = 0
+        var high = count - 1
         while low < high {
             let middle = (low + high) / 2
             if isReached(self[middle]) { high = middle } else { low = middle + 1 }

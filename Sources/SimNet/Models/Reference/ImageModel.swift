@@ -53,7 +53,8 @@ struct ImageModel: Sendable {
             return .done(.removed)
         case (.take, var image?):
             if image.isComplete { return .refused(.state(view(image, at: entry.stamp))) }
-            (image.lease, image.progressAt) = (entry.fence, entry.stamp)
+            image.lease = entry.fence
+            image.progressAt = entry.stamp
             images[id] = image
             let lease = UploadLease(
                 number: entry.fence, start: image.offset, length: image.properties.length,

@@ -7,7 +7,9 @@ extension ModelChecker {
     ) throws(Violation) {
         defer { model.services.answers.removeAll(keepingCapacity: true) }
         for item in model.services.latestAnswers {
-            let (commandID, command, expected) = (item.commandID, item.command, item.expected)
+            let commandID = item.commandID
+            let command = item.command
+            let expected = item.expected
             let outcome = node.pointee.state.outcome(commandID)
             if let answer = expected.answer ?? outcome?.answer {
                 record(

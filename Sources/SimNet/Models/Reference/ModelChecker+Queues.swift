@@ -97,7 +97,8 @@ extension ServiceMessage {
         if let new = command(to: Images.self)?.newImage { return .image(key, .make(new)) }
         // A node may submit it again, for the rest of its wait.
         if var options = finalReceive {
-            (options.wait, options.readBlocks) = (.zero, nil)
+            options.wait = .zero
+            options.readBlocks = nil
             return .queue(key, .receive(options))
         }
         return withoutRefund.command(to: Queues.self).map { .queue(key, $0.plain) } ?? self

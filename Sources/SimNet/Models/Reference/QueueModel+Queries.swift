@@ -86,12 +86,17 @@ extension QueueModel.Queue {
 
     fileprivate func view(at now: ClusterTime) -> QueueView {
         var view = QueueView()
-        (view.ready, view.delayed, view.taken) = (count(.ready), count(.delayed), count(.active))
-        (view.dead, view.done) = (count(.dead), count(.done))
-        (view.waiting, view.schedules, view.bytes) = (
-            consumers.count, schedules.count, nominalBytes
-        )
-        (view.settings, view.totals, view.sources) = (settings, totals, sources.count)
+        view.ready = count(.ready)
+        view.delayed = count(.delayed)
+        view.taken = count(.active)
+        view.dead = count(.dead)
+        view.done = count(.done)
+        view.waiting = consumers.count
+        view.schedules = schedules.count
+        view.bytes = nominalBytes
+        view.settings = settings
+        view.totals = totals
+        view.sources = sources.count
         view.oldest = max(.zero, now - (oldest ?? now))
         let readySince = jobs.lazy.filter { $0.view.state == .ready }.map(\.readySince).min()
         view.oldestReady = max(.zero, now - (readySince ?? now))

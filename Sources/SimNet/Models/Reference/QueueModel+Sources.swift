@@ -90,7 +90,8 @@ extension QueueStep {
         let old = queue.sources[TextKey(id)]
         movesTimers = old == nil
         var source = old ?? QueueModel.Source(progress: JobSource(id: id, definition: definition))
-        (source.progress.definition, source.progress.creator) = (definition, creator)
+        source.progress.definition = definition
+        source.progress.creator = creator
         if source.progress.status == .suspended { source.progress.status = .active }
         queue.sources[TextKey(id)] = source
         return source.view
@@ -102,7 +103,8 @@ extension QueueStep {
         movesTimers = false
         guard let source = queue.sources[id] else { return .refused(.notFound) }
         guard source.mayBeChanged(by: moderated) else { return .refused(.notModerator) }
-        (queue.sources[id], movesTimers) = (nil, true)
+        queue.sources[id] = nil
+        movesTimers = true
         return .done(.sourceDeleted)
     }
 
@@ -150,7 +152,8 @@ extension QueueStep {
         for _ in 0..<min(count, source.gaps.count) where maySend(source) {
             let room = source.gaps.keys.first { $0 > source.lastGap } ?? source.gaps.keys[0]
             let events = source.gaps[room] ?? []
-            (source.gaps[room], source.lastGap) = (nil, room)
+            source.gaps[room] = nil
+            source.lastGap = room
             let affected = events.filter(\.isSelected).map {
                 $0.event.sequence + ([.message, .edited, .deleted].contains($0.event.kind) ? 0 : 1)
             }
@@ -196,7 +199,8 @@ extension QueueStep {
         }
         let definition = source.progress.definition
         var job = NewMessage(body)
-        (job.priority, job.attempts) = (definition.priority, definition.attempts)
+        job.priority = definition.priority
+        job.attempts = definition.attempts
         job.options = definition.options
         job.options.group = room ?? ""
         _ = send(job, origin: nil)

@@ -139,7 +139,8 @@ struct QueueModel: Sendable {
 
     /// Expires what is due, one queue at a time, until the entry has done its share of work.
     mutating func expire(_ entry: inout ModelEntry) {
-        var (expiries, deliveries) = (entry.limits.queueWorkPerEntry, entry.queueDeliveryBudget)
+        var expiries = entry.limits.queueWorkPerEntry
+        var deliveries = entry.queueDeliveryBudget
         while expiries > 0, deliveries > 0, let time = nextExpiry, time <= entry.stamp,
             let name = queues.first(where: { $0.value.nextExpiry == time })?.key
         {
@@ -160,7 +161,8 @@ struct QueueModel: Sendable {
             budget: entry.queueDeliveryBudget)
         let result = body(&step)
         if step.movesTimers { step.setTimers() }
-        (entry, lastNumber) = (step.entry, step.lastNumber)
+        entry = step.entry
+        lastNumber = step.lastNumber
         queues[name] = step.queue.isIdle && step.queue.totals == QueueTotals() ? nil : step.queue
         sourceAllowance = step.sourceAllowance.flatMap { hasSources ? $0 : nil }
         return result

@@ -114,7 +114,8 @@ extension QueueStep {
     /// A period has 64 slots. Deliveries count from the last one in their slot.
     private mutating func record(deliveries: Int) {
         guard queue.settings.rate != nil else { return }
-        let (now, per) = (stamp, queue.settings.per)
+        let now = stamp
+        let per = queue.settings.per
         var count = deliveries
         queue.window.removeAll { now - $0.last >= per }
         let length = per.nanoseconds / 64
@@ -144,9 +145,11 @@ extension QueueStep {
             || isBefore(firstRun, schedule.definition.startAt)
             || schedule.upcomingRun == nil && isBefore(schedule.nextRun, firstRun)
         {
-            (schedule.revision, schedule.nextRun) = (nextNumber(), firstRun)
+            schedule.revision = nextNumber()
+            schedule.nextRun = firstRun
         }
-        (schedule.definition, schedule.creator) = (definition, creator)
+        schedule.definition = definition
+        schedule.creator = creator
         schedule.definition.isPaused =
             (definition.isPaused ?? old?.definition.isPaused) == true ? true : nil
         schedule.isSuspended = false
@@ -166,14 +169,17 @@ extension QueueStep {
         if let due = run.due, due > schedule.lastRun ?? WallTime(milliseconds: .min) {
             let definition = schedule.definition
             var message = NewMessage(definition.body)
-            (message.priority, message.attempts) = (definition.priority, definition.attempts)
+            message.priority = definition.priority
+            message.attempts = definition.attempts
             message.options = definition.options
             let overlaps = queue.jobs.contains { $0.view.id == schedule.lastJob && !$0.isFinished }
             if !(overlaps && definition.skipsOverlap),
                 case .done(.sent(let number, _)) = send(
                     message, origin: JobOrigin(schedule: id, due: due))
             {
-                (job, schedule.lastJob, schedule.lastRun) = (number, number, due)
+                job = number
+                schedule.lastJob = number
+                schedule.lastRun = due
                 schedule.runs += 1
             }
             if !(overlaps && definition.skipsOverlap) { deliver() }

@@ -36,7 +36,8 @@ struct QueueStep {
             return .done(.source(putSource(id, definition, creator)))
         case .deleteSource(let id, let moderated): return deleteSource(TextKey(id), moderated)
         case .allowSourceJobs(let count):
-            (sourceAllowance, movesTimers) = (count, false)
+            sourceAllowance = count
+            movesTimers = false
             return .done(.ran(job: nil))
         case .repack:
             movesTimers = false
@@ -109,9 +110,16 @@ struct QueueStep {
         if let running, !keepsGroup { options.group = running.options.group }
         let id = nextNumber()
         var view = JobView(id: id, state: new.delay > .zero ? .delayed : .ready, sentAt: stamp)
-        (view.body, view.attempts, view.priority) = (new.body, new.attempts, new.priority)
-        (view.group, view.origin, view.name) = (options.group, origin, new.jobKey)
-        if new.delay > .zero { (view.dueAt, view.at) = (stamp + new.delay, new.at) }
+        view.body = new.body
+        view.attempts = new.attempts
+        view.priority = new.priority
+        view.group = options.group
+        view.origin = origin
+        view.name = new.jobKey
+        if new.delay > .zero {
+            view.dueAt = stamp + new.delay
+            view.at = new.at
+        }
         var job = QueueModel.Job(view: view, options: options, readySince: stamp, order: id)
         job.predecessor = keepsGroup ? running?.view.id : nil
         if let awaited = replaced.last?.predecessor,
@@ -177,7 +185,8 @@ struct QueueStep {
             queue.jobs[index].isProvisional = false
             lease(index, for: time, to: entry.version.supports(.detachedRenewals) ? nil : commandID)
             if case .extendBlocked = command {
-                (queue.jobs[index].blockedAt, queue.jobs[index].view.dueAt) = (stamp, stamp + time)
+                queue.jobs[index].blockedAt = stamp
+                queue.jobs[index].view.dueAt = stamp + time
             }
             return .done(.extended)
         default:
@@ -213,11 +222,13 @@ struct QueueStep {
             queue.jobs[index].view.name = ""
         }
         let group = queue.jobs[index].group
-        (queue.jobs[index].turn, queue.jobs[index].predecessor) = (id, nil)
+        queue.jobs[index].turn = id
+        queue.jobs[index].predecessor = nil
         if !group.isEmpty {
             let order = nextNumber()
             let turn = hasMembers(group) ? nil : order
-            (queue.jobs[index].order, queue.jobs[index].turn) = (order, turn)
+            queue.jobs[index].order = order
+            queue.jobs[index].turn = turn
         }
         queue.jobs[index].view.deliveries = 0
         queue.jobs[index].view.finishedAt = nil
@@ -280,7 +291,8 @@ struct QueueStep {
         let watchers = queue.watchers.indices.filter { queue.watchers[$0].subject == id }
         let defersWatchers = !watchers.isEmpty && entry.choices.isWorkSpent()
         let keep = max(job.options.keep, defersWatchers ? .milliseconds(1) : .zero)
-        (job.view.state, job.view.finishedAt) = (.done, stamp)
+        job.view.state = .done
+        job.view.finishedAt = stamp
         job.view.dueAt = keep > .zero ? stamp + keep : nil
         if keep > .zero { queue.jobs[index] = job } else { queue.jobs.remove(at: index) }
         if entry.hasJobs { queue.totals.completed += 1 }
@@ -306,12 +318,14 @@ struct QueueStep {
         guard failure.isFinal || attempt >= job.view.attempts else {
             queue.jobs[index] = job
             // The backoff doubles with each attempt, up to an hour unless it begins above that.
-            let (first, hour) = (job.options.backoff, Interval.seconds(3_600))
+            let first = job.options.backoff
+            let hour = Interval.seconds(3_600)
             let backoff = (1..<attempt).reduce(first) { delay, _ in min(delay * 2, max(first, hour))
             }
             return requeue(index, after: failure.delay ?? backoff)
         }
-        (job.view.state, job.view.dueAt) = (.dead, nil)
+        job.view.state = .dead
+        job.view.dueAt = nil
         if entry.hasJobs { job.view.finishedAt = stamp }
         queue.jobs[index] = job
         passTurn(in: job.group, from: job.view.id)
@@ -468,7 +482,10 @@ extension QueueModel.Job {
 
     fileprivate var canceledView: JobView {
         var view = view
-        if view.state != .done { (view.state, view.dueAt) = (.canceled, nil) }
+        if view.state != .done {
+            view.state = .canceled
+            view.dueAt = nil
+        }
         return view
     }
 }

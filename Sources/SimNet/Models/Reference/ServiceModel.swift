@@ -57,7 +57,9 @@ struct ServiceModel: Sendable {
     // MARK: Entries
 
     mutating func begin(_ index: LogIndex, _ stamp: ClusterTime, version: UInt32) {
-        (entry.index, entry.stamp, entry.version) = (index, stamp, version)
+        entry.index = index
+        entry.stamp = stamp
+        entry.version = version
         entry.settled = []
     }
 
@@ -345,7 +347,8 @@ struct ServiceModel: Sendable {
     /// True if one more idempotency key can be stored. The last tenth of the table is for callers
     /// who hold less than an eighth of what is left.
     private func hasRoom(for key: String, isScoped: Bool) -> Bool {
-        let (used, limit) = (keyedBatches.count, entry.limits.idempotencyKeyCount)
+        let used = keyedBatches.count
+        let limit = entry.limits.idempotencyKeyCount
         guard isScoped else { return used < limit }
         if used < limit - limit / 10 { return true }
         let caller = key.prefix { $0 != ":" } + ":"

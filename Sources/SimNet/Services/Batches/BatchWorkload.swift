@@ -108,7 +108,8 @@ struct BatchWorkload: ServiceWorkload {
     /// A few commands, mostly to the same keys, so that one decides whether the next succeeds.
     private func dependentCommands(_ name: String, _ prng: inout Prng) -> [ServiceMessage] {
         let resource = prng.pick(Self.sharedNames)
-        let (value, kind) = (options.value(name), prng.below(3))
+        let value = options.value(name)
+        let kind = prng.below(3)
         return (0..<prng.int(in: 1..<4)).map { _ in
             let expected: UInt64? = prng.pick([nil, nil, 0, versions[resource] ?? 1])
             switch prng.chance(1, in: 5) ? prng.below(3) : kind {

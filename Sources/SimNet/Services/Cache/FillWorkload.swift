@@ -26,7 +26,8 @@ package struct FillWorkload: ServiceWorkload {
     package mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng)
         -> ServiceMessage
     {
-        (self.isQuiescing, hasFollowUp) = (isQuiescing, false)
+        self.isQuiescing = isQuiescing
+        hasFollowUp = false
         if planned.isEmpty { planned = plan(operation, &prng) }
         return planned.removeFirst()
     }
@@ -53,7 +54,9 @@ package struct FillWorkload: ServiceWorkload {
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
         switch (request.command(to: Cache.self), answer.answer(of: Cache.self)) {
-        case (.put?, .written?): (writes, hasFollowUp) = (writes + 1, true)
+        case (.put?, .written?):
+            writes = writes + 1
+            hasFollowUp = true
         case (.remove?, _?): keys.removeAll { $0 == request.key }
         case (nil, _?): if isQuiescing { readKeys.append(request.key) }
         default: return false

@@ -86,7 +86,8 @@ struct PackingWorkload<Base: ServiceWorkload>: ServiceWorkload {
             guard isSeries ? request.kind == first.kind : request.isQuery == first.isQuery,
                 request.isPackable
             else { continue }
-            (base, drawn) = (copy, drawn + 1)
+            base = copy
+            drawn = drawn + 1
             parts.append(request)
             if Services.traits(of: request).grantsResource { grants += 1 }
         }

@@ -21,14 +21,14 @@ struct UploadJobWorkload: ServiceWorkload {
         if let receipt = work.popLast() { return .queue(Self.queue, .acknowledge([receipt])) }
         guard isDefined, !prng.chance(1, in: isQuiescing ? 2 : 8) else {
             var definition = SourceDefinition(rooms: "")
-            (definition.events, definition.attempts) = (
-                [.attachment, .image], Queues.attempts.upperBound
-            )
+            definition.events = [.attachment, .image]
+            definition.attempts = Queues.attempts.upperBound
             if !isQuiescing { definition.limit = prng.pick([1, 2, definition.limit]) }
             return .queue(Self.queue, .putSource(Self.source, definition))
         }
         var receive = ReceiveOptions()
-        (receive.count, receive.visibility) = (prng.pick([1, 5]), .seconds(options.timeScale))
+        receive.count = prng.pick([1, 5])
+        receive.visibility = .seconds(options.timeScale)
         return .queue(Self.queue, .receive(receive))
     }
 

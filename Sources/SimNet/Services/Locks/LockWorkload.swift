@@ -83,7 +83,8 @@ package struct LockWorkload: ServiceWorkload {
         case 6: return .lock(options.unusualKey(&prng), .acquire(acquire))
         case 7:
             // Nobody else uses this lock, so nobody has to wait for a day.
-            (acquire.lease, acquire.wait) = (RequestRules.leases.upperBound, .zero)
+            acquire.lease = RequestRules.leases.upperBound
+            acquire.wait = .zero
             return .lock("\(name) of \(owner)", .acquire(acquire))
         case 8: acquire.lease = RequestRules.leases.lowerBound
         case 9: acquire.wait = prng.pick([.milliseconds(1), RequestRules.waits.upperBound])

@@ -100,7 +100,8 @@ package struct MembershipChecker: RequestChecker {
             // A voter that has become a learner may still be told to stay.
             let all = members + node.pointee.state.learners.map(\.id).filter(self.members.contains)
             removed.formUnion(self.members.filter { !all.contains($0) })
-            (self.members, membersIndex) = (all, applied)
+            self.members = all
+            membersIndex = applied
             try Self.require(
                 removed.isDisjoint(with: all), "\(all) are members, and \(removed) have left")
         }
@@ -112,7 +113,8 @@ package struct MembershipChecker: RequestChecker {
         try Self.require(
             voters == members.sorted(),
             "\(id) uses the voters \(voters), but \(members) are members")
-        let (others, learners) = (node.pointee.raft.others, node.pointee.state.learners.map(\.id))
+        let others = node.pointee.raft.others
+        let learners = node.pointee.state.learners.map(\.id)
         try Self.require(
             others == (members + learners).filter { $0 != id }.sorted(),
             "\(id) replicates to \(others), but \(members) are members, \(learners) learn")

@@ -40,7 +40,8 @@ struct AttemptChecker: QueueHistoryChecker {
         _ delivery: Delivery, _ options: ReceiveOptions, _ queue: String
     ) throws(Violation) {
         exercised += 1
-        let (id, number) = (delivery.receipt.message, delivery.receipt.delivery)
+        let id = delivery.receipt.message
+        let number = delivery.receipt.delivery
         try Self.require(
             options.isProvisional || !delivery.isProvisional,
             "job \(id) is delivered provisionally to a worker that did not ask for that")

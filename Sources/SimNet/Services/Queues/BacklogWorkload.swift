@@ -78,7 +78,8 @@ package struct BacklogWorkload: ServiceWorkload {
 
     private func receive(_ count: Int, seconds: Int64, _ prng: inout Prng) -> ServiceMessage {
         var receive = ReceiveOptions()
-        (receive.count, receive.isFinal) = (count, prng.chance(1, in: 4))
+        receive.count = count
+        receive.isFinal = prng.chance(1, in: 4)
         receive.visibility = .seconds(seconds) * options.timeScale
         return .queue(queue, .receive(receive))
     }
@@ -110,7 +111,10 @@ package struct BacklogWorkload: ServiceWorkload {
 
     // MARK: Answers
 
-    package mutating func foundClusterFull() { (wasFull, lowWater) = (true, 0) }
+    package mutating func foundClusterFull() {
+        wasFull = true
+        lowWater = 0
+    }
 
     package mutating func accept(
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
@@ -123,7 +127,9 @@ package struct BacklogWorkload: ServiceWorkload {
             if !receive.isFinal { work += jobs.map(\.receipt) }
             length -= jobs.count
             if isQuiescing { finalReceipts += jobs.count }
-        case (.receive?, .empty?): (length, isDrained) = (0, isQuiescing)
+        case (.receive?, .empty?):
+            length = 0
+            isDrained = isQuiescing
         case (.receive?, .unread?): break
         case (.purge?, .purged?), (nil, .state?): isSatisfied = true
         case (.send?, _), (.receive?, _), (_, nil): return false

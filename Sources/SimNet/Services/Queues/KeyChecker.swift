@@ -69,7 +69,8 @@ struct KeyChecker: QueueHistoryChecker {
             endJobs(of: key, at: now) { other, _ in other <= id }
         case (.receive(let options)?, _, .received(let deliveries)?):
             for delivery in deliveries {
-                let (id, key) = (delivery.receipt.message, delivery.details?.name ?? "")
+                let id = delivery.receipt.message
+                let key = delivery.details?.name ?? ""
                 try found(id, key, request, now)
                 endJobs(of: key, at: now) { other, _ in other < id }
                 // A canceled job holds back only its own group, and clients cannot tell in which

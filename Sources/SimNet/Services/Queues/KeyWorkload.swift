@@ -25,7 +25,8 @@ struct KeyWorkload: ServiceWorkload {
         case 1, 2: return .queues(.named(name), Self.queue)
         case 3..<7:
             var receive = ReceiveOptions()
-            (receive.count, receive.visibility) = (2, options.randomDuration(1_000..<4_000, &prng))
+            receive.count = 2
+            receive.visibility = options.randomDuration(1_000..<4_000, &prng)
             receive.wait = .milliseconds(prng.pick([0, 300]))
             receive.isProvisional = receive.wait > .zero && prng.chance(1, in: 2)
             return .queue(Self.queue, .receive(receive))
@@ -35,7 +36,8 @@ struct KeyWorkload: ServiceWorkload {
 
     private func message(_ name: String, _ prng: inout Prng) -> NewMessage {
         var message = NewMessage(options.message(name))
-        (message.jobKey, message.replaces) = (name, prng.chance(2, in: 3))
+        message.jobKey = name
+        message.replaces = prng.chance(2, in: 3)
         message.attempts = Queues.attempts.upperBound
         if prng.chance(1, in: 5) { message.options.group = prng.pick(["g", "h"]) }
         if prng.chance(1, in: 5) { message.options.keep = .seconds(3) }

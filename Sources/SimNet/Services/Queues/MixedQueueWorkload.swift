@@ -24,7 +24,8 @@ struct MixedQueueWorkload: ServiceWorkload {
             base.options.keys.contains(request.key), RequestRules.isValid(request) == true
         else { return request }
         if prng.chance(2, in: 3) {
-            (job.jobKey, job.replaces) = (prng.pick(Self.names), prng.chance(2, in: 3))
+            job.jobKey = prng.pick(Self.names)
+            job.replaces = prng.chance(2, in: 3)
         }
         if prng.chance(1, in: 8) { job.deduplicationID = prng.pick(Self.names) }
         if job.delay == .zero, prng.chance(1, in: 8) { job.at = base.options.timeInRun(&prng) }
@@ -33,7 +34,8 @@ struct MixedQueueWorkload: ServiceWorkload {
 
     private func keyOrSourceRequest(_ prng: inout Prng) -> ServiceMessage {
         let queue = prng.pick(base.options.keys)
-        let (name, id) = (prng.pick(Self.names), prng.pick(Self.sources))
+        let name = prng.pick(Self.names)
+        let id = prng.pick(Self.sources)
         switch prng.below(12) {
         case 0, 1: return .queue(queue, .cancelNamed(name))
         case 2..<5: return .queues(.named(name), queue)
@@ -45,8 +47,10 @@ struct MixedQueueWorkload: ServiceWorkload {
             if !source.rooms.isEmpty { source.events.removeAll { $0 == .image } }
             let kept = prng.pick(source.events)
             source.events = source.events.filter { $0 == kept || prng.chance(1, in: 2) }
-            (source.priority, source.attempts) = (prng.pick([0, 5]), prng.int(in: 1..<4))
-            (source.limit, source.options) = (prng.pick([2, 6, 16]), base.jobOptions(&prng))
+            source.priority = prng.pick([0, 5])
+            source.attempts = prng.int(in: 1..<4)
+            source.limit = prng.pick([2, 6, 16])
+            source.options = base.jobOptions(&prng)
             source.options.group = ""
             return .queue(queue, .putSource(id, source))
         }

@@ -7,7 +7,9 @@ package struct PipelineWorkload: ServiceWorkload {
     private enum Handler: CaseIterable {
         /// A smaller job, in one batch with the acknowledgment.
         case commits
-        case sends, caches, returnsResult
+        case sends
+        case caches
+        case returnsResult
     }
 
     private let options: WorkloadOptions
@@ -39,7 +41,8 @@ package struct PipelineWorkload: ServiceWorkload {
         let handler =
             self.handler
             ?? prng.pick(Handler.allCases + (options.fillsDisk ? [.caches, .caches] : []))
-        (self.handler, handledJob) = (handler, nil)
+        self.handler = handler
+        handledJob = nil
         if turn != nil || isQuiescing || wasFull && prng.chance(1, in: 40) {
             turn = (turn ?? 0) + 1
         }
@@ -52,7 +55,8 @@ package struct PipelineWorkload: ServiceWorkload {
         var receive = ReceiveOptions()
         receive.visibility = .seconds(isQuiescing ? 20 : 4)
         if (turn ?? 0) % 7 == 0 {
-            (receive.count, receive.isFinal) = (10, true)
+            receive.count = 10
+            receive.isFinal = true
             return .queue(nextQueue, .receive(receive))
         }
         if let job {
@@ -94,7 +98,10 @@ package struct PipelineWorkload: ServiceWorkload {
         }
     }
 
-    package mutating func foundClusterFull() { (wasFull, wasRefused) = (true, job != nil) }
+    package mutating func foundClusterFull() {
+        wasFull = true
+        wasRefused = job != nil
+    }
 
     package mutating func accept(
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
@@ -106,8 +113,12 @@ package struct PipelineWorkload: ServiceWorkload {
         guard answer.key == queue else { return answer.batchAnswer == nil }
         switch answer.answer(of: Queues.self) {
         case .received(let jobs)?:
-            (job, jobBytes, hasWritten) = (jobs[0].receipt, jobs[0].body?.count ?? 0, false)
-        case .acknowledged?: (job, finishCount) = (nil, finishCount + 1)
+            job = jobs[0].receipt
+            jobBytes = jobs[0].body?.count ?? 0
+            hasWritten = false
+        case .acknowledged?:
+            job = nil
+            finishCount = finishCount + 1
         case .stale?: job = nil
         case .empty?: isEmpty = true
         case .state(let view)?:

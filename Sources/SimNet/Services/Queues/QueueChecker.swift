@@ -109,7 +109,8 @@ struct QueueChecker: QueueHistoryChecker {
         _ now: Instant
     ) throws(Violation) {
         exercised += 1
-        let (number, queue) = (delivery.receipt.message, request.queue)
+        let number = delivery.receipt.message
+        let queue = request.queue
         guard let body = delivery.body,
             [SourceWorkload.queue, UploadJobWorkload.queue].contains(queue)
                 || bodies.contains(Self.digest(body))

@@ -44,7 +44,9 @@ extension QueueWorkload {
         let longest = String(repeating: "\u{E9}", count: 127) + "/"
         switch prng.below(8) {
         case 0: message.delay = RequestRules.queueDelays.upperBound
-        case 1: (message.priority, message.attempts) = (9, 1_000)
+        case 1:
+            message.priority = 9
+            message.attempts = 1_000
         case 2: message.deduplicationID = longest
         case 3: message.options.group = longest
         case 4:
@@ -57,7 +59,9 @@ extension QueueWorkload {
             // Around the hour at which a backoff stops doubling.
             message.options.backoff = .seconds(
                 prng.pick([1_799, 1_801, 3_600, 3_601, 7 * 24 * 3_600]))
-            (message.priority, message.attempts, message.options.group) = (9, 9, "")
+            message.priority = 9
+            message.attempts = 9
+            message.options.group = ""
         }
         return message
     }
@@ -65,9 +69,8 @@ extension QueueWorkload {
     private func extremeWork(
         _ receipt: QueueReceipt, _ text: String, _ prng: inout Prng
     ) -> QueueCommand {
-        let (delay, visibility) = (
-            RequestRules.queueDelays.bound(&prng), RequestRules.visibilities.bound(&prng)
-        )
+        let delay = RequestRules.queueDelays.bound(&prng)
+        let visibility = RequestRules.visibilities.bound(&prng)
         switch prng.below(8) {
         case 0: return .extend(receipt, visibility)
         case 1: return .giveBack(receipt, delay: delay)

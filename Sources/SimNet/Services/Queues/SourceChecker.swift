@@ -124,9 +124,8 @@ struct SourceChecker: QueueHistoryChecker {
         let isRevised = job.kind == "edited" || job.kind == "deleted"
         guard !before.isDeleted, before.revision.contains(job.revision &- (isRevised ? 1 : 0))
         else { return false }
-        (position.revision, position.isDeleted) = (
-            job.revision...job.revision + job.skipped, job.endsRoom
-        )
+        position.revision = job.revision...job.revision + job.skipped
+        position.isDeleted = job.endsRoom
         if isRevised { return job.sequence <= before.sequence.upperBound }
         if job.kind == "gap" {
             position.sequence =

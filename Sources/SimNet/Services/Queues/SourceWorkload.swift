@@ -31,7 +31,8 @@ struct SourceWorkload: ServiceWorkload {
         var all = SourceDefinition(rooms: "")
         all.attempts = Queues.attempts.upperBound
         var receive = ReceiveOptions()
-        (receive.count, receive.visibility) = (prng.pick([1, 3, 20]), .seconds(options.timeScale))
+        receive.count = prng.pick([1, 3, 20])
+        receive.visibility = .seconds(options.timeScale)
         receive.wait = .milliseconds(prng.pick([0, 300]))
         if isQuiescing {
             return command(prng.chance(1, in: 2) ? .putSource(Self.source, all) : .receive(receive))
@@ -45,7 +46,8 @@ struct SourceWorkload: ServiceWorkload {
             var other = SourceDefinition(
                 rooms: prng.pick(["", "r", "room 1", "room g", "backend"]))
             other.events = other.events.filter { $0 == .edited || prng.chance(1, in: 2) }
-            (other.priority, other.limit) = (prng.pick([0, 9]), prng.pick([4, other.limit]))
+            other.priority = prng.pick([0, 9])
+            other.limit = prng.pick([4, other.limit])
             return command(.putSource(id, other))
         case 3: return command(.deleteSource(id))
         case 4: return .queues(prng.pick([.source(id), .sources(after: "")]), Self.queue)

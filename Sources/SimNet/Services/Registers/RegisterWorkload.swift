@@ -2,7 +2,10 @@
 struct RegisterWorkload: ServiceWorkload {
     /// The next operation to try after faults have stopped.
     private enum Goal: Equatable, Sendable {
-        case set, compareAndSet, read, done
+        case set
+        case compareAndSet
+        case read
+        case done
     }
 
     private let keys: [String]

@@ -8,7 +8,12 @@
 ///
 /// Once faults stop, it must finish an erasure before it frees any space by deleting rooms.
 package struct ArchiveWorkload: ServiceWorkload {
-    private enum Phase { case filling, erasing, reading, clearing }
+    private enum Phase {
+        case filling
+        case erasing
+        case reading
+        case clearing
+    }
 
     /// The latest confirmed state of a message. Moderators and late edits may have changed it since.
     private struct Message: Equatable, Sendable {
@@ -80,7 +85,10 @@ package struct ArchiveWorkload: ServiceWorkload {
             return requests
         case .erasing:
             let requests = erasure(&prng)
-            if requests.isEmpty { (phase, erasures) = (.reading, erasures + 1) }
+            if requests.isEmpty {
+                phase = .reading
+                erasures = erasures + 1
+            }
             return requests
         case .reading:
             guard isQuiescing || prng.chance(1, in: erasures == 0 ? 10 : 40) else {
@@ -93,7 +101,9 @@ package struct ArchiveWorkload: ServiceWorkload {
         case .clearing:
             if let id = doomedRoom { return [.room(id, RoomCommand(.deleteRoom, by: nil))] }
             if isQuiescing { return [query(about: rooms[1], &prng)] }
-            (phase, erasures, wasFull) = (.filling, 0, false)
+            phase = .filling
+            erasures = 0
+            wasFull = false
         }
         return []
     }
@@ -157,7 +167,8 @@ package struct ArchiveWorkload: ServiceWorkload {
 
     private func query(about room: Room, _ prng: inout Prng) -> ServiceMessage {
         let number = 1 + prng.below(UInt64(room.messages.count + 1))
-        let (sequence, limit) = (number.inCurrentEpoch, prng.pick([1, 3, 20]))
+        let sequence = number.inCurrentEpoch
+        let limit = prng.pick([1, 3, 20])
         guard let id = room.id, prng.chance(7, in: 8) else {
             return .room("", query: ChatQuery(.inbox(prefix: tag, Paging(limit: limit)), by: tag))
         }
@@ -226,7 +237,8 @@ package struct ArchiveWorkload: ServiceWorkload {
     {
         guard var known = rooms[room].messages[receipt.sequence], known.revision <= receipt.revision
         else { return false }
-        (known.content, known.revision) = (content, receipt.revision)
+        known.content = content
+        known.revision = receipt.revision
         known.missingEdits = known.isDeleted ? 0 : known.missingEdits - 1
         rooms[room].messages[receipt.sequence] = known
         return true

@@ -27,7 +27,8 @@ struct RoomWorkload: ServiceWorkload {
     /// The last operation of a bulk that had an idempotency key.
     private var lastKeyed: ServiceMessage?
     /// The name of the current operation, and the number of texts made for it.
-    private var (name, textCount) = ("", 0)
+    private var name = ""
+    private var textCount = 0
     private(set) var isSatisfied = false
 
     init(_ options: WorkloadOptions, _ id: ClientID) {
@@ -38,7 +39,8 @@ struct RoomWorkload: ServiceWorkload {
     var hasFollowUp: Bool { changedRoom != nil }
 
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
-        (name, textCount) = ("\(tag)-\(operation)", 0)
+        name = "\(tag)-\(operation)"
+        textCount = 0
         if let room = changedRoom.take(), !isQuiescing {
             return ServiceMessage(Signal(to: .room(room), from: tag, name: name))
         }
@@ -54,7 +56,8 @@ struct RoomWorkload: ServiceWorkload {
             return restriction(before: edit, &prng)
         }
         if readmission == nil, prng.chance(1, in: 6) {
-            let (key, user) = (prng.pick(own).creation.id.description, prng.pick(options.keys))
+            let key = prng.pick(own).creation.id.description
+            let user = prng.pick(options.keys)
             readmission = .room(key, RoomCommand(.addUser(user), by: nil))
             return .room(key, RoomCommand(.removeUser(user), by: nil))
         }
@@ -122,7 +125,8 @@ struct RoomWorkload: ServiceWorkload {
     private mutating func overlappingRestrictions(in room: RoomInfo, _ prng: inout Prng)
         -> ServiceMessage
     {
-        let (key, user) = (room.creation.id.description, "\(tag) troll")
+        let key = room.creation.id.description
+        let user = "\(tag) troll"
         let orders = (0..<2).map { _ in
             let action = RoomCommand.Action.restrict(
                 user, prng.pick(Restriction.allCases), drawTerms(&prng))
@@ -150,7 +154,8 @@ struct RoomWorkload: ServiceWorkload {
     /// Changes a subscription or a restriction. Most chat clients insist on their messages, so in
     /// their rooms it restricts only a follower, and a name that erratic clients of all clusters use.
     private func moderation(in room: RoomInfo, _ prng: inout Prng) -> ServiceMessage {
-        let (follower, user) = (options.keys[0], prng.pick(options.keys))
+        let follower = options.keys[0]
+        let user = prng.pick(options.keys)
         let target = prng.pick([follower, room.creation.creator == tag ? user : follower, "twin"])
         let actions: [RoomCommand.Action] = [
             .subscribe(follower), .subscribe(user), .subscribe(user), .unsubscribe(user),
@@ -221,7 +226,8 @@ struct RoomWorkload: ServiceWorkload {
             return moderation(in: room, &prng)
         }
         textCount += 1
-        let (text, user) = ("\(name).\(textCount)", prng.pick(options.keys))
+        let text = "\(name).\(textCount)"
+        let user = prng.pick(options.keys)
         let data = prng.chance(1, in: 2) ? options.message(text) : nil
         let sequence = drawSequence(in: room, &prng)
         var acting = prng.chance(2, in: 3) ? nil : user
@@ -234,7 +240,9 @@ struct RoomWorkload: ServiceWorkload {
         case 5, 6: action = .edit(sequence: sequence, MessageEdit(content: "[\(text)]"))
         case 7: action = .edit(sequence: sequence, MessageEdit(data: .set(data)))
         case 8, 9: action = .deleteMessage(sequence: sequence)
-        case 10: (action, acting) = (.markRead(sequence: sequence), user)
+        case 10:
+            action = .markRead(sequence: sequence)
+            acting = user
         case 11 where prng.chance(2, in: 3):
             action = .update(prng.pick([RoomEdit(description: text), RoomEdit(data: .set(data))]))
         case 14, 15:

@@ -55,7 +55,8 @@ package struct FailureExcerpt: Sendable {
             message.split(separator: $0)
         }
         guard let sides = sides.first(where: { $0.count == 2 }) else { return nil }
-        let (before, expected) = (Array(sides[0]), Array(sides[1]))
+        let before = Array(sides[0])
+        let expected = Array(sides[1])
         let matches = before.indices.map { zip(before[$0...], expected).prefix { $0 == $1 }.count }
         guard let common = matches.max(), common > 50, let start = matches.firstIndex(of: common)
         else { return nil }
@@ -75,7 +76,8 @@ package struct FailureExcerpt: Sendable {
 
     /// Empty if the message names no key, client or entry that occurs in the lines.
     private static func subjects(of message: String, in lines: [String]) -> [String] {
-        let (words, items) = (words(of: message), items(in: lines))
+        let words = words(of: message)
+        let items = items(in: lines)
         let candidates: [[String]] = [
             rooms(in: lines).filter { message.mentions("room \($0.key)") }.map(\.value),
             items.filter { !isID($0.value) && message.mentions($0.key) }.map(\.key),

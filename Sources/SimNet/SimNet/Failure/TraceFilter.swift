@@ -9,7 +9,8 @@ package struct TraceFilter: Sendable {
     package var isVerbose: Bool
 
     package init(names: [String] = [], isVerbose: Bool = false) {
-        (self.names, self.isVerbose) = (names, isVerbose)
+        self.names = names
+        self.isVerbose = isVerbose
     }
 
     /// `lines` must consist of whole steps. An effect whose event is not selected gets the time and
@@ -104,7 +105,8 @@ struct TraceStep {
 extension String {
     /// True if the phrase occurs, and is not part of a longer word or number.
     func mentions(_ phrase: String) -> Bool {
-        let (text, phrase) = (Array(utf8), Array(phrase.utf8))
+        let text = Array(utf8)
+        let phrase = Array(phrase.utf8)
         func continuesWord(_ position: Int, _ direction: Int) -> Bool {
             guard text.indices.contains(position) else { return false }
             let character = Character(Unicode.Scalar(text[position]))

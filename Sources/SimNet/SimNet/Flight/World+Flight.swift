@@ -23,16 +23,22 @@ extension World {
         options.undersizedStateBytes = 0
         options.undersizedRoomLimit = 0
         options.undersizedMemberLimit = 0
-        (options.upgrades, options.rolloutAt, options.load.replacementAt) = (false, .zero, .zero)
+        options.upgrades = false
+        options.rolloutAt = .zero
+        options.load.replacementAt = .zero
         options.segmentBytes = LogWriter.defaultSegmentLimit
         // The new clients do not know the older messages, so they use other rooms.
         options.load.rooms = "future"
         // Followers and backends would use all rooms that they find.
         options.load.hasChatUpdates = false
         // The recorded cluster may be too old for bulks, and has its own snapshot limits.
-        (options.load.combinesRequests, options.load.lagPeriod) = (false, .zero)
-        (options.load.archiveBytes, options.load.streamBytes) = (0, 0)
-        (options.load.backlogBytes, options.load.fillBytes, options.load.pipelines) = (0, 0, 0)
+        options.load.combinesRequests = false
+        options.load.lagPeriod = .zero
+        options.load.archiveBytes = 0
+        options.load.streamBytes = 0
+        options.load.backlogBytes = 0
+        options.load.fillBytes = 0
+        options.load.pipelines = 0
         // Nothing completes the operations on image files that the recorded nodes were waiting for.
         let held = live.flatMap { Holdings.of($0) }
         if held.contains(where: { $0.name.hasSuffix(".fileOperations") }) { options.leaves = false }

@@ -37,7 +37,9 @@ package struct ErraticPeer: Sendable {
     private static let time = WallTime(milliseconds: 1)
 
     package init(clusters: Int, faultsStopAt: Int64, prng: Prng) {
-        (self.clusters, self.faultsStopAt, self.prng) = (clusters, faultsStopAt, prng)
+        self.clusters = clusters
+        self.faultsStopAt = faultsStopAt
+        self.prng = prng
         isLegacy = self.prng.chance(1, in: 2)
         nextTime = Interval.seconds(1).nanoseconds
     }

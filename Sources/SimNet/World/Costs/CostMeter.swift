@@ -6,9 +6,13 @@ struct CostMeter: Sendable {
     ]
     private static let start = Interval.seconds(3).nanoseconds
 
-    private var (requests, refusals, messages, syncs, bytes, ticks, elections) = (
-        0, 0, 0, 0, 0, 0, 0
-    )
+    private var requests = 0
+    private var refusals = 0
+    private var messages = 0
+    private var syncs = 0
+    private var bytes = 0
+    private var ticks = 0
+    private var elections = 0
     /// The time in nanoseconds and the number of the answers to requests that do not ask to wait.
     private var answers = (time: 0, count: 0)
     /// When the latest such request of each connection arrived, until it is answered.

@@ -49,7 +49,8 @@ package struct CostTable {
     private static func scenario(_ settings: String) -> Scenario {
         var production = Scenario()
         production.options.state = StateLimits()
-        (production.options.raft, production.options.limits) = (.production, .production)
+        production.options.raft = .production
+        production.options.limits = .production
         production.options.reportsPauses = true
         let clients = settings.isEmpty ? [] : ["clients all"]
         // Which node leads would otherwise change with the code, and with it the latency.

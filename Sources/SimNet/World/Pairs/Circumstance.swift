@@ -1,29 +1,75 @@
 /// Something that may be true when a request arrives: a column of the pair coverage.
 package enum Circumstance: UInt8, CaseIterable, Sendable {
     // How it is sent.
-    case alone, numbered, inBatch, withKey, inBulk, inBatchInBulk, asWatch
-    /// It follows or precedes another operation on its object in the same request.
-    case afterSibling, beforeSibling
+    case alone
+    case numbered
+    case inBatch
+    case withKey
+    case inBulk
+    case inBatchInBulk
+    case asWatch
+    /// It follows another operation on its object in the same request.
+    case afterSibling
+    /// It precedes such an operation.
+    case beforeSibling
     /// The batch is stopped by a later command.
     case rolledBack
     /// Another client's request for the object reached the node less than 50 microseconds earlier.
     case inBurst
     // The node.
-    case atLeader, atFollower, atLaggingFollower, atLearner, withToken, inOldCluster
-    case nearStateLimit, nearPendingLimit
+    case atLeader
+    case atFollower
+    case atLaggingFollower
+    case atLearner
+    case withToken
+    case inOldCluster
+    case nearStateLimit
+    case nearPendingLimit
     // Other clients of its object, on any node.
-    case withWaiter, withSeveralWaiters, withWatcher
-    /// A node learns of it from a snapshot, while it has any client, or one that waits for the
-    /// object, or one that watches it.
-    case inSnapshot, inSnapshotWithWaiter, inSnapshotWithWatcher
+    case withWaiter
+    case withSeveralWaiters
+    case withWatcher
+    /// A node that has a client learns of it from a snapshot.
+    case inSnapshot
+    /// The same, while a client waits for the object.
+    case inSnapshotWithWaiter
+    /// The same, while a client watches the object.
+    case inSnapshotWithWatcher
     // The object.
-    case queueEmpty, queueReady, queueLong, queueDelayed, queueTaken, queueDead, queueDone
-    case queueScheduled, queuePaused, queueRateLimited, queueHoldingBack
-    case jobReady, jobDelayed, jobActive, jobDead, jobDone, jobCanceled
-    case jobInGroup, jobScheduled, jobOnLastAttempt
-    case lockFree, lockExclusive, lockShared, lockSeveralHolders
-    case cacheAbsent, cachePermanent, cacheExpiring
-    case roomAbsent, roomPublic, roomPrivate, roomVacant, roomTrimmed, roomEdited, roomRead
+    case queueEmpty
+    case queueReady
+    case queueLong
+    case queueDelayed
+    case queueTaken
+    case queueDead
+    case queueDone
+    case queueScheduled
+    case queuePaused
+    case queueRateLimited
+    case queueHoldingBack
+    case jobReady
+    case jobDelayed
+    case jobActive
+    case jobDead
+    case jobDone
+    case jobCanceled
+    case jobInGroup
+    case jobScheduled
+    case jobOnLastAttempt
+    case lockFree
+    case lockExclusive
+    case lockShared
+    case lockSeveralHolders
+    case cacheAbsent
+    case cachePermanent
+    case cacheExpiring
+    case roomAbsent
+    case roomPublic
+    case roomPrivate
+    case roomVacant
+    case roomTrimmed
+    case roomEdited
+    case roomRead
 
     /// False for the modes of another service's objects.
     func applies(toService name: Substring) -> Bool {

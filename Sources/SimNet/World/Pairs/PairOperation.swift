@@ -100,7 +100,8 @@ struct PairOperation: Sendable {
         var operation = PairOperation(kind: kind.name, object: object, packaging: packaging)
         guard let value else { return [operation] }
         for leaf in leaves(of: value) {
-            let (label, field) = (leaf.label, leaf.value)
+            let label = leaf.label
+            let field = leaf.value
             if operation.job == nil {
                 operation.job = field as? UInt64 ?? (field as? [QueueReceipt])?.first?.message
             }

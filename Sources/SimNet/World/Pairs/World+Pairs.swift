@@ -32,7 +32,8 @@ extension World {
         let recent = clients.indices.compactMap { recorder.requests[UInt32($0)] }.filter {
             $0.host == host && now - $0.at < 50_000
         }
-        let (operations, atNode) = (PairOperation.all(in: request), circumstances(at: nodes[host]))
+        let operations = PairOperation.all(in: request)
+        let atNode = circumstances(at: nodes[host])
         for operation in operations {
             let others = recorder.interests.filter { $0.object == operation.object }
             let waiters = others.count { !$0.isWatch }
@@ -82,7 +83,8 @@ extension World {
     }
 
     private func circumstances(at node: Node) -> Set<Circumstance> {
-        let (isLeader, limits) = (node.raft.role == .leader, node.configuration.limits)
+        let isLeader = node.raft.role == .leader
+        let limits = node.configuration.limits
         return Circumstance.all([
             .atLeader: isLeader, .atFollower: !isLeader,
             .atLaggingFollower: !isLeader && node.raft.log.lastIndex < checkers.lastCommitted,

@@ -114,9 +114,11 @@ struct Recorder: Sendable {
     private mutating func add(
         _ message: PeerMessage, _ from: Int, _ to: Int, isCopy: Bool, at now: Int64
     ) -> Int {
-        var (kind, term) = ("hello", UInt64(0))
+        var kind = "hello"
+        var term = UInt64(0)
         if case .raft(let raft) = message {
-            (kind, term) = (MessageKind.kind(of: raft).rawValue, raft.term.rawValue)
+            kind = MessageKind.kind(of: raft).rawValue
+            term = raft.term.rawValue
         }
         return timeline.send(
             kind, ReportText.text(message), from: from, to: to, term: term, isCopy: isCopy, at: now)

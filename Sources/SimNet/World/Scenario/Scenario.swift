@@ -88,7 +88,8 @@ extension Options {
     package var asWritten: Options {
         let defaults = Options()
         var options = self
-        (options.mix, options.subjects) = (.calm, [])
+        options.mix = .calm
+        options.subjects = []
         options.meanIntervals = defaults.meanIntervals
         options.pause = defaults.pause
         options.downtime = defaults.downtime

@@ -182,7 +182,8 @@ extension ScenarioScanner {
     }
 
     private mutating func event(_ first: String) throws(ScenarioError) -> Scenario.Expectation {
-        var (with, without) = ([first], [String]())
+        var with = [first]
+        var without = [String]()
         while accept("with") { with.append(try fact(try choice("a kind of fact"))) }
         while accept("without") { without.append(try fact(try choice("a kind of fact"))) }
         return .event(with: with, without: without)

@@ -1,7 +1,13 @@
 /// One fact about an event of a run, such as `fault packDamaged` or `state packAwaitsSpace`.
 struct Fact: Equatable, Sendable {
     enum Kind: String, CaseIterable {
-        case mark, fault, input, request, response, error, state
+        case mark
+        case fault
+        case input
+        case request
+        case response
+        case error
+        case state
     }
 
     /// What may be true of a running node after an event.
@@ -24,7 +30,8 @@ struct Fact: Equatable, Sendable {
         guard words.count == 2, let kind = Kind(rawValue: words[0]),
             let index = Self.names(of: kind).firstIndex(of: words[1])
         else { return nil }
-        (self.kind, self.index) = (kind, index)
+        self.kind = kind
+        self.index = index
     }
 
     static func names(of kind: Kind) -> [String] {

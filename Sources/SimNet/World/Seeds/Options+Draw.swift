@@ -17,7 +17,8 @@ extension Options {
         var prng = Stream.options.prng(seed)
         let isLong = prng.chance(1, in: longInOneOf) || [.hour, .rare, .clusters].contains(mix)
         var production = Options(mix: mix)
-        (production.raft, production.limits) = (.production, .production)
+        production.raft = .production
+        production.limits = .production
         production.reportsPauses = true
 
         var options = production
@@ -25,7 +26,8 @@ extension Options {
         options.subjects = subjects.map(\.name)
         for draws in [mix.draws] + subjects.map(\.draws) { draws.perform(on: &options, &prng) }
         if let pace = pace ?? (isLong ? 1 : nil) {
-            (options.load.pace, options.duration) = (pace, duration * options.load.stretch)
+            options.load.pace = pace
+            options.duration = duration * options.load.stretch
             if pace == 1 { options.settling = max(options.settling, production.settling) }
         }
         // With few kinds of clients, each soon gets as many requests as in a whole mixed run.

@@ -26,19 +26,33 @@ extension Options {
     private mutating func fitFeatures() {
         // Images are uploaded over HTTP only.
         load.speaksHTTP = bytes && (load.speaksHTTP || load.focus.contains(.images))
-        if !bytes { (garbageChance, pingInterval) = (0, Options().pingInterval) }
+        if !bytes {
+            garbageChance = 0
+            pingInterval = Options().pingInterval
+        }
         // Each request of the ballast, or of a greedy caller, would take a tenth of a small disk.
-        if disks.areSmall { (load.lagPeriod, load.hasGreedyCaller) = (.zero, false) }
+        if disks.areSmall {
+            load.lagPeriod = .zero
+            load.hasGreedyCaller = false
+        }
         // Both need the busy host.
         if load.replacementAt > .zero { load.lagPeriod = .zero }
         // The operator may need an intact pack to copy a destroyed block back into.
-        if self[.blockDestroyed] > .zero { (self[.packDamaged], lastCopyPeriod) = (.zero, .zero) }
-        if nodes == 1 { (load.lagPeriod, disks.outage, disks.isFirstLarge) = (.zero, .zero, false) }
+        if self[.blockDestroyed] > .zero {
+            self[.packDamaged] = .zero
+            lastCopyPeriod = .zero
+        }
+        if nodes == 1 {
+            load.lagPeriod = .zero
+            disks.outage = .zero
+            disks.isFirstLarge = false
+        }
         if disks.isFirstLarge { disks.endFull = false }
         // A full cluster must drain without an operator, so it has no other clients that store data.
         let hasOtherWriters = load.lagPeriod + load.replacementAt > .zero || load.changesMembers
         if bytes || hasOtherWriters {
-            (load.pipelines, limits.stateBytes) = (0, NodeLimits.production.stateBytes)
+            load.pipelines = 0
+            limits.stateBytes = NodeLimits.production.stateBytes
         }
         if load.pipelines > 0 {
             undersizedStateBytes = 0
@@ -50,7 +64,9 @@ extension Options {
             load.focus.removeAll { $0 == .images }
         }
         if load.hasGreedyCaller {
-            (load.archiveBytes, load.streamBytes, load.backlogBytes) = (0, 0, 0)
+            load.archiveBytes = 0
+            load.streamBytes = 0
+            load.backlogBytes = 0
         }
         if !managesSpace { disks.backupPeriod = .zero }
         // Commands share an entry only if they arrive before the same tick. A tick that is due at
@@ -92,7 +108,8 @@ extension Options {
             limits.inactivityTimeout = limits.inactivityTimeout + .seconds(2)
         }
         if !load.tokens || load.hasGreedyCaller || limits.inactivityTimeout > .zero {
-            (limits.callerRate, limits.userRate) = (production.callerRate, 0)
+            limits.callerRate = production.callerRate
+            limits.userRate = 0
             limits.callerConnections = 0
         }
         // Each client must be able to connect, and two of them may share a user.
@@ -112,9 +129,8 @@ extension Options {
         // A member that waits for its budget would be removed as idle, and pay for another catch-up.
         if limits.inactivityTimeout > .zero { limits.workUnit = NodeLimits().workUnit }
         if !usesPacks {
-            (limits.workUnit, state.itemsPerSlice) = (
-                NodeLimits().workUnit, StateLimits().itemsPerSlice
-            )
+            limits.workUnit = NodeLimits().workUnit
+            state.itemsPerSlice = StateLimits().itemsPerSlice
         }
         // An application reads many blocks.
         if storesMuch, limits.workUnit > NodeLimits().workUnit { limits.callerWork = 100 }
@@ -145,9 +161,13 @@ extension Options {
         raft.trailingBytes = min(raft.trailingBytes, 32 << 10)
         // Only the disk limits what the client stores, and a block has messages of several users.
         let defaults = StateLimits()
-        (state.historyCount, state.historyBytes) = (defaults.historyCount, defaults.historyBytes)
-        (state.historyAge, shortHistory, shortHistoryAge) = (.zero, 0, .zero)
-        (state.historyBlockBytes, undersizedStateBytes) = (disks.capacity / 64, 0)
+        state.historyCount = defaults.historyCount
+        state.historyBytes = defaults.historyBytes
+        state.historyAge = .zero
+        shortHistory = 0
+        shortHistoryAge = .zero
+        state.historyBlockBytes = disks.capacity / 64
+        undersizedStateBytes = 0
         limits.workUnit = NodeLimits().workUnit
         limits.pendingBytes = NodeLimits().pendingBytes
         raft.uncommittedBytes = RaftConfiguration().uncommittedBytes

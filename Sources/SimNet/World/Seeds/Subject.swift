@@ -27,7 +27,10 @@ package struct Subject: Sendable {
         _ name: String, _ summary: String, weight: Int, mixes: [Mix], partners: String = "",
         reaches facts: String, draws: Draws
     ) {
-        (self.name, self.summary, self.weight, self.mixes) = (name, summary, weight, mixes)
+        self.name = name
+        self.summary = summary
+        self.weight = weight
+        self.mixes = mixes
         self.partners = partners.split(separator: " ").map(String.init)
         self.facts = facts.split(whereSeparator: \.isWhitespace).map(String.init)
         self.draws = draws

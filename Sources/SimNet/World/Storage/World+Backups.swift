@@ -63,7 +63,8 @@ extension World {
     /// Returns false if the node cannot send one now.
     private mutating func beginBackup(_ host: Int, slot: UInt32) -> Bool {
         let node = nodes[host]
-        let (snapshot, applied) = (node.raft.snapshot?.point.index, node.state.applied.index)
+        let snapshot = node.raft.snapshot?.point.index
+        let applied = node.state.applied.index
         guard phase == .chaos, node.isReady, applied >= snapshot ?? .zero,
             let index = hosts[host].storage.writer?.files,
             let pin = hosts[host].storage.writer?.pin(snapshot: snapshot, through: applied)
@@ -95,7 +96,8 @@ extension World {
         if running.sections == nil {
             let node = running.node[0]
             let backup = node.backup(running.index, in: files).orderedByAge(in: node.state)
-            (running.sections, running.announcedLength) = (backup.sections, backup.length)
+            running.sections = backup.sections
+            running.announcedLength = backup.length
         }
         while true {
             while let section = running.sections?.next() { running.bytes += section }
@@ -115,7 +117,8 @@ extension World {
                 fail(World.backup, "a backup of \(backup.node[0].configuration.id) \(problem())")
             }
         }
-        let (expected, cacheBytes) = (backup.node[0].state, backupStream.pick([1, 4_096, 65_536]))
+        let expected = backup.node[0].state
+        let cacheBytes = backupStream.pick([1, 4_096, 65_536])
         var reader = BackupReader(
             store: MemoryBlockStore(keepsAllBlocks: backupStream.chance(2, in: 3)),
             cacheBytes: cacheBytes, limits: expected.limits,
@@ -136,7 +139,8 @@ extension World {
             guard state.services.loadAll(reader.store.read) else {
                 return require(false, "lacks a block")
             }
-            var (found, wanted) = (Digest(), Digest())
+            var found = Digest()
+            var wanted = Digest()
             state.digest(into: &found)
             checkers.blocks.loaded(expected).digest(into: &wanted)
             require(found.value == wanted.value, "restores another state than the node had")

@@ -25,7 +25,8 @@ extension World {
             guard amount > 0 else { return }
             found.append(RemainingWork("\(subject) at \(hosts[host].id)", amount, checker: checker))
         }
-        let (disk, mayWrite) = (environment.hosts[host].disk, !isExcused(.writing(host: host)))
+        let disk = environment.hosts[host].disk
+        let mayWrite = !isExcused(.writing(host: host))
         if options.disks.areSmall, !hosts[host].hasLostSpace {
             let log = disk.listing.filter { $0.hasPrefix("log-") }.compactMap(disk.allocatedBytes)
             add(

@@ -37,7 +37,8 @@ extension World {
     /// Data may leave with a member if the operator has accepted that, if a fault has struck after
     /// the others began to verify, or if the member was down and the leader knew of no such data.
     private mutating func checkRemoval(of leaver: Int, remaining: [Int], leader: Int) {
-        let (id, node) = (hosts[leaver].id, nodes[leader])
+        let id = hosts[leaver].id
+        let node = nodes[leader]
         let blocks = lastBlocks(at: leaver, remaining: remaining)
         removals.lostBlocks += blocks
         guard node.state.effectiveVersion.supports(.retirement),

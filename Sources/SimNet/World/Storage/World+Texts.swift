@@ -68,7 +68,8 @@ extension World {
     private func message(_ sequence: UInt64, of room: UniqueID, in rooms: Rooms)
         -> (message: ChatMessage, block: DataBlock?)?
     {
-        var (rooms, block) = (rooms, DataBlock?.none)
+        var rooms = rooms
+        var block = DataBlock?.none
         guard let history = rooms.table[room]?.history, sequence >= history.firstSequence else {
             return nil
         }

@@ -54,7 +54,8 @@ struct EntryTrace: Sendable {
             + ReadableText.seconds(entry.stamp.nanoseconds / 1_000 * 1_000)
         guard !commands.isEmpty else { return ["\(head): \(entry.kind)"] }
         return commands.indices.flatMap { position -> [String] in
-            let (command, outcome) = (commands[position], outcomes[position])
+            let command = commands[position]
+            let outcome = outcomes[position]
             let session = "session \(command.session.rawValue)"
             let sender = senders[tickets[position]].map {
                 ", \($0)'s request \(command.sequence) of \(session)"

@@ -93,7 +93,8 @@ package struct ReadableText {
 
     /// Reads the rest of a list if it has many bytes, without the cost of an item for each.
     private mutating func longByteList() -> [UInt8]? {
-        var (values, value) = ([UInt8](), 0)
+        var values = [UInt8]()
+        var value = 0
         for index in position..<bytes.count where bytes[index] != UInt8(ascii: " ") {
             switch Unicode.Scalar(bytes[index]) {
             case "0"..."9" where value < 256: value = value * 10 + Int(bytes[index] - 0x30)

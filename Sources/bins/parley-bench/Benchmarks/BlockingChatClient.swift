@@ -41,7 +41,8 @@ final class BlockingChatClient: WebSocketClientHandler {
             lastError = "\(error.code)"
         default: return
         }
-        (lastReply, repliedAt) = (reply, now)
+        lastReply = reply
+        repliedAt = now
     }
 
     func webSocket(_ client: WebSocketClient, ended end: WebSocketEnd) {

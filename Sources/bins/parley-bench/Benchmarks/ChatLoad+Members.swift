@@ -22,7 +22,8 @@ extension ChatLoad {
                     "\(member.name): \(member.roster.faults) inconsistent membership events")
             }
             guard !isConsistent(member) else { continue }
-            let (names, expectedNames) = (member.roster.names, expected[member.roomIndex])
+            let names = member.roster.names
+            let expectedNames = expected[member.roomIndex]
             problems.append(
                 "\(member.name), joined \(member.isJoined): lacks \(expectedNames.subtracting(names).sorted()), "
                     + "has \(names.subtracting(expectedNames).sorted())")

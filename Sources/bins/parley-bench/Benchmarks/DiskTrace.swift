@@ -50,7 +50,9 @@ struct DiskPlayer: Sendable {
         snapshotIndex = start.index
         term = max(Term(1), durable.hardState.term, last.term)
         saving = []
-        (sequence, lastDurable, lastWritten) = (0, 0, 0)
+        sequence = 0
+        lastDurable = 0
+        lastWritten = 0
     }
 
     mutating func ended(_ shutdown: DiskShutdown) { trace.append(.ended(shutdown)) }

@@ -5,8 +5,10 @@ struct HTTPWorkload {
     enum Kind: String, CaseIterable {
         /// Acquires and releases a lock: two requests.
         case lock
-        /// Writes or reads a cache value.
-        case write, read
+        /// Writes a cache value.
+        case write
+        /// Reads a cache value.
+        case read
         /// Sends, receives and acknowledges a message: three requests.
         case queue
         /// Writes a key to etcd through its HTTP gateway.

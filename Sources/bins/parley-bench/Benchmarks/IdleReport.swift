@@ -31,8 +31,10 @@ struct IdleReport {
             func perConnection(_ part: KeyPath<ProcessMemory, Int>) -> Int {
                 (memory[keyPath: part] - memoryBefore[keyPath: part]) / count
             }
-            let (pss, rss) = (perConnection(\.proportional), perConnection(\.resident))
-            let (slab, tcp) = (perConnection(\.slab), perConnection(\.tcpBuffers))
+            let pss = perConnection(\.proportional)
+            let rss = perConnection(\.resident)
+            let slab = perConnection(\.slab)
+            let tcp = perConnection(\.tcpBuffers)
             Output.line(
                 """
                 user space     \(pss) B per connection (PSS), \(rss) B (RSS)

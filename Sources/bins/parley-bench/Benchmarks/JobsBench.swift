@@ -20,7 +20,8 @@ struct JobsOptions: BenchOptions {
 /// Shows how the cost of receiving, looking up and listing jobs grows with the size of a queue.
 enum JobsBench {
     static func run(_ options: JobsOptions) -> Bool {
-        let (small, large) = (options.jobs / 10, options.jobs)
+        let small = options.jobs / 10
+        let large = options.jobs
         let table = ResultTable(["nanoseconds": -46, "a tenth": 10, "all": 10, "ratio": 8])
         for isSkewed in [false, true] {
             let shape = isSkewed ? "one group ahead" : "groups of ten"

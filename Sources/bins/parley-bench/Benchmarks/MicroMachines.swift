@@ -134,7 +134,8 @@ enum MicroMachines {
     private static func state(withMessages count: Int) -> ReplicatedState {
         var fixture = StateFixture()
         var limits = StateLimits().history
-        (limits.count, limits.bytes) = (count, 1 << 30)
+        limits.count = count
+        limits.bytes = 1 << 30
         fixture.apply(.setHistoryLimits(limits))
         for number in 0..<UInt64(count) {
             let submission = MessageSubmission(
@@ -151,7 +152,8 @@ enum MicroMachines {
     private static func historyPage(of count: Int, _ label: String) -> Micro.Row {
         var filled: ReplicatedState?
         var prng = Prng(seed: 1)
-        let (key, operations) = (MicroCodecs.room.description, 100)
+        let key = MicroCodecs.room.description
+        let operations = 100
         return Micro.Row(name: "state: a page of 50 of \(label) messages", operations: operations) {
             let state = filled ?? state(withMessages: count)
             filled = state

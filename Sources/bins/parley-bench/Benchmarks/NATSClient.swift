@@ -18,7 +18,8 @@ final class NATSClient: LoadConnection, FanOutClient {
     static func connect(_ load: FanOutLoad<NATSClient>, to endpoints: [Endpoint]) -> [NATSClient] {
         let clients = endpoints.enumerated().map { NATSClient(load, $1, name: "\(getpid())-\($0)") }
         let settings = #"{"name":"bench","subjects":["bench"],"storage":"file","num_replicas":3}"#
-        let (first, timer) = (clients[0], Timer(loop: load.loop))
+        let first = clients[0]
+        let timer = Timer(loop: load.loop)
         defer { timer.close() }
         timer.start(milliseconds: 100, repeating: 500) {
             guard clients.allSatisfy(\.isReady) else { return }
@@ -91,7 +92,8 @@ final class NATSClient: LoadConnection, FanOutClient {
     }
 
     private static func lastNumber(_ line: UnsafeRawBufferPointer) -> Int {
-        var (number, scale) = (0, 1)
+        var number = 0
+        var scale = 1
         for byte in line.suffix(maxDigits).reversed() {
             guard (0x30...0x39).contains(byte) else { break }
             number += Int(byte - 0x30) * scale

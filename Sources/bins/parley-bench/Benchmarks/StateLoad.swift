@@ -97,13 +97,17 @@ final class StateLoad: LoadGenerator, WebSocketClientHandler {
         let ticker = Timer(loop: loop)
         ticker.start(milliseconds: 100, repeating: 100) {}
         defer { ticker.close() }
-        var (answers, answeredAt) = (latencies.count, start)
+        var answers = latencies.count
+        var answeredAt = start
         fillWindow()
         while !isPaused || !sentAt.isEmpty {
             loop.runOnce()
             let now = monotonicNanoseconds()
             if isDone(Double(now - start) / 1e9) { isPaused = true }
-            if latencies.count > answers { (answers, answeredAt) = (latencies.count, now) }
+            if latencies.count > answers {
+                answers = latencies.count
+                answeredAt = now
+            }
             guard client != nil, now - answeredAt < 60_000_000_000 else {
                 throw BenchFailure(lastError ?? "no answer")
             }

@@ -53,7 +53,8 @@ final class PendingFile {
     init(_ path: String, mode: mode_t) throws(BackupError) {
         let descriptor = open(path + ".part", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode)
         guard descriptor >= 0 else { throw BackupError(at: path) }
-        (self.path, self.descriptor) = (path, descriptor)
+        self.path = path
+        self.descriptor = descriptor
     }
 
     deinit {

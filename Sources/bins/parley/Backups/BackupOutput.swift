@@ -11,7 +11,10 @@ struct BackupOutput {
     private var heldBack: [[UInt8]] = []
     private var length = 0
 
-    init(to file: Int32, path: String) { (self.file, self.path) = (file, path) }
+    init(to file: Int32, path: String) {
+        self.file = file
+        self.path = path
+    }
 
     mutating func add(_ bytes: [UInt8]) throws {
         try reader.add(bytes)

@@ -97,7 +97,8 @@ enum RestoreCommand {
 
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         let options = try Options(&arguments)
-        let (node, members) = (options.node, options.members)
+        let node = options.node
+        let members = options.members
         guard let source = options.files.first, options.directory != nil || options.isCheck else {
             throw UsageError("restore requires FILE and --data-dir DIR, or FILE and --check")
         }
@@ -240,7 +241,8 @@ enum RestoreCommand {
                 + "or add --accept-loss to lose this data:"
             throw BackupError(([advice] + losses).joined(separator: "\n"))
         }
-        let (state, old) = (replay.state, options.oldImages ?? path + "/images")
+        let state = replay.state
+        let old = options.oldImages ?? path + "/images"
         let all = state.completeImages.map(\.id)
         let found = try all.filter { id in
             try state.images[id].map { try images.copy(id, $0.pieces, from: old) } == true

@@ -19,7 +19,8 @@ final class RestoreTarget {
         {
             throw BackupError(at: path)
         }
-        (self.path, isNew) = (path, access(path, R_OK) != 0)
+        self.path = path
+        isNew = access(path, R_OK) != 0
         guard !isNew || errno == ENOENT else { throw BackupError(at: path) }
         let markerPath = "\(path)/\(Restorer.markerName)"
         let previous = access(markerPath, F_OK) == 0 ? try Self.lock(markerPath) : nil

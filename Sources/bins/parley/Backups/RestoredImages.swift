@@ -36,7 +36,8 @@ final class RestoredImages {
         }
         guard pieces.indices.allSatisfy({ piece($0) != nil }) else { return false }
         guard let path = path(of: id), link(source, path) != 0 else { return true }
-        var (found, wanted) = (stat(), stat())
+        var found = stat()
+        var wanted = stat()
         if stat(path, &found) == 0, fstat(input, &wanted) == 0,
             (found.st_dev, found.st_ino) == (wanted.st_dev, wanted.st_ino)
         {

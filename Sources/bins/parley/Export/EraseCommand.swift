@@ -21,8 +21,10 @@ enum EraseCommand {
         """
 
     static func run(_ arguments: inout Arguments) throws -> Int32 {
-        var (name, issuer) = (String?.none, String?.none)
-        var (isDryRun, isConfirmed) = (false, false)
+        var name = String?.none
+        var issuer = String?.none
+        var isDryRun = false
+        var isConfirmed = false
         let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
             switch argument {
             case "--dry-run": isDryRun = true

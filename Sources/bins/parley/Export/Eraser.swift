@@ -40,7 +40,9 @@ final class Eraser {
     private(set) var namesake: String?
 
     init(_ user: UserName, in cluster: DataClient, isDryRun: Bool) {
-        (self.user, self.cluster, self.isDryRun) = (user, cluster, isDryRun)
+        self.user = user
+        self.cluster = cluster
+        self.isDryRun = isDryRun
     }
 
     var isUnknown: Bool {
@@ -119,7 +121,8 @@ final class Eraser {
             if user.matches(entry.string("username")) { restricted += 1 }
             imposed += entry.restrictions.count { user.matches($0.string("restricted_by")) }
         }
-        let (subscription, position) = try (count(.subscribers), count(.readers))
+        let subscription = try count(.subscribers)
+        let position = try count(.readers)
         guard subscription + position > 0 else { return }
         try delete(["\(room.roomPath)/subscribers/\(pathSegment(user.name))"])
         subscriptions += subscription

@@ -20,7 +20,9 @@ enum ExportCommand {
 
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         var path: String?
-        var (selections, users, issuer) = ([Exporter.Selection](), [String](), String?.none)
+        var selections = [Exporter.Selection]()
+        var users = [String]()
+        var issuer = String?.none
         let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
             switch argument {
             case "--rooms":

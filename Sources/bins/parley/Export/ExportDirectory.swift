@@ -46,7 +46,8 @@ final class ExportDirectory {
         else { throw BackupError(at: path) }
         if names.isEmpty { _ = try ExportFile(Self.marker, in: root, path) }
         try BackupFiles.syncDirectory(of: path + "/")
-        (self.path, self.root) = (path, root)
+        self.path = path
+        self.root = root
         files = try Self.emptyDirectory("files", in: root, path + "/files")
     }
 
@@ -134,7 +135,8 @@ final class ExportFile {
         let descriptor = openat(
             directory, name, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw BackupError(at: path) }
-        (self.descriptor, self.path) = (descriptor, path)
+        self.descriptor = descriptor
+        self.path = path
     }
 
     deinit { close(descriptor) }

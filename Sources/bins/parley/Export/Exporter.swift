@@ -25,7 +25,9 @@ final class Exporter {
     }.sorted { $0.stage < $1.stage }.map(\.name)
 
     init(_ selection: Selection, from cluster: DataClient, to directory: ExportDirectory) throws {
-        (self.selection, self.cluster, self.directory) = (selection, cluster, directory)
+        self.selection = selection
+        self.cluster = cluster
+        self.directory = directory
         rooms = try directory.table("rooms")
         users = try directory.table("users")
         messages = try directory.table("messages")
@@ -164,7 +166,8 @@ final class Exporter {
 
     private func add(image: JSONObject) throws {
         guard image.cell("complete") != "false" else { return }
-        let (id, name) = (pathSegment(image.cell("id")), image.cell("name"))
+        let id = pathSegment(image.cell("id"))
+        let name = image.cell("name")
         let fileName = "\(id)_\(ImageName.sanitized(name, startingWith: []))"
         let file = try directory.image(fileName)
         var start: [UInt8] = []

@@ -37,8 +37,10 @@ struct BlockReport {
         guard response.status == .ok, (try? reader.parse(response.body)) != nil,
             let node = reader.string("node"), let damaged = reader.int64("damaged")
         else { throw HTTPClient.Failure.unavailable("GET /blocks: \(response.detail)") }
-        (self.node, self.damaged) = (node, damaged)
-        (stored, verified) = (reader.int64("stored") ?? 0, reader.int64("verified"))
+        self.node = node
+        self.damaged = damaged
+        stored = reader.int64("stored") ?? 0
+        verified = reader.int64("verified")
         unrecoverable = reader.int64("unrecoverable") ?? 0
         stalledEntry = reader.int64("stalled_entry")
         json = String(decoding: response.body, as: UTF8.self)

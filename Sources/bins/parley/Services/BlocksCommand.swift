@@ -53,7 +53,8 @@ enum BlocksCommand {
         for address in addresses {
             var node = all
             // A refused token is an error even with --json.
-            (node.nodes, node.isJSON) = ([address], false)
+            node.nodes = [address]
+            node.isJSON = false
             do {
                 _ = try report(of: node)
                 nodes.append(node)
@@ -129,7 +130,8 @@ enum BlocksCommand {
     /// Returns false if a node could not begin with its images.
     private static func verify(_ nodes: [NodeClient]) throws -> Bool {
         for node in nodes { try post("/blocks/verify", to: node) }
-        var (printAt, isComplete) = (NodeClient.now, true)
+        var printAt = NodeClient.now
+        var isComplete = true
         let startBy = NodeClient.now + nodes[0].timeout
         var busy = nodes
         while !busy.isEmpty {
@@ -173,11 +175,15 @@ enum BlocksCommand {
     private static func wait(at node: NodeClient, remaining: (BlockReport) -> Int) throws
         -> BlockReport
     {
-        var (last, deadline) = (0, NodeClient.now)
+        var last = 0
+        var deadline = NodeClient.now
         while true {
             let current = try report(of: node)
             let count = remaining(current)
-            if count != last { (last, deadline) = (count, NodeClient.now + node.timeout) }
+            if count != last {
+                last = count
+                deadline = NodeClient.now + node.timeout
+            }
             guard count > 0, NodeClient.now < deadline else { return current }
             usleep(200_000)
         }

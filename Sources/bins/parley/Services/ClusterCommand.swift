@@ -35,7 +35,8 @@ enum ClusterCommand {
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         let action = arguments.next() ?? ""
         var name: String?
-        var (ifNeeded, acceptsLoss) = (false, false)
+        var ifNeeded = false
+        var acceptsLoss = false
         let nodes = try NodeClient(&arguments) { argument, _ throws(UsageError) in
             if argument == "--if-needed" { ifNeeded = true }
             if argument == "--accept-loss", action == "remove" {
@@ -234,7 +235,8 @@ enum ClusterCommand {
         }
         guard code == 0 else { return code }
         var minMissing = Int64.max
-        var (nextReportAt, deadline) = (NodeClient.now, NodeClient.now + stallTimeout)
+        var nextReportAt = NodeClient.now
+        var deadline = NodeClient.now + stallTimeout
         while NodeClient.now < deadline {
             if let current = try MembershipView(nodes), current.members.contains(name) {
                 func missing(at member: String) -> Int64 {
@@ -360,8 +362,10 @@ enum ClusterCommand {
     private static func waitForChange(_ nodes: NodeClient, until isDone: (MembershipView) -> Bool)
         throws -> Int32
     {
-        var (last, shown) = (MembershipView?.none, MembershipView?.none)
-        var (stallDeadline, printAt) = (NodeClient.now + .seconds(60), NodeClient.now)
+        var last = MembershipView?.none
+        var shown = MembershipView?.none
+        var stallDeadline = NodeClient.now + .seconds(60)
+        var printAt = NodeClient.now
         while NodeClient.now < stallDeadline {
             if let current = try MembershipView(nodes) {
                 if current.summary != last?.summary || current.blocksSent != last?.blocksSent {
@@ -374,7 +378,8 @@ enum ClusterCommand {
                     && !isDone(current)
                 if current.summary != shown?.summary, !isCounting || printAt <= NodeClient.now {
                     Output.line(current.summary)
-                    (shown, printAt) = (current, NodeClient.now + .seconds(2))
+                    shown = current
+                    printAt = NodeClient.now + .seconds(2)
                 }
                 if isDone(current) { return 0 }
             }

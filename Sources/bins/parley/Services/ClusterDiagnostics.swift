@@ -43,7 +43,8 @@ struct ClusterDiagnostics {
     // MARK: Per-node checks
 
     private mutating func checkNode(_ answer: MemberSurvey.Answer) {
-        let (server, address) = (answer.server, "\(answer.server.address)")
+        let server = answer.server
+        let address = "\(answer.server.address)"
         // With `watch`, a node only logs what it would refuse. Older nodes omit the field.
         let isOpen = ["open", "watch"].contains(answer.report.text("access"))
         let node = Node(
@@ -143,7 +144,8 @@ struct ClusterDiagnostics {
     private func checkClocks() {
         let offsets = nodes.map(\.clockOffset).sorted()
         // Of two in the middle, the one that is closer to this machine's counts.
-        let (lower, upper) = (offsets[(offsets.count - 1) / 2], offsets[offsets.count / 2])
+        let lower = offsets[(offsets.count - 1) / 2]
+        let upper = offsets[offsets.count / 2]
         let median = abs(lower) < abs(upper) ? lower : upper
         for node in nodes where abs(node.clockOffset - median) > 1_000 {
             report.warnAboutClock(of: node.name, node.clockOffset - median, "the other nodes")

@@ -263,7 +263,11 @@ enum ImagesCommand {
     }
 
     /// The result of a download. A failure has already been reported to the user.
-    enum DownloadResult { case complete, notFound, failed }
+    enum DownloadResult {
+        case complete
+        case notFound
+        case failed
+    }
 
     /// Downloads an image in ranges, so that it need not fit in memory.
     static func download(

@@ -15,7 +15,9 @@ struct MemberSurvey {
                 throw HTTPClient.Failure.unavailable(response.notFromNodeMessage)
             }
             let report = try NodeReport(response)
-            (self.server, self.response, self.report) = (server, response, report)
+            self.server = server
+            self.response = response
+            self.report = report
             clockOffset = (report.number("time") ?? middle) - middle
         }
 

@@ -210,7 +210,8 @@ struct NodeClient {
                     within: mayLoseGrant ? limit + Interruption.responseTime : limit)
             }
         } catch let error as AccessRefusal {
-            (response, refusal) = (error.response, error)
+            response = error.response
+            refusal = error
         }
         let hasWaited = method == "POST" && maxWait > .zero && Self.now - start > .seconds(1)
         if let refusal, response.status.code == 401 {

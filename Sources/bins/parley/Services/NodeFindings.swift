@@ -9,8 +9,10 @@ extension DoctorCommand.Report {
             answer.server.requestWithToken("GET", "/blocks", within: .seconds(5)))
         // A newer node may have findings that this program does not know.
         for finding in view.objects("findings") {
-            let (name, isActive) = (finding.cell("name"), finding.compactJSON("active") == "true")
-            var (facts, remedy) = (finding.cell("facts"), finding.cell("remedy"))
+            let name = finding.cell("name")
+            let isActive = finding.compactJSON("active") == "true"
+            var facts = finding.cell("facts")
+            var remedy = finding.cell("remedy")
             var isBad = finding.cell("severity") == Finding.Severity.critical.rawValue
             switch Finding.Name(rawValue: name) {
             case _ where !isActive: isBad = false
@@ -38,7 +40,8 @@ extension DoctorCommand.Report {
 
     /// Only what decides the exit code.
     private func diagnoseOlderNode(_ answer: MemberSurvey.Answer, running: [String]) {
-        let (node, server) = (answer.report.name ?? "\(answer.server.address)", answer.server)
+        let node = answer.report.name ?? "\(answer.server.address)"
+        let server = answer.server
         let remedy = "Upgrade it, or run the doctor of its own release for details."
         warn("\(node) is too old to report its findings", remedy)
         if let ready = try? server.request("GET", "/ready", within: .seconds(2)),

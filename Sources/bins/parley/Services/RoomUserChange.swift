@@ -3,7 +3,13 @@ import TerminalClient
 /// An action of `parley room` that changes one user's place in a room, and then says what holds.
 struct RoomUserChange {
     enum Action: String {
-        case add, remove, subscribe, unsubscribe, mute, ban, unrestrict
+        case add
+        case remove
+        case subscribe
+        case unsubscribe
+        case mute
+        case ban
+        case unrestrict
     }
 
     let action: Action

@@ -156,7 +156,8 @@ struct BundleInstaller {
         guard let group = getpwnam("parley")?.pointee.pw_gid else {
             throw SetupError("the user parley is missing: install Parley's programs again")
         }
-        let (tls, identity) = (Self.tlsDirectory, bundle.identity)
+        let tls = Self.tlsDirectory
+        let identity = bundle.identity
         // The certificate of a new CA may have been issued before the present one.
         let isKnownCA = ["ca.crt", "ca.crt.old"].contains {
             Certificate.file("\(tls)/\($0)", has: bundle.authorities)

@@ -109,7 +109,8 @@ struct ServerIdentity {
         guard let leaf = chain.first(where: { $0.matches(key) }) else {
             throw SetupError("\(source): the certificate does not belong to the key")
         }
-        (self.key, certificate) = (key, leaf)
+        self.key = key
+        certificate = leaf
         intermediates = chain.filter { $0 !== leaf && !$0.isSelfSigned }
     }
 
@@ -149,7 +150,8 @@ struct ServerIdentity {
     private func verify(trusting authorities: [Certificate], isStrict: Bool) -> (
         chain: [Certificate], problem: String?
     ) {
-        let (store, context) = (X509_STORE_new(), X509_STORE_CTX_new())
+        let store = X509_STORE_new()
+        let context = X509_STORE_CTX_new()
         defer {
             X509_STORE_CTX_free(context)
             X509_STORE_free(store)

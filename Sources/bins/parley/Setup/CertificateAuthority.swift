@@ -26,7 +26,9 @@ struct CertificateAuthority {
     /// Nil if no certificate of the chain belongs to the key.
     init?(chain: [Certificate], key: PrivateKey) {
         guard let own = chain.first(where: { $0.matches(key) }) else { return nil }
-        (self.chain, self.key, certificate) = (chain, key, own)
+        self.chain = chain
+        self.key = key
+        certificate = own
     }
 
     /// True if Parley has created it. Another CA may restrict the names that it certifies.
@@ -59,7 +61,8 @@ struct CertificateAuthority {
             if status <= 0 { throw SetupError(openSSL: "cannot create the certificate of \(name)") }
         }
         let certificate = Certificate(owning: X509_new())
-        let (raw, parent) = (certificate.raw, (issuer?.certificate ?? certificate).raw)
+        let raw = certificate.raw
+        let parent = (issuer?.certificate ?? certificate).raw
         try check(X509_set_version(raw, Int(X509_VERSION_3)))
         try check(ASN1_INTEGER_set_uint64(X509_get_serialNumber(raw), randomNumber() | 1))
         try check(

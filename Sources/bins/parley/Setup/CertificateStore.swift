@@ -20,7 +20,8 @@ struct CertificateStore {
 
     init(_ options: SetupOptions) throws {
         self.options = options
-        (stored, storedKey) = ("\(options.path)/ca.crt", "\(options.path)/tls/ca.key")
+        stored = "\(options.path)/ca.crt"
+        storedKey = "\(options.path)/tls/ca.key"
         // The private CA cannot revoke the certificate of a stolen key.
         let isRetired =
             try options.hasNewKeys && Certificate.all(in: stored).allSatisfy(\.isPrivateCA)
@@ -55,7 +56,8 @@ struct CertificateStore {
         let key = usesStoredKey ? try PrivateKey(file: storedKey) : try PrivateKey()
         if !usesStoredKey { unsaved.append((storedKey, key.pem)) }
         let new = try CertificateAuthority(key: key)
-        (trusted, authority) = (new.chain, new)
+        trusted = new.chain
+        authority = new
     }
 
     private mutating func loadAuthority() throws {
@@ -79,7 +81,8 @@ struct CertificateStore {
 
     /// The certificate in `tls/NAME.crt` if it can stay, or else a new one.
     mutating func identity(of name: String, _ hosts: [HostName]) throws -> ServerIdentity {
-        let (keyFile, file) = ("\(options.path)/tls/\(name).key", "\(options.path)/tls/\(name).crt")
+        let keyFile = "\(options.path)/tls/\(name).key"
+        let file = "\(options.path)/tls/\(name).crt"
         var key = SetupFiles.exists(keyFile) ? try PrivateKey(file: keyFile) : nil
         var problem = "it or its key is missing"
         // Without the CA's key, a change uses the certificates that the operator has provided.

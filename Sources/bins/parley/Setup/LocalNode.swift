@@ -46,7 +46,8 @@ struct LocalNode {
         try SetupFiles.makeDirectory(dataDirectory, mode: 0o777)
         let id = try Subprocess.start([program], environment: environment, log: logFile)
         rename(spareFile, pidFile)
-        let (file, text) = (open(pidFile, O_WRONLY | O_CREAT | O_CLOEXEC, 0o666), "\(id)\n")
+        let file = open(pidFile, O_WRONLY | O_CREAT | O_CLOEXEC, 0o666)
+        let text = "\(id)\n"
         defer { close(file) }
         guard file >= 0, write(file, text, text.utf8.count) == text.utf8.count,
             ftruncate(file, text.utf8.count) == 0

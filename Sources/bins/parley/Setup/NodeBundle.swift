@@ -55,7 +55,8 @@ extension NodeBundle {
 
         let words = try section("node")[0].split(separator: " ").map(String.init)
         guard words.count == 2, Self.isNodeName(words[0]) else { throw invalid("it names no node") }
-        (node, host) = (words[0], try HostName(words[1]))
+        node = words[0]
+        host = try HostName(words[1])
         settings = try section("settings").reduce(into: [:]) { settings, line in
             let parts = line.split(separator: "=", maxSplits: 1).map {
                 SettingValue.trimmed(String($0))

@@ -67,7 +67,8 @@ struct ServerList: Equatable {
     /// One line for each node that differs, with what a running cluster needs.
     func changes(since previous: ServerList, hasMoved: Bool) -> [String] {
         Set(numbers + previous.numbers).sorted().compactMap { number in
-            let (old, new) = (previous[number], self[number])
+            let old = previous[number]
+            let new = self[number]
             guard old != new else { return nil }
             let change = "  node\(number): \(old?.text ?? "new") -> \(new?.text ?? "dropped")"
             let action = old == nil ? "add" : new == nil ? "remove" : "replace"

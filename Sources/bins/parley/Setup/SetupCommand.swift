@@ -83,7 +83,9 @@ enum SetupCommand {
             switch argument {
             case "--skip-address-check": options.checksAddress = false
             case "--update-settings": options.updatesSettings = true
-            case "--replace-key": (options.replacesKey, options.updatesSettings) = (true, true)
+            case "--replace-key":
+                options.replacesKey = true
+                options.updatesSettings = true
             case _ where file == nil && (argument == "-" || !argument.hasPrefix("-")):
                 file = argument
             default: throw UsageError.unknown(argument)

@@ -41,7 +41,8 @@ enum Subprocess {
         var attributes = posix_spawnattr_t()
         posix_spawn_file_actions_init(&actions)
         posix_spawnattr_init(&attributes)
-        let (argv, envp) = (cStrings(command), cStrings(environment.map { "\($0)=\($1)" }))
+        let argv = cStrings(command)
+        let envp = cStrings(environment.map { "\($0)=\($1)" })
         defer {
             posix_spawn_file_actions_destroy(&actions)
             posix_spawnattr_destroy(&attributes)

@@ -62,7 +62,8 @@ struct ToolConfiguration {
         let nginx = NginxConfiguration(nodes: bundles.map(\.host), names: hosts, nodeName: shared)
         try write(nginx.files, into: "nginx")
         guard let identity else { return }
-        let (key, chain) = ("\(path)/nginx/parley.key", "\(path)/nginx/parley.crt")
+        let key = "\(path)/nginx/parley.key"
+        let chain = "\(path)/nginx/parley.crt"
         // The operator may have provided them.
         if (try? Certificate.all(in: chain))?.first?.subject != identity.certificate.subject {
             for file in [key, chain] { try SetupFiles.keepCopy(of: file) }

@@ -24,7 +24,10 @@ struct UpCommand {
 
     /// A node's port is this number plus its own.
     private enum Port: Int, CaseIterable {
-        case http = 8000, chat = 8080, xmlRPC = 9090, members = 7000
+        case http = 8000
+        case chat = 8080
+        case xmlRPC = 9090
+        case members = 7000
     }
 
     private let state = LocalNode.stateDirectory

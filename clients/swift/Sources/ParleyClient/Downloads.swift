@@ -23,7 +23,8 @@ extension Parley {
             let pattern = #/filename(?:="([^"]*)"|\*=UTF-8''([\w%.~\-]+))$/#
             let found = answer.headers["content-disposition"]?.firstMatch(of: pattern)
             name = (found?.1 ?? found?.2)?.removingPercentEncoding
-            (type, self.length) = (answer.headers["content-type"] ?? "", length)
+            type = answer.headers["content-type"] ?? ""
+            self.length = length
         }
     }
 
@@ -100,7 +101,8 @@ extension Parley {
                 try await write(
                     start == done ? answer.bytes : Data(answer.bytes[(done - start)...]))
             }
-            (first, done) = (expected, end)
+            first = expected
+            done = end
             progress(done, length)
             if done >= length { return expected.info }
         }
@@ -134,7 +136,8 @@ private struct Draft {
             throw ParleyError("\(given) is not a regular file. Open it, and pass the handle.")
         }
         let url = URL(fileURLWithPath: given).resolvingSymlinksInPath()
-        (target, mode) = (url.path, exists ? status.st_mode & 0o777 : nil)
+        target = url.path
+        mode = exists ? status.st_mode & 0o777 : nil
         path = "\(url.deletingLastPathComponent().path)/.parley-download-\(uniqueName())"
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, exists ? 0o600 : 0o666)
         guard descriptor >= 0 else { throw Self.error(errno, given) }

@@ -16,15 +16,23 @@ extension Parley {
 
         fileprivate init?(_ json: JSON) {
             guard let id = json["id"].string else { return nil }
-            (self.id, name, length) = (id, json["name"].string ?? "", json["length"].int ?? 0)
+            self.id = id
+            name = json["name"].string ?? ""
+            length = json["length"].int ?? 0
             complete = json["complete"] == true
-            (owner, roomID) = (json["owner"].string, json["room_id"].string)
+            owner = json["owner"].string
+            roomID = json["room_id"].string
             uploadedAt = Date(rfc3339: json["uploaded_at"].string)
         }
 
         init(finished id: String, name: String, length: Int, owner: String?, roomID: String?) {
-            (self.id, self.name, self.length, complete) = (id, name, length, true)
-            (self.owner, self.roomID, uploadedAt) = (owner, roomID, nil)
+            self.id = id
+            self.name = name
+            self.length = length
+            complete = true
+            self.owner = owner
+            self.roomID = roomID
+            uploadedAt = nil
         }
     }
 

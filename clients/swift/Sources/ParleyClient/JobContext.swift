@@ -16,7 +16,9 @@ final class JobContext {
     var onWait: (@Loop () -> Void)?
 
     init(_ lease: Lease, _ receipt: Receipt, ackToken: String?) {
-        (self.lease, self.receipt, self.ackToken) = (lease, receipt, ackToken)
+        self.lease = lease
+        self.receipt = receipt
+        self.ackToken = ackToken
     }
 
     /// The end of the time limit. It recedes while a request waits.

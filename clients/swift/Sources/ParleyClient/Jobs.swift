@@ -3,7 +3,11 @@ import Foundation
 extension Parley {
     /// Where a job is in its life.
     public enum JobState: String, Sendable {
-        case ready, delayed, active, dead, done
+        case ready
+        case delayed
+        case active
+        case dead
+        case done
         /// Only a lookup that waits can see this state.
         case canceled
     }
@@ -140,12 +144,16 @@ extension Parley.JobInfo {
         guard let id = json["id"].string, let queue = json["queue"].string,
             let state = json["state"].string.flatMap(Parley.JobState.init)
         else { return nil }
-        (self.id, self.queue, self.state, data) = (id, queue, state, json["message"])
+        self.id = id
+        self.queue = queue
+        self.state = state
+        data = json["message"]
         deliveries = json["deliveries"].int ?? 0
         attempts = json["attempts"].int ?? 0
         priority = json["priority"].int ?? 0
         group = json["group"].string
-        (key, at) = (json["key"].string, Date(rfc3339: json["at"].string))
+        key = json["key"].string
+        at = Date(rfc3339: json["at"].string)
         schedule = json["schedule"].string
         scheduledAt = Date(rfc3339: json["scheduled_at"].string)
         age = json["age"].double ?? 0

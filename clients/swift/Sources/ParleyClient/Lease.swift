@@ -30,9 +30,10 @@ final class Lease {
         _ cluster: Cluster, of subject: String, duration: Double, from start: Double,
         renewal: Request
     ) {
-        (self.cluster, self.subject, self.duration, self.renewal) = (
-            cluster, subject, duration, renewal
-        )
+        self.cluster = cluster
+        self.subject = subject
+        self.duration = duration
+        self.renewal = renewal
         state = Mutex(.held(until: start + duration))
     }
 
@@ -123,7 +124,8 @@ final class Lease {
     /// Sends a request about the lease, failing over early enough to reach another node in time.
     func send(_ request: Request, within seconds: Double) async throws -> Parley.Answer {
         var request = request
-        (request.keepsLease, request.timeout) = (true, seconds)
+        request.keepsLease = true
+        request.timeout = seconds
         request.attemptTimeout = min(5, max(0.25, duration / 4))
         return try await cluster.perform(request)
     }
@@ -140,7 +142,9 @@ final class Lease {
         if !isLost { state.withLock { $0 = .ended } }
         renewalTask?.cancel()
         timeLimitTask?.cancel()
-        (renewalTask, timeLimitTask, onLoss) = (nil, nil, nil)
+        renewalTask = nil
+        timeLimitTask = nil
+        onLoss = nil
     }
 
     /// Applies a batch that starts with `leaseCheck`, an operation that fails without the lease.

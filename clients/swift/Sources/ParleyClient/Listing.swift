@@ -13,7 +13,9 @@ extension Parley {
             public mutating func next() async throws -> Element? {
                 while elements.isEmpty, hasMore {
                     let page = try await fetch(after)
-                    (elements, after, hasMore) = (page.elements[...], page.next, page.next != nil)
+                    elements = page.elements[...]
+                    after = page.next
+                    hasMore = page.next != nil
                 }
                 return elements.popFirst()
             }

@@ -22,7 +22,8 @@ final class LoadCall {
 
     /// The caller must call `end`.
     init(_ key: String, of cluster: Cluster) {
-        (self.key, self.cluster) = (Data(key.utf8), cluster)
+        self.key = Data(key.utf8)
+        self.cluster = cluster
         group = cluster.loading[self.key] ?? Group()
         cluster.loading[self.key] = group
         group.calls[ObjectIdentifier(self)] = self

@@ -65,7 +65,10 @@ private final class Locker {
     private let late = LateResponses()
 
     nonisolated init(cluster: Cluster, name: String, ttl: Double, isShared: Bool) {
-        (self.cluster, self.name, self.ttl, self.isShared) = (cluster, name, ttl, isShared)
+        self.cluster = cluster
+        self.name = name
+        self.ttl = ttl
+        self.isShared = isShared
         owner = "\(hostName())-\(getpid())-\(uniqueName())"
     }
 
@@ -127,7 +130,8 @@ private final class Locker {
                 failure = ParleyError(
                     "The lock \(name) expired before it could be used.", kind: .leaseLost)
             } catch let error as ParleyError where error.kind == .outcomeUnknown {
-                (inDoubtError, failure) = (error, error)
+                inDoubtError = error
+                failure = error
             } catch let error as ParleyError where error.kind == .locked || error.status == 409 {
                 // 409 is a grant that has expired, or a deadlock with our own lost attempt.
                 failure = error
@@ -151,7 +155,8 @@ private final class Locker {
             "wait": min(Request.maxWait, max(0, seconds)),
         ]
         var request = try Request("lock.acquire", name, parameters)
-        (request.isRetryable, request.late) = (false, late)
+        request.isRetryable = false
+        request.late = late
         request.timeout = cluster.timeout + min(0, seconds)
         return request
     }
@@ -209,7 +214,8 @@ private final class Locker {
     }
 
     private func finish(_ lock: Parley.Lock, keep: Double?) async throws {
-        let (lease, remaining) = (lock.lease, lock.lease.remaining)
+        let lease = lock.lease
+        let remaining = lock.lease.remaining
         lease.end()
         guard !lease.isLost else { throw lease.lossError }
         if let keep {

@@ -12,7 +12,9 @@ struct Pace {
     private var limit = 8 << 20
 
     init(timeout: Double, fixedSize: Int?) {
-        (size, isFixed, self.timeout) = (fixedSize ?? Self.firstSize, fixedSize != nil, timeout)
+        size = fixedSize ?? Self.firstSize
+        isFixed = fixedSize != nil
+        self.timeout = timeout
     }
 
     /// True if a request of `count` bytes would be smaller after a failure.

@@ -48,8 +48,12 @@ public struct ParleyError: Error, Sendable, CustomStringConvertible, LocalizedEr
         _ detail: String, kind: Kind = .other, status: Int? = nil, node: String? = nil,
         reason: String? = nil, restriction: RestrictionDetails = RestrictionDetails()
     ) {
-        (self.reason, self.restriction) = (reason, restriction)
-        (self.kind, self.status, self.detail, self.node) = (kind, status, detail, node)
+        self.reason = reason
+        self.restriction = restriction
+        self.kind = kind
+        self.status = status
+        self.detail = detail
+        self.node = node
     }
 
     static let closed = ParleyError("The client is closed.")

@@ -16,7 +16,8 @@ extension Parley {
 
         /// What happens to a due time while the previous job is unfinished.
         public enum Overlap: String, Sendable {
-            case allow, skip
+            case allow
+            case skip
         }
 
         public let id: String
@@ -111,7 +112,9 @@ extension Parley {
 extension Parley.Schedule {
     fileprivate init?(_ json: JSON) {
         guard let id = json["id"].string, let queue = json["queue"].string else { return nil }
-        (self.id, self.queue, data) = (id, queue, json["data"])
+        self.id = id
+        self.queue = queue
+        data = json["data"]
         cron = json["cron"].string
         timezone = json["timezone"].string
         every = json["every"].double

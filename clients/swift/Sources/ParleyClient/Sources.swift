@@ -37,31 +37,43 @@ extension Parley {
     public struct RoomChange: Decodable, Sendable, Equatable {
         /// What has happened. It may gain cases, so end a `switch` over it with `default`.
         public enum Event: String, Decodable, Sendable {
-            case message, edited, deleted, users
+            case message
+            case edited
+            case deleted
+            case users
             case roomCreated = "room_created"
             case roomDeleted = "room_deleted"
             /// A source gets these seven only if it names them.
             case roomUpdated = "room_updated"
             case roomClosed = "room_closed"
             case roomReopened = "room_reopened"
-            /// An upload has finished, in a room or without one. `image` needs `rooms: ""`.
-            case attachment, image
-            /// A mute or a ban was imposed, or has ended.
-            case restricted, unrestricted
+            /// An upload in a room has finished.
+            case attachment
+            /// An upload without a room has finished. Needs `rooms: ""`.
+            case image
+            /// A mute or a ban was imposed.
+            case restricted
+            /// A mute or a ban has ended.
+            case unrestricted
             /// Stands for events that got no job. A source cannot select it.
             case gap
         }
 
         /// The events that a source gets by default. It never gains cases.
         public enum Kind: String, Decodable, Sendable {
-            case message, edited, deleted, users
+            case message
+            case edited
+            case deleted
+            case users
             case roomCreated = "room_created"
             case roomDeleted = "room_deleted"
             case gap
         }
 
         enum CodingKeys: String, CodingKey {
-            case source, username, revision
+            case source
+            case username
+            case revision
             case event = "kind"
             case changedBy = "changed_by"
             case roomID = "room_id"
@@ -69,7 +81,13 @@ extension Parley {
             case sequence = "sequence_number"
             case isDeletedInGap = "room_deleted"
             case imageID = "image_id"
-            case name, length, owner, restriction, at, until, reason
+            case name
+            case length
+            case owner
+            case restriction
+            case at
+            case until
+            case reason
         }
 
         public let event: Event
@@ -106,15 +124,18 @@ extension Parley {
                 if mayLackRoom, try fields.decodeNil(forKey: key) { return nil }
                 return try fields.decode(String.self, forKey: key)
             }
-            (roomID, roomName) = (room[0] ?? "", room[1] ?? "")
+            roomID = room[0] ?? ""
+            roomName = room[1] ?? ""
             username = try fields.decodeIfPresent(String.self, forKey: .username)
             changedBy = try fields.decodeIfPresent(String.self, forKey: .changedBy)
             sequence = try fields.decode(Int.self, forKey: .sequence)
             revision = try fields.decode(Int.self, forKey: .revision)
             isDeletedInGap = try fields.decodeIfPresent(Bool.self, forKey: .isDeletedInGap)
             func text(_ key: CodingKeys) -> String? { try? fields.decode(String.self, forKey: key) }
-            (restriction, reason) = (text(.restriction).flatMap(Restriction.init), text(.reason))
-            (at, until) = (Date(rfc3339: text(.at)), Date(rfc3339: text(.until)))
+            restriction = text(.restriction).flatMap(Restriction.init)
+            reason = text(.reason)
+            at = Date(rfc3339: text(.at))
+            until = Date(rfc3339: text(.until))
             image = try fields.decodeIfPresent(String.self, forKey: .imageID).map { id in
                 try ImageInfo(
                     finished: id, name: fields.decode(String.self, forKey: .name),
@@ -222,7 +243,8 @@ extension Parley.Chat {
         -> Parley.Listing<Parley.Message>.Page
     {
         let bounds = cursor?.split(separator: " ").compactMap { Int($0) }
-        let (after, end) = (bounds?[0] ?? max(gap.sequence, 1) - 1, bounds?[1] ?? .max)
+        let after = bounds?[0] ?? max(gap.sequence, 1) - 1
+        let end = bounds?[1] ?? .max
         do {
             let page = try await history(gap.roomID, after: after, limit: min(end - after, 200))
             let last = min(end, page.lastSequence)
@@ -237,7 +259,9 @@ extension Parley.Chat {
 extension Parley.Source {
     fileprivate init?(_ json: JSON) {
         guard let id = json["id"].string, let queue = json["queue"].string else { return nil }
-        (self.id, self.queue, rooms) = (id, queue, json["rooms"].string ?? "")
+        self.id = id
+        self.queue = queue
+        rooms = json["rooms"].string ?? ""
         allEvents = (json["events"].array ?? []).compactMap { .init(rawValue: $0.string ?? "") }
         priority = json["priority"].int ?? 0
         attempts = json["attempts"].int ?? 0

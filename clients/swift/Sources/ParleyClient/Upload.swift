@@ -29,7 +29,9 @@ struct Upload {
         remains = UploadRemains(parley.cluster)
         request.late = remains.late
         pace = Pace(timeout: parley.cluster.timeout, fixedSize: fixedSize)
-        (self.parley, self.total, isForUser) = (parley, total, user != nil)
+        self.parley = parley
+        self.total = total
+        isForUser = user != nil
     }
 
     /// Returns the image ID. With `readsAhead`, it reads a piece while the previous one is sent.
@@ -57,15 +59,19 @@ struct Upload {
         if total > 0 { progress(0, total) }
         let (id, first) = try await begin(read: read)
         if first > 0 || total == 0 { progress(first, total) }
-        var (done, deadline, backoff) = (first, now() + cluster.timeout, Backoff())
+        var done = first
+        var deadline = now() + cluster.timeout
+        var backoff = Backoff()
         var ahead: (range: Range<Int>, piece: Data?)?
         while done < total {
-            let (range, readAt) = (nextRange(from: done), now())
+            let range = nextRange(from: done)
+            let readAt = now()
             let known = ahead?.range == range ? ahead?.piece : nil
             let piece = if let known { known } else { try await read(range) }
             // Time spent reading the source does not count toward the timeout.
             deadline += now() - readAt
-            let (upload, limit) = (self, deadline)
+            let upload = self
+            let limit = deadline
             async let sent = upload.append(piece, at: range.lowerBound, to: id, until: limit)
             if readsAhead, range.upperBound < total {
                 let next = nextRange(from: range.upperBound)
@@ -75,7 +81,8 @@ struct Upload {
             pace = adapted
             if offset > done {
                 progress(offset, total)
-                (deadline, backoff) = (now() + cluster.timeout, Backoff())
+                deadline = now() + cluster.timeout
+                backoff = Backoff()
             } else {
                 try await cluster.sleep(until: min(deadline, now() + backoff.next()))
                 guard now() < deadline else {
@@ -127,7 +134,8 @@ struct Upload {
     /// Returns nil if the cluster takes no key, and no attempt can have completed an image.
     @Loop
     private mutating func beginWithKey(_ piece: Data) async throws -> Parley.Answer? {
-        let (slot, deadline) = (IdempotencySlot.take(), now() + cluster.timeout)
+        let slot = IdempotencySlot.take()
+        let deadline = now() + cluster.timeout
         // Only a complete image is visible, and has a job.
         let isWhole = piece.count == total
         var keyed = request
@@ -166,7 +174,8 @@ struct Upload {
         _ piece: Data, at offset: Int, to id: String, until deadline: Double
     ) async throws -> (offset: Int, failure: ParleyError?, pace: Pace) {
         var request = try Request("image.append", id, ["Upload-Offset": offset])
-        (request.timeout, request.late) = (deadline - now(), remains.late)
+        request.timeout = deadline - now()
+        request.late = remains.late
         var pace = pace
         var answer: Parley.Answer
         var failure: ParleyError?
@@ -195,8 +204,10 @@ struct Upload {
     {
         var request = request
         try request.setBody(piece)
-        (request.isRetryable, request.attemptTimeout) = (false, .infinity)
-        let (canShrink, isExpected) = (pace.canShrink(piece.count), request.isExpected)
+        request.isRetryable = false
+        request.attemptTimeout = .infinity
+        let canShrink = pace.canShrink(piece.count)
+        let isExpected = request.isExpected
         request.isExpected = { canShrink && $0.isTooLargeForProxy || isExpected?($0) == true }
         do {
             let answer = try await cluster.perform(request)

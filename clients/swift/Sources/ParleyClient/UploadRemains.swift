@@ -14,7 +14,8 @@ final class UploadRemains {
 
     /// Takes over the slot.
     func onBegin(_ request: Request?, slot: IdempotencySlot) {
-        (unanswered, self.slot) = (request, slot)
+        unanswered = request
+        self.slot = slot
     }
 
     func onKeyAnswered() {

@@ -8,7 +8,10 @@ struct StreamPieces<Chunks: AsyncIteratorProtocol> where Chunks.Element == Data 
     private var buffer = Data()
     private var bufferOffset = 0
 
-    init(_ chunks: Chunks, length: Int) { (self.chunks, self.length) = (chunks, length) }
+    init(_ chunks: Chunks, length: Int) {
+        self.chunks = chunks
+        self.length = length
+    }
 
     /// Discards all bytes before the range. The last piece is only returned once the stream has
     /// ended, so that a stream of the wrong length never becomes an image.

@@ -38,9 +38,10 @@ final class Worker<Value: Decodable & Sendable> {
         hangTimeout: Double?,
         handler: @escaping @Sendable (Parley.Job<Value>) async throws -> Receipt.Output
     ) {
-        (self.cluster, self.queue, self.concurrency, self.leaseDuration) = (
-            cluster, queue, concurrency, leaseDuration
-        )
+        self.cluster = cluster
+        self.queue = queue
+        self.concurrency = concurrency
+        self.leaseDuration = leaseDuration
         self.handler = handler
         self.hangTimeout = hangTimeout ?? .infinity
     }
@@ -346,7 +347,16 @@ final class Worker<Value: Decodable & Sendable> {
 /// One message as the node delivers it. If it does not decode as `Value`, only this job fails.
 private struct Delivery<Value: Decodable & Sendable>: Decodable {
     enum CodingKeys: String, CodingKey {
-        case id, receipt, deliveries, message, attempts, group, key, schedule, backoff, provisional
+        case id
+        case receipt
+        case deliveries
+        case message
+        case attempts
+        case group
+        case key
+        case schedule
+        case backoff
+        case provisional
         case scheduledAt = "scheduled_at"
         case ackToken = "ack_token"
         case timeLimit = "time_limit"

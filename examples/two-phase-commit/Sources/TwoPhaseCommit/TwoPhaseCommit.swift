@@ -2,7 +2,11 @@ import ParleyHost
 
 /// Two-phase commit of numbered transactions. Host 1 coordinates, and aborts if a vote is late.
 public struct TwoPhaseCommit: HostMachine {
-    public enum Phase: String, Codable, Sendable { case prepared, committed, aborted }
+    public enum Phase: String, Codable, Sendable {
+        case prepared
+        case committed
+        case aborted
+    }
     public enum Message: Equatable, Codable, Sendable {
         case begin(Int)
         case prepare(Int)
@@ -29,7 +33,9 @@ public struct TwoPhaseCommit: HostMachine {
     public init(_ start: HostStart) { self.init(start, hasBug: false) }
 
     public init(_ start: HostStart, hasBug: Bool) {
-        (peers, isCoordinator, self.hasBug) = (start.peers, start.id == NodeID(1), hasBug)
+        peers = start.peers
+        isCoordinator = start.id == NodeID(1)
+        self.hasBug = hasBug
         // Each record is an empty file with a name such as "7.prepared". A decision overrides that.
         for name in start.files.keys {
             let parts = name.split(separator: ".").map(String.init)

@@ -7,7 +7,9 @@ struct StepState {
     let build: (inout TimedNode, Int) -> [StepRow]
 
     init(_ name: String, _ size: Int, _ build: @escaping (inout TimedNode, Int) -> [StepRow]) {
-        (self.name, self.size, self.build) = (name, size, build)
+        self.name = name
+        self.size = size
+        self.build = build
     }
 
     static var all: [StepState] { locks + queues + chat + values + cluster }

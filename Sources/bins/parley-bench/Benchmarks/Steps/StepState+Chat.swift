@@ -206,7 +206,8 @@ extension StepState {
     /// Users of another cluster are in a room, and that cluster has confirmed none of the events.
     private static func guests(_ node: inout TimedNode, _ size: Int) -> [StepRow] {
         node = TimedNode(federatedWith: [peer])
-        let (room, at) = (create("r", &node), TimedNode.start)
+        let room = create("r", &node)
+        let at = TimedNode.start
         let call = CallPosition(caller: peer)
         node.fill(size) { federated(.join(call, room: room, user: "u\($0)", at: at)) }
         let deletion = RoomDeletion(
@@ -235,7 +236,8 @@ extension StepState {
     /// Local users are in a room of another cluster.
     private static func mirror(_ node: inout TimedNode, _ size: Int) -> [StepRow] {
         node = TimedNode(federatedWith: [peer])
-        let (room, at) = (UniqueID(high: 1, low: 1), TimedNode.start)
+        let room = UniqueID(high: 1, low: 1)
+        let at = TimedNode.start
         let hosted = HostedRoom(id: room, name: "r", description: "", memberCount: size, host: peer)
         func join(_ user: String) -> ServiceMessage {
             federated(

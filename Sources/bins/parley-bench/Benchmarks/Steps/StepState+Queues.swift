@@ -107,8 +107,10 @@ extension StepState {
         let due = WallTime(milliseconds: TimedNode.start.milliseconds + 3_600_000)
         func named(_ number: Int) -> ServiceMessage {
             var message = NewMessage(Array("{}".utf8))
-            (message.jobKey, message.replaces) = ("k\(number)", true)
-            (message.at, message.delay) = (due, .seconds(3_600))
+            message.jobKey = "k\(number)"
+            message.replaces = true
+            message.at = due
+            message.delay = .seconds(3_600)
             return queue(.send(message))
         }
         node.fill(size, named)
@@ -168,13 +170,16 @@ extension StepState {
 
     private static func job(to queue: String = "q", group: String = "") -> ServiceMessage {
         var message = NewMessage(Array("{}".utf8))
-        (message.options.group, message.options.keep) = (group, TimedNode.life)
+        message.options.group = group
+        message.options.keep = TimedNode.life
         return .queue(queue, .send(message))
     }
 
     private static func receive(_ count: Int = 100, wait: Interval = .zero) -> ServiceMessage {
         var options = ReceiveOptions()
-        (options.count, options.visibility, options.wait) = (count, TimedNode.life, wait)
+        options.count = count
+        options.visibility = TimedNode.life
+        options.wait = wait
         return queue(.receive(options))
     }
 

@@ -68,7 +68,8 @@ struct TimedNode {
     }
 
     mutating func send(_ request: ClientRequest, from connection: ConnectionID = client) {
-        (record.request, record.reply) = (request, nil)
+        record.request = request
+        record.reply = nil
         step(.request(connection, request))
         run(for: .zero)
     }

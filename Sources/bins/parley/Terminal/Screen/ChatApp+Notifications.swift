@@ -110,7 +110,8 @@ extension ChatApp {
     private func timeOfDay(_ time: WallTime) -> String {
         let minutes = time.milliseconds / 60_000 + Int64(settings.utcOffset)
         let ofDay = Int((minutes % 1440 + 1440) % 1440)
-        let (hour, minute) = (ofDay / 60, ofDay % 60)
+        let hour = ofDay / 60
+        let minute = ofDay % 60
         return (hour < 10 ? "0" : "") + "\(hour):" + (minute < 10 ? "0" : "") + "\(minute)"
     }
 }

@@ -54,7 +54,11 @@ public struct ChatApp: Equatable, Sendable {
         case quit(Int32)
     }
 
-    enum Screen: Equatable, Sendable { case form, rooms, room }
+    enum Screen: Equatable, Sendable {
+        case form
+        case rooms
+        case room
+    }
 
     /// The maximum number of unacknowledged lines. Further lines are refused.
     static let lineLimit = 10_000

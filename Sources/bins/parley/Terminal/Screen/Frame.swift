@@ -12,7 +12,10 @@ public struct ScreenSize: Equatable, Sendable {
 
 /// Text styles that every terminal supports. The order matches `screen_style`.
 public enum Style: UInt32, Equatable, Sendable {
-    case plain, bold, dim, reverse
+    case plain
+    case bold
+    case dim
+    case reverse
 }
 
 /// A run of text in one style.

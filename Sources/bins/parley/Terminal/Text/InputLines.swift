@@ -21,7 +21,11 @@ public struct InputLines: Sendable {
         public var isBlank: Bool { text?.allSatisfy(\.isWhitespace) == true }
     }
 
-    private enum Encoding { case utf8, littleEndian, bigEndian }
+    private enum Encoding {
+        case utf8
+        case littleEndian
+        case bigEndian
+    }
 
     private let limit: Int
     private var encoding: Encoding?
@@ -79,7 +83,8 @@ public struct InputLines: Sendable {
             return lines
         }
         for index in stride(from: 0, to: bytes.count - 1, by: 2) {
-            let (first, second) = (UInt16(bytes[index]), UInt16(bytes[index + 1]))
+            let first = UInt16(bytes[index])
+            let second = UInt16(bytes[index + 1])
             append(encoding == .littleEndian ? first | second << 8 : first << 8 | second, &lines)
         }
         if !bytes.count.isMultiple(of: 2) { rest = [bytes[bytes.count - 1]] }

@@ -4,8 +4,20 @@ public enum Key: Equatable, Sendable {
     case text(Unicode.Scalar)
     /// Control plus a letter, given in lower case.
     case control(Character)
-    case enter, escape, tab, backTab, backspace, delete
-    case left, right, up, down, home, end, pageUp, pageDown
+    case enter
+    case escape
+    case tab
+    case backTab
+    case backspace
+    case delete
+    case left
+    case right
+    case up
+    case down
+    case home
+    case end
+    case pageUp
+    case pageDown
 }
 
 /// Input from the terminal library: a character, or a key whose escape sequence it recognized.

@@ -31,8 +31,12 @@ public struct LineEditor: Equatable, Sendable {
         case .delete: if !after.isEmpty { after.removeFirst() }
         case .left: if let last = before.popLast() { after.insert(last, at: after.startIndex) }
         case .right: if !after.isEmpty { before.append(after.removeFirst()) }
-        case .home, .control("a"): (before, after) = ("", text)
-        case .end, .control("e"): (before, after) = (text, "")
+        case .home, .control("a"):
+            before = ""
+            after = text
+        case .end, .control("e"):
+            before = text
+            after = ""
         case .control("k"): after = ""
         case .control("u"): before = ""
         case .control("w"): removeWord()

@@ -23,7 +23,8 @@ public enum PromptWords {
                 word = word ?? ""
             } else if quote == nil, next.isWhitespace {
                 if let word { words.append(word) }
-                (word, isQuoted) = (nil, false)
+                word = nil
+                isQuoted = false
             } else {
                 word = (word ?? "") + String(next)
             }

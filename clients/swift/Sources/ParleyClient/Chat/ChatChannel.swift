@@ -31,7 +31,8 @@ final class ChatChannel {
     var isBacklogged: Bool { events.count >= 256 && !isReleased }
 
     init(_ link: ChatLink, topic: Topic?) {
-        (self.link, self.topic) = (link, topic)
+        self.link = link
+        self.topic = topic
         link.channels.append(self)
     }
 

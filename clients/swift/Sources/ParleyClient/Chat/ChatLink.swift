@@ -27,7 +27,8 @@ final class ChatLink {
 
     /// Connects and authenticates. The link closes when its last channel is removed.
     init(_ cluster: Cluster, _ node: Node, _ retry: RetryState) async throws {
-        (self.cluster, self.node) = (cluster, node)
+        self.cluster = cluster
+        self.node = node
         token = try await cluster.token(until: retry.deadline)
         // A frozen node still accepts connections. If all nodes time out, assume a slow network.
         let deadline = min(retry.deadline, now() + (retry.hasTriedAll ? 5 : 3.5))

@@ -33,14 +33,18 @@ struct EventBuffer {
     private var room: (update: Parley.RoomUpdate, isDropped: Bool)?
 
     init(since: Int? = nil, epoch: Int? = nil, revision: Int? = nil, history: Int? = nil) {
-        (self.since, self.epoch, self.revision, self.history) = (since, epoch, revision, history)
+        self.since = since
+        self.epoch = epoch
+        self.revision = revision
+        self.history = history
     }
 
     init?(position: String) {
         let pattern = #/([0-9]{1,15}):([0-9]{1,15}):([0-9]{1,15}):(\S+)/#
         guard let found = position.wholeMatch(of: pattern) else { return nil }
         self.init(since: Int(found.1), epoch: Int(found.2), revision: Int(found.3))
-        (self.position, roomID) = (position, String(found.4))
+        self.position = position
+        roomID = String(found.4)
     }
 
     private var bufferedPosition: String {
@@ -63,15 +67,22 @@ struct EventBuffer {
     mutating func onFound(_ id: String) -> Bool {
         defer { roomID = id }
         guard let roomID, roomID != id else { return true }
-        (since, epoch, revision, hasGap) = (nil, nil, nil, true)
+        since = nil
+        epoch = nil
+        revision = nil
+        hasGap = true
         return false
     }
 
     mutating func onJoined(_ answer: ChatEvent.Fields) {
-        let (first, newEpoch) = (answer.historyFrom ?? 1, answer.epoch ?? 0)
+        let first = answer.historyFrom ?? 1
+        let newEpoch = answer.epoch ?? 0
         if let since, first - 1 != since || newEpoch != epoch ?? newEpoch { hasGap = true }
         if answer.historyComplete == false { hasGap = true }
-        (since, epoch, history, isSkipping) = (first - 1, newEpoch, nil, false)
+        since = first - 1
+        epoch = newEpoch
+        history = nil
+        isSkipping = false
         // An older node sends no revision. While a cluster has one, no message can be changed.
         revision = answer.revision ?? revision ?? 0
         position = position ?? bufferedPosition
@@ -105,7 +116,9 @@ struct EventBuffer {
         if isFull { isSkipping = true }
         if isSkipping { return }
         let gap = hasGap || sequence - 1 != since || newEpoch != epoch
-        (self.since, epoch, hasGap) = (sequence, newEpoch, false)
+        self.since = sequence
+        epoch = newEpoch
+        hasGap = false
         events.append((.message(Parley.Message(fields, gap: gap)), bufferedPosition))
     }
 

@@ -102,7 +102,8 @@ final class InboxReplica {
         var backoff = Backoff()
         while needsLoad {
             try Task.checkCancellation()
-            (needsLoad, deferred) = (false, [:])
+            needsLoad = false
+            deferred = [:]
             do {
                 var loaded = try await readPages()
                 try Task.checkCancellation()
@@ -136,7 +137,8 @@ final class InboxReplica {
 
     private func update(to rooms: [String: Parley.RoomSummary], isCurrent: Bool) {
         guard isCurrent != self.isCurrent || rooms != self.rooms else { return }
-        (self.rooms, self.isCurrent) = (rooms, isCurrent)
+        self.rooms = rooms
+        self.isCurrent = isCurrent
         onChange()
     }
 

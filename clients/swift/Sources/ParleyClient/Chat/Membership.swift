@@ -52,9 +52,13 @@ final class Membership {
         _ cluster: Cluster, _ role: Role, name: String, user: String, buffer: EventBuffer,
         mayCreate: Bool = false, wantsPositions: Bool = false, failure: ParleyError? = nil
     ) {
-        (self.cluster, self.role, self.name, self.user) = (cluster, role, name, user)
+        self.cluster = cluster
+        self.role = role
+        self.name = name
+        self.user = user
         self.buffer = buffer
-        (self.mayCreate, self.wantsPositions) = (mayCreate, wantsPositions)
+        self.mayCreate = mayCreate
+        self.wantsPositions = wantsPositions
         self.failure = failure
     }
 
@@ -247,7 +251,8 @@ final class Membership {
             link.farewell = nil
             // During a rolling update, it may have failed over to a node that is not updated yet.
             if hasJoined, error.detail.hasPrefix("Unknown message type") {
-                (error.kind, error.concernsOneRoom) = (.unavailable, true)
+                error.kind = .unavailable
+                error.concernsOneRoom = true
             }
             // A cluster refuses inboxes until it has adopted their version, but serves rooms.
             if replica != nil, error.status == 503 { error.concernsOneRoom = true }
@@ -291,7 +296,9 @@ final class Membership {
     }
 
     private func onJoined(_ answer: ChatEvent) {
-        (hasJoined, isRejoining, hasUpdates) = (true, false, answer.data.revision != nil)
+        hasJoined = true
+        isRejoining = false
+        hasUpdates = answer.data.revision != nil
         members = answer.data.members ?? []
         setRestriction(answer.data)
         buffer.onConnected()
@@ -301,7 +308,8 @@ final class Membership {
 
     private func setRestriction(_ fields: ChatEvent.Fields) {
         restrictionLoader?.cancel()
-        (restriction, restrictionDetails) = (fields.restriction, fields.restrictionDetails)
+        restriction = fields.restriction
+        restrictionDetails = fields.restrictionDetails
     }
 
     /// The event lacks the details. If the room cannot be read, they stay unknown.

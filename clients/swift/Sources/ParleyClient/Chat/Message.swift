@@ -25,12 +25,17 @@ extension Parley {
         public let changedBy: String?
 
         init(_ fields: ChatEvent.Fields, gap: Bool = false) {
-            (id, username) = (fields.messageId ?? "", fields.username ?? "")
-            (content, data) = (fields.content ?? "", fields.data?.json ?? .null)
-            (sequence, epoch) = (fields.sequenceNumber ?? 0, fields.epoch ?? 0)
+            id = fields.messageId ?? ""
+            username = fields.username ?? ""
+            content = fields.content ?? ""
+            data = fields.data?.json ?? .null
+            sequence = fields.sequenceNumber ?? 0
+            epoch = fields.epoch ?? 0
             timestamp = Date(rfc3339: fields.timestamp) ?? .distantPast
-            (revision, editedAt) = (fields.revision ?? 0, Date(rfc3339: fields.editedAt))
-            (deleted, changedBy) = (fields.deleted ?? false, fields.changedBy)
+            revision = fields.revision ?? 0
+            editedAt = Date(rfc3339: fields.editedAt)
+            deleted = fields.deleted ?? false
+            changedBy = fields.changedBy
             self.gap = gap
         }
     }
@@ -50,9 +55,9 @@ extension Parley {
                     roomID: fields.roomId ?? "", sequence: $0, unreadCount: fields.unreadCount ?? 0,
                     badgeCount: fields.badgeCount ?? fields.unreadCount ?? 0)
             }
-            (username, name, data) = (
-                fields.username ?? "", fields.name ?? "", fields.data?.json ?? .null
-            )
+            username = fields.username ?? ""
+            name = fields.name ?? ""
+            data = fields.data?.json ?? .null
         }
     }
 
@@ -86,11 +91,13 @@ extension Parley {
 
         init?(_ json: JSON) {
             guard let name = json["username"].string else { return nil }
-            (username, readSequence) = (name, json["read_sequence_number"].int ?? 0)
+            username = name
+            readSequence = json["read_sequence_number"].int ?? 0
             unreadCount = json["unread_count"].int ?? 0
             badgeCount = json["badge_count"].int ?? 0
             revoked = json["revoked"] == true
-            (inForce, followedBy) = (RestrictionInfo(json), RestrictionInfo(json["followed_by"]))
+            inForce = RestrictionInfo(json)
+            followedBy = RestrictionInfo(json["followed_by"])
         }
     }
 
@@ -108,20 +115,25 @@ extension Parley {
                 return nil
             }
             let details = RestrictionDetails(json)
-            (restriction, restrictedBy) = (kind, json["restricted_by"].string)
-            (restrictedAt, restrictedUntil) = (details.at, details.until)
+            restriction = kind
+            restrictedBy = json["restricted_by"].string
+            restrictedAt = details.at
+            restrictedUntil = details.until
             restrictionReason = details.reason
         }
     }
 
     /// A muted user of a public room can only read, and a banned one cannot use it at all.
     public enum Restriction: String, Sendable {
-        case muted, banned
+        case muted
+        case banned
     }
 
     /// What a user of a private room may do. A reader cannot send, and a poster cannot edit or delete.
     public enum Role: String, Sendable {
-        case reader, poster, editor
+        case reader
+        case poster
+        case editor
     }
 
     /// Something that happened in a room. It never gains cases; `StreamEvent` has the newer ones.
@@ -154,7 +166,11 @@ extension Parley {
             case restrictionStart = "restrictedAt"
             case restrictionEnd = "restrictedUntil"
             case payload = "data"
-            case description, memberCount, unreadCount, sortKey, restrictionReason
+            case description
+            case memberCount
+            case unreadCount
+            case sortKey
+            case restrictionReason
         }
 
         fileprivate struct LastMessage: Decodable, Equatable {

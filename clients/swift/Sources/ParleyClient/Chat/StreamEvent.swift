@@ -27,8 +27,10 @@ extension Parley {
         public let changedBy: String?
 
         init(_ fields: ChatEvent.Fields) {
-            (description, data) = (fields.description, fields.data?.json ?? .null)
-            (closed, changedBy) = (fields.closed ?? false, fields.changedBy)
+            description = fields.description
+            data = fields.data?.json ?? .null
+            closed = fields.closed ?? false
+            changedBy = fields.changedBy
         }
 
         func hasValues(of other: Self) -> Bool {
@@ -45,7 +47,8 @@ extension Parley {
         public let changedBy: String?
 
         init(_ fields: ChatEvent.Fields = .init()) {
-            (username, changedBy) = (fields.username, fields.changedBy)
+            username = fields.username
+            changedBy = fields.changedBy
             role = fields.role.map { Role(rawValue: $0) ?? .editor }
         }
     }

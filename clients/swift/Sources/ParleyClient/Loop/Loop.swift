@@ -27,7 +27,8 @@ private final class SpawnExecutor: TaskExecutor {
     static let shared = SpawnExecutor()
 
     func enqueue(_ job: consuming ExecutorJob) {
-        let (job, loop) = (UnownedJob(job), Loop.thread.asUnownedSerialExecutor())
+        let job = UnownedJob(job)
+        let loop = Loop.thread.asUnownedSerialExecutor()
         Loop.thread.post {
             job.runSynchronously(isolatedTo: loop, taskExecutor: self.asUnownedTaskExecutor())
         }
@@ -68,7 +69,8 @@ struct WakeupPipe {
             _ = fcntl(end, F_SETFL, O_NONBLOCK)
             _ = fcntl(end, F_SETFD, FD_CLOEXEC)
         }
-        (reader, writer) = (ends[0], ends[1])
+        reader = ends[0]
+        writer = ends[1]
     }
 
     var readable: pollfd { pollfd(fd: reader, events: Int16(POLLIN), revents: 0) }

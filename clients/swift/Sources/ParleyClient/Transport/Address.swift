@@ -48,7 +48,8 @@ struct Address: Sendable, Hashable {
             let host = parts.encodedHost, !host.isEmpty, (1...65_535).contains(parts.port ?? 80),
             parts.user == nil, parts.query == nil, parts.fragment?.isEmpty != false
         else { throw ParleyError("\(text) is not an address such as http://10.0.0.1:8000.") }
-        (self.isEncrypted, self.host) = (isEncrypted, host)
+        self.isEncrypted = isEncrypted
+        self.host = host
         prefix = parts.percentEncodedPath.split(separator: "/").map { "/" + $0 }.joined()
         let port = parts.port ?? (text.contains("://") ? nil : 8000)
         authority = host + (port.map { ":\($0)" } ?? "")

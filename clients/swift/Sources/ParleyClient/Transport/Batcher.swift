@@ -17,7 +17,10 @@ final class Batcher {
         /// Its caller waits no longer.
         var hasLeft = false
 
-        init(_ request: Request, token: String) { (self.request, self.token) = (request, token) }
+        init(_ request: Request, token: String) {
+            self.request = request
+            self.token = token
+        }
     }
 
     private final class Flight {

@@ -22,7 +22,9 @@ enum Bulk {
 
     /// How many of the first requests fit into one bulk.
     static func fittingCount(of requests: some Sequence<Request>) -> Int {
-        var (count, bytes, receives) = (0, 0, 0)
+        var count = 0
+        var bytes = 0
+        var receives = 0
         for request in requests.prefix(maxOperations) {
             bytes += 256 + request.target.utf8.count + (request.body?.count ?? 0)
             if request.route.path.hasSuffix("/receive") { receives += 1 }
@@ -84,7 +86,10 @@ enum Bulk {
     /// Splits an array or an object at its own commas.
     private static func parts(of text: Data) -> [Data] {
         var parts: [Data] = []
-        var (depth, start, isInString, isEscaped) = (0, text.startIndex, false, false)
+        var depth = 0
+        var start = text.startIndex
+        var isInString = false
+        var isEscaped = false
         for (index, byte) in zip(text.indices, text) {
             if isInString {
                 isInString = isEscaped || byte != UInt8(ascii: "\"")

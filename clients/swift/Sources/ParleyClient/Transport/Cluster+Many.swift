@@ -45,7 +45,8 @@ extension Cluster {
         all requests: [Request], _ decode: @Sendable (Parley.Answer) throws -> Value
     ) async throws -> [Value] {
         var values = [Value?](repeating: nil, count: requests.count)
-        var (first, limit) = (0, Bulk.maxOperations)
+        var first = 0
+        var limit = Bulk.maxOperations
         while first < requests.count {
             let unserved = requests.indices[first...].prefix(limit).filter { values[$0] == nil }
             var chunk = unserved.map { requests[$0] }

@@ -43,7 +43,10 @@ final class Cluster {
             }
             return NodeList(addresses, caFile: caFile, timeout: timeout)
         }
-        (self.token, self.timeout, self.isBatching, self.log) = (token, timeout, isBatching, log)
+        self.token = token
+        self.timeout = timeout
+        self.isBatching = isBatching
+        self.log = log
     }
 
     func close() async {
@@ -114,14 +117,16 @@ final class Cluster {
         while true {
             let node = try await retry.node(within: min(5, request.attemptTimeout))
             let token = try await self.token(for: retry)
-            let (sentAt, wait) = (now(), max(0, waitDeadline - now()))
+            let sentAt = now()
+            let wait = max(0, waitDeadline - now())
             var retryAfter = 0.0
             var mayBeDone = false
             var isRateLimited = false
             do {
                 var answer = try await attempt(
                     request, at: node, token: token, wait: wait, until: retry.deadline)
-                (answer.sentAt, answer.isRetryInDoubt) = (sentAt, retry.isInDoubt)
+                answer.sentAt = sentAt
+                answer.isRetryInDoubt = retry.isInDoubt
                 if request.isExpected?(answer) == true { return answer }
                 if request.operationCount > 1, node.refusesBulk(answer) { return answer }
                 retry.deadline += min(wait, now() - sentAt)
@@ -144,11 +149,13 @@ final class Cluster {
                     return answer
                 }
                 if mayBeDone { request.late?.markInDoubt() }
-                (node.lastFailure, retry.status) = (answer.failureReason, answer.status)
+                node.lastFailure = answer.failureReason
+                retry.status = answer.status
                 retryAfter = answer.headers["retry-after"].flatMap { Double($0) } ?? 0
                 isRateLimited = answer.status == 429 && !answer.isForeign
             } catch let failure as Node.NoResponseError {
-                (node.lastFailure, retry.status) = (failure.cause, nil)
+                node.lastFailure = failure.cause
+                retry.status = nil
                 retry.deadline += min(wait, max(0, failure.aliveUntil - sentAt))
                 mayBeDone = failure.wasSent
             }

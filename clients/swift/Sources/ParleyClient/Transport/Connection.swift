@@ -7,7 +7,10 @@ struct ConnectionError: Error {
     /// The status of a response that refused a WebSocket.
     let status: Int?
 
-    init(_ cause: String, status: Int? = nil) { (self.cause, self.status) = (cause, status) }
+    init(_ cause: String, status: Int? = nil) {
+        self.cause = cause
+        self.status = status
+    }
 }
 
 /// A byte stream to a node. libcurl only connects and handles TLS.

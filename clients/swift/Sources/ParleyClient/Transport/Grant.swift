@@ -29,7 +29,13 @@ enum Grant: Hashable, Sendable {
     /// Leaves out the data of jobs, which may not be decodable. The other operations of a batch may
     /// use the same names for other things.
     private struct Body: Decodable {
-        enum CodingKeys: CodingKey { case fence, receipt, messages, answers, responses }
+        enum CodingKeys: CodingKey {
+            case fence
+            case receipt
+            case messages
+            case answers
+            case responses
+        }
 
         struct Response: Decodable {
             let status: Int
@@ -123,9 +129,11 @@ extension Cluster {
     @discardableResult
     func performCleanup(_ request: Request) async throws -> Parley.Answer {
         var request = request
-        (request.keepsLease, request.job) = (true, nil)
+        request.keepsLease = true
+        request.job = nil
         // The client's own timeout may be the very reason for the cleanup.
-        (request.timeout, request.attemptTimeout) = (10, 2)
+        request.timeout = 10
+        request.attemptTimeout = 2
         return try await perform(request)
     }
 

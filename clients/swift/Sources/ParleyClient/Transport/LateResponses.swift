@@ -40,7 +40,10 @@ final class LateResponses {
     }
 
     /// Notes an attempt that may have been applied, and whose response will not come.
-    func markInDoubt() { (isEmpty, isInDoubt) = (false, true) }
+    func markInDoubt() {
+        isEmpty = false
+        isInDoubt = true
+    }
 
     func releaseSlot() { exchange(&slot, with: nil)?.release() }
 

@@ -42,7 +42,9 @@ final class Node {
 
     nonisolated init(_ address: Address, ip: String?, caFile: String?, timeout: Double) {
         probeInterval = min(5, max(0.25, timeout / 4))
-        (self.address, self.ip, self.caFile) = (address, ip, caFile)
+        self.address = address
+        self.ip = ip
+        self.caFile = caFile
     }
 
     /// Identifies the node in errors.
@@ -69,7 +71,8 @@ final class Node {
         guard !isClosed else { throw ConnectionError("the client is closed") }
         let connection = Connection()
         busy[ObjectIdentifier(connection)] = connection
-        let (start, seconds) = (now(), min(5, handshakeTimeout))
+        let start = now()
+        let seconds = min(5, handshakeTimeout)
         do {
             try await connection.open(
                 address, ip: ip, caFile: caFile, handshakeTimeout: seconds, until: deadline)
@@ -195,7 +198,8 @@ final class Node {
 
     /// A paused node keeps its sockets open. Only `/health` distinguishes it from a long poll.
     private func watch(_ connection: Connection) async throws {
-        var (due, failures) = (now() + probeInterval, 0)
+        var due = now() + probeInterval
+        var failures = 0
         while failures < 2 {
             try await AsyncCondition().sleep(until: due)
             let since = now() - probeInterval

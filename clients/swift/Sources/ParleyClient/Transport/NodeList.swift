@@ -24,7 +24,8 @@ final class NodeList {
 
     nonisolated init(_ addresses: [Address], caFile: String?, timeout: Double) {
         all = Set(addresses).shuffled().map { Node($0, ip: nil, caFile: caFile, timeout: timeout) }
-        (self.caFile, self.timeout) = (caFile, timeout)
+        self.caFile = caFile
+        self.timeout = timeout
     }
 
     /// The node in use. Waits until the deadline for the first lookup of its name. If that fails,

@@ -113,7 +113,9 @@ struct Request: Sendable {
 
     /// Makes it a repetition of the request that had this key, whose sender takes the grants.
     mutating func useKey(_ key: String) {
-        (headers["Idempotency-Key"], needsKey, grantKind) = (key, false, nil)
+        headers["Idempotency-Key"] = key
+        needsKey = false
+        grantKind = nil
     }
 
     mutating func replaceDedup(withKey key: String) {

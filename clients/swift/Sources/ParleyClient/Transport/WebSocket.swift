@@ -4,7 +4,11 @@ import Foundation
 @Loop
 final class WebSocket {
     private enum Opcode: UInt8 {
-        case continuation = 0, text = 1, close = 8, ping = 9, pong = 10
+        case continuation = 0
+        case text = 1
+        case close = 8
+        case ping = 9
+        case pong = 10
     }
 
     /// The node is pinged after this many seconds without a frame.
