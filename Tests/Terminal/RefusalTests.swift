@@ -1,3 +1,5 @@
+import EdgeCodecs
+import LiveCodecs
 import Protocols
 import TerminalClient
 import Testing

@@ -1,3 +1,4 @@
+import ParleyKernel
 import COpenSSL
 import Glibc
 

@@ -1,3 +1,5 @@
+import ParleyKernel
+
 /// The decrypted input of a `SecureChannel`. Frames are decrypted into it and decoded from it, so
 /// they need no array of their own. Each is its length (4 bytes, big-endian) and its payload.
 struct FrameBuffer {

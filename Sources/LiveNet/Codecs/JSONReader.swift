@@ -1,3 +1,4 @@
+import ParleyKernel
 import CJSON
 
 /// Why a JSON document is rejected.

@@ -1,3 +1,5 @@
+import ParleyKernel
+
 // Appends JSON fragments to a byte array. A message with a fixed layout appends its literal parts
 // directly, which is faster than a writer that tracks commas.
 extension [UInt8] {

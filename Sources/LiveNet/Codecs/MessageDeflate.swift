@@ -1,3 +1,5 @@
+import ParleyKernel
+import ParleyWeb
 import CZlib
 
 /// Compresses and decompresses complete WebSocket messages (RFC 7692, 7.2), each independently.

@@ -1,3 +1,5 @@
+import ParleyKernel
+
 /// Reads tokens, keys and certificates that were copied from a terminal, a web page, JSON or YAML.
 public enum PastedText {
     /// Why a string is not a token. The error never includes the string.

@@ -1,3 +1,5 @@
+import ParleyKernel
+
 /// Which side opened the connection.
 public enum SecureChannelRole: UInt8, Sendable {
     /// The side that connected.

@@ -1,3 +1,5 @@
+import ParleyKernel
+
 /// The IP addresses at which members were last seen.
 ///
 /// A pod or container restarts at a new address, while DNS caches keep the old one for a while. So

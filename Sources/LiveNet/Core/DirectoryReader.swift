@@ -1,3 +1,4 @@
+import ParleyLog
 import Glibc
 
 /// Reads parts of a directory's files on any thread. It keeps no file open.

@@ -1,3 +1,6 @@
+import LiveCodecs
+import ParleyKernel
+
 /// Finds two processes that run as the same node, such as a virtual machine and its clone.
 ///
 /// Each process puts its directory's incarnation and a random number into its handshakes. Another

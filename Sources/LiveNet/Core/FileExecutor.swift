@@ -1,3 +1,5 @@
+import ParleyKernel
+import ParleyLog
 import CUV
 import Glibc
 

@@ -1,3 +1,6 @@
+import LiveCodecs
+import ParleyKernel
+import ParleyWeb
 import Glibc
 
 /// A blocking HTTP/1.1 client for one server, for command-line tools. It opens a new connection for

@@ -1,3 +1,5 @@
+import ParleyKernel
+
 /// Rate-limits log lines about events that clients or peers can trigger at will: one line every ten
 /// seconds for each key. A faulty client may cause thousands of events per second.
 package struct LogRateLimiter {

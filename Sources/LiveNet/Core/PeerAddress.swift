@@ -1,3 +1,5 @@
+import ParleyKernel
+
 /// The address at which a node accepts peer links.
 public struct PeerAddress: Equatable, Sendable {
     /// How a connection starts.

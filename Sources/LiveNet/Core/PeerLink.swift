@@ -1,3 +1,7 @@
+import LiveCodecs
+import ParleyKernel
+import ParleyWeb
+
 /// One connection to a peer: an HTTP upgrade if the address requires one, the `SecureChannel`
 /// handshake, then encrypted frames of one message each. An empty frame is a keep-alive.
 final class PeerLink: StreamHandler {

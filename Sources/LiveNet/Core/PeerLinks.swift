@@ -1,3 +1,6 @@
+import LiveCodecs
+import ParleyKernel
+
 /// Receives the events of `PeerLinks`. For each peer, `linkUp` and `linkDown` alternate.
 package protocol PeerLinkOwner: AnyObject {
     func linkUp(_ peer: NodeID)

@@ -1,3 +1,5 @@
+import ParleyLog
+
 /// Lets a `StorageThread` survive a full disk. It is called on that thread, between file operations.
 package protocol SpaceManager: Sendable {
     /// Measures the disk. Returns how many bytes may be written before the next call.

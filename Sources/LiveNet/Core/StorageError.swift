@@ -1,3 +1,4 @@
+import ParleyLog
 import Glibc
 
 /// A failed file operation. The node stops, because after a failed write or sync the disk's content

@@ -1,3 +1,5 @@
+import ParleyKernel
+import ParleyLog
 import Glibc
 
 /// The storage thread's progress since the last report. A job is a sequence of file operations.

@@ -1,3 +1,6 @@
+import LiveCodecs
+import ParleyKernel
+import ParleyWeb
 import CUV
 import Glibc
 

@@ -1,3 +1,5 @@
+import LiveCodecs
+
 /// Why a stream closed.
 public enum StreamEnd: Equatable, Sendable, CustomStringConvertible {
     /// This side closed it, immediately or after flushing.

@@ -1,3 +1,4 @@
+import ParleyKernel
 import Glibc
 
 /// Repeats a read or write that may be partial until all `count` bytes are transferred. `call`

@@ -1,3 +1,7 @@
+import LiveCodecs
+import ParleyKernel
+import ParleyWeb
+
 /// How a client's connection ended.
 public enum WebSocketEnd: Equatable, Sendable, CustomStringConvertible {
     /// The TCP connection could not be established.

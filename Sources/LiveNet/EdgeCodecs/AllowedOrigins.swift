@@ -1,3 +1,5 @@
+import Protocols
+
 /// The origins whose pages may use all services of a node and read its responses (CORS). The
 /// console needs this to fail over to another node, as does any page that uses the JavaScript
 /// library.

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Errors as problem objects (RFC 9457).
 extension HTTPProblem {
     private static let shape = Shape<HTTPProblem> {

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Builds requests on the client side.
 extension HTTPRequest {
     /// Percent-encodes the path segments and the query. Parameters with a nil value are omitted.

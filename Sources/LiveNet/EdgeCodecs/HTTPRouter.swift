@@ -1,3 +1,5 @@
+import Protocols
+
 /// What the router needs from a node, apart from its services.
 public protocol HTTPHost: AnyObject {
     /// Reads the requests of this thread.

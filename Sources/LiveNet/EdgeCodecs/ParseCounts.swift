@@ -1,3 +1,5 @@
+import Protocols
+
 /// Counts what is slow to parse in one request, including the operations of its batches.
 struct ParseCounts {
     /// For each, the node reads a zone file and searches for the first run.

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// The default WebSocket messages, for services that define none. Only simulated clients and tests
 /// use them.
 ///

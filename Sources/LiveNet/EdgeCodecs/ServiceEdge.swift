@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// The edges of all services. If you add a service, add its edge here.
 public let serviceEdges: [any ServiceEdge.Type] = [
     RegisterEdge.self, LockEdge.self, QueueEdge.self, CacheEdge.self, BatchEdge.self,

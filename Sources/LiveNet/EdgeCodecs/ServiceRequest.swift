@@ -1,3 +1,5 @@
+import Protocols
+
 extension ServiceRequest {
     /// Wraps the message that a route produced, as the request's `CommonFields` ask.
     init(

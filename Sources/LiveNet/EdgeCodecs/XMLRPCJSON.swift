@@ -1,3 +1,5 @@
+import Protocols
+
 extension JSONWriter {
     /// Writes an XML-RPC value as JSON, for people and scripts. Bytes are in Base64; a number that JSON
     /// cannot express is a string.

@@ -1,3 +1,4 @@
+import Protocols
 import CExpat
 
 /// Reads XML-RPC documents from untrusted bytes.

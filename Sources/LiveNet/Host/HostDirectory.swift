@@ -1,3 +1,4 @@
+import ParleyLog
 import Glibc
 import LiveCore
 

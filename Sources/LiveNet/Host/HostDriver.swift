@@ -1,3 +1,5 @@
+import LiveCodecs
+import ParleyLog
 import LiveCore
 
 /// Steps one machine on a loop of its own, and performs its effects.

@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// The base class of client connections of all protocols. Confined to the thread of its loop.
 class BaseConnection {
     final let server: ClientLoop

@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// The thread that reads blocks from packs, so that neither the loop nor the log waits for them.

@@ -1,3 +1,4 @@
+import Protocols
 import CPage
 
 /// The files of the console and of the JavaScript library, which are compiled into the node.

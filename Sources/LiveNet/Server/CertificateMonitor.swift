@@ -1,3 +1,6 @@
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// Holds the certificate for clients, reloads it when its files change, and warns before it expires.

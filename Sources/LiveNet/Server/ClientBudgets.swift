@@ -1,3 +1,4 @@
+import Protocols
 import Synchronization
 
 /// The memory budget shared by the clients of all loops: a thread-safe `ClientPool`.

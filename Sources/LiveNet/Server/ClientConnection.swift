@@ -1,3 +1,8 @@
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// Drives the `Conversation` of one client: feeds it socket events and performs its effects.
 final class ClientConnection: BaseConnection, StreamHandler {
     private var conversation: Conversation

@@ -1,3 +1,6 @@
+import EdgeCodecs
+import Protocols
+
 /// Authentication: which tokens are valid at this node. `Node` does the authorization.
 extension ClientLoop {
     /// The access granted by a token sent on this connection; nil if the node requires no token.

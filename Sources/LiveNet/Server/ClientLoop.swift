@@ -1,3 +1,7 @@
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
 import Synchronization
 
 /// The port on which a connection was accepted.

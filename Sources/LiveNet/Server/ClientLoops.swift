@@ -1,3 +1,6 @@
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// The node's side of all client loops. Confined to the node's thread.

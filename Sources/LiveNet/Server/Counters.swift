@@ -1,3 +1,5 @@
+import Protocols
+
 /// Counters for `/metrics`. They start at 0 with each process.
 struct Counters {
     /// Events that the node has handled.

@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// Writes the last line of the log when a signal ends the process, and names the log entry that was

@@ -1,3 +1,4 @@
+import Protocols
 import Glibc
 
 /// Limits client connections by the number of available file descriptors.

@@ -1,3 +1,4 @@
+import LiveCore
 import Glibc
 
 /// Writes long runs of bytes to files without going through the page cache.

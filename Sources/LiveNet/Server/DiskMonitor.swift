@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import CUV
 import Glibc
 

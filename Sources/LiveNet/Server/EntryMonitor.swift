@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 import Synchronization
 
@@ -35,7 +37,8 @@ enum EntryMonitor {
 
     /// Counts samples instead of reading a clock, so that a paused process blames no entry.
     private static func watch(_ log: Log) {
-        var (last, seconds): (UInt64, Int) = (0, 0)
+        var last: UInt64 = 0
+        var seconds = 0
         while true {
             sleep(1)
             let entry = current

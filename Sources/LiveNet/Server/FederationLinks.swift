@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// Another cluster and its addresses, in order of preference.
 public struct FederationPeer: Equatable, Sendable {
     public var name: ClusterName

@@ -1,3 +1,8 @@
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// A connection to the TCP port. Its first bytes identify the protocol: a peer link, HTTP, or image
 /// uploads in frames (`UploadFrames`).
 final class FrameConnection: BaseConnection, StreamHandler {

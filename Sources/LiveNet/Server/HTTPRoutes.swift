@@ -1,3 +1,6 @@
+import EdgeCodecs
+import Protocols
+
 /// The routes that describe the node itself: health, status, metrics.
 extension LiveNode {
     /// The methods that the node's own routes allow at this path.

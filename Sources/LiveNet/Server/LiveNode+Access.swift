@@ -1,3 +1,5 @@
+import Protocols
+
 /// Authorization of the requests that the driver answers itself, and access logging.
 extension LiveNode {
     /// The problem to respond with if the caller lacks this permission; nil otherwise.

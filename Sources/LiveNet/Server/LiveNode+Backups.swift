@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 // The node's side of `GET /backup`, and the time of the last complete backup.

@@ -1,3 +1,6 @@
+import EdgeCodecs
+import Protocols
+
 /// Declares the routes with which an operator finds and gives up the damaged data of one node.
 enum BlockRoutes {
     /// The maximum number of blocks, and of images, in a report.

@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// Gives `Health` what it needs, and shows its findings in the log and the metrics.
 extension LiveNode {
     /// Brings the findings up to date, and returns them.

@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// Log lines for the node's operator.
 extension LiveNode {
     /// Warns at startup if the limit on open files is low.

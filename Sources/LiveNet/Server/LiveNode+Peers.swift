@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// Tells the links where to find the peers.

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Reports which shared resources are nearly exhausted, and by whom.
 extension LiveNode {
     private static let poolCheckInterval = Interval.seconds(5)

@@ -1,3 +1,6 @@
+import EdgeCodecs
+import Protocols
+
 /// Answers queries from the local replica.
 extension LiveNode {
     /// How many stale reads may wait for the disk. Each holds up to about 2 MiB of blocks.

@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// The messages for one peer that wait for the disk.
 final class DeferredSends {
     var count = 0

@@ -1,3 +1,6 @@
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// The real driver of one `Node`: feeds it events and performs its effects.

@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// A message from a client loop to the node.
 enum NodeMessage {
     /// An event to step.

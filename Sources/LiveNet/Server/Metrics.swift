@@ -1,3 +1,4 @@
+import Protocols
 import Glibc
 
 /// The `/metrics` route: JSON, or the Prometheus text format for clients that accept plain text.

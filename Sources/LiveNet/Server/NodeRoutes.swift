@@ -1,3 +1,7 @@
+import EdgeCodecs
+import LiveCore
+import Protocols
+
 /// Declares the routes that describe the node itself. `LiveNode` answers them.
 enum NodeRoutes {
     private static let name = Schema.string("The name of this node.")

@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// The packs of a data directory that no node is using, for a restore.
 public final class OfflinePacks: BlockStore {
     package let keepsAllBlocks = true

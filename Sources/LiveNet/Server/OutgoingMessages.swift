@@ -1,3 +1,7 @@
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// A sequence of WebSocket text messages for any number of clients. Each message is encoded into
 /// its frame. The compressed frames are built lazily, at most once.
 struct OutgoingMessages {

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Keeps the node's explanations of errors until the replies that report them.
 ///
 /// Most replies follow at once. A bulk's comes when its other operations are done.

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Per-queue metrics. Clients choose the names, and each name costs Prometheus memory, so only a
 /// few queues are exported.
 enum QueueMetrics {

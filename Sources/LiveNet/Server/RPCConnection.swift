@@ -1,3 +1,7 @@
+import EdgeCodecs
+import LiveCore
+import Protocols
+
 /// The URL of an XML-RPC server: `http://host:port/path`, or `http://name:token@host:port` for one
 /// that requires a token.
 public struct RPCAddress: Equatable, Sendable, CustomStringConvertible {

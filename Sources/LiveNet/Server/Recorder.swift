@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// Records the inputs of one node, so that `parley-sim replay --recording` can reproduce its run.

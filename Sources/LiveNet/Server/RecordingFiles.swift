@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// The files of one node's recordings in a directory. Used by one thread at a time.

@@ -1,3 +1,4 @@
+import Protocols
 import CRedis
 
 /// Encodes Redis commands and decodes the replies of one connection, using hiredis.

@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// The Redis server to which the queues are copied.
 public struct RedisSettings: Equatable, Sendable {
     public var endpoint: Endpoint

@@ -1,3 +1,5 @@
+import Protocols
+
 /// How often each `Limit` has refused a request, for `/metrics`.
 struct RefusalCounts {
     private var counts: [Limit: (total: Int, lastAt: Instant)] = [:]

@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// Creates the data directory of a node that bootstraps a new cluster from a backup.

@@ -1,3 +1,4 @@
+import LiveCore
 import Glibc
 
 /// Reports readiness, status, watchdog pings and shutdown to systemd or another supervisor, using

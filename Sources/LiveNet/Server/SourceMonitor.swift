@@ -1,3 +1,5 @@
+import Protocols
+
 /// Finds the sources that skip events, for the log and `/metrics`.
 struct SourceMonitor {
     struct Report {

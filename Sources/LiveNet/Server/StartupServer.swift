@@ -1,3 +1,6 @@
+import EdgeCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// Serves the HTTP port while the node loads a large data directory, so that supervisors do not

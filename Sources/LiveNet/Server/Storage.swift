@@ -1,3 +1,6 @@
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// An open data directory, with what was recovered from it.

@@ -1,3 +1,4 @@
+import Protocols
 import Glibc
 
 /// Reads the system's time zone database.

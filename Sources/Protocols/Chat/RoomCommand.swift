@@ -213,7 +213,8 @@ extension RoomCommand.Action: Wire {
         case 13: self = try reader.read(Self.unsubscribe)
         case 14:
             let hasTerms = try reader.skipExtensionMarker()
-            let (user, restriction): (String, Restriction?) = try (reader.read(), reader.read())
+            let user: String = try reader.read()
+            let restriction: Restriction? = try reader.read()
             let terms = hasTerms ? try RestrictionTerms(from: &reader) : RestrictionTerms()
             guard hasTerms != terms.isEmpty else { throw .malformed }
             self = .restrict(user, restriction, terms)

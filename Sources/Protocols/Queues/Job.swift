@@ -89,7 +89,8 @@ extension DeliveryDetails {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        let (attempts, options): (Int, JobOptions) = try (reader.read(), reader.read())
+        let attempts: Int = try reader.read()
+        let options: JobOptions = try reader.read()
         let name = reader.hasAddedFields() ? try reader.string() : ""
         self.init(attempts: attempts, options: options, origin: try reader.read(), name: name)
     }

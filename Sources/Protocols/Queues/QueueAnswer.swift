@@ -187,7 +187,8 @@ extension Delivery {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        let (receipt, count): (QueueReceipt, Int) = try (reader.read(), reader.read())
+        let receipt: QueueReceipt = try reader.read()
+        let count: Int = try reader.read()
         let flags = try reader.byte()
         guard flags < 16 else { throw .malformed }
         try self.init(

@@ -203,7 +203,9 @@ public struct PayloadStore: Equatable, Sendable {
         var bytes = found.written.map(\.block.name).totalLength
         for (number, _) in resident.elements(from: sweep.payloadBlock.take() ?? 0) {
             guard count < 1_000, bytes < max(maxBytes, 1) else {
-                return (sweep.payloadBlock, found.isLast) = (number, false)
+                sweep.payloadBlock = number
+                found.isLast = false
+                return
             }
             count += 1
             guard var block = blocks[number], isCold(block.sealedAt) else { continue }

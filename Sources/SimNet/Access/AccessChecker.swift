@@ -279,7 +279,8 @@ package struct AccessChecker: Checker {
             expected = needs.refusal(of: token, step.after)
             if expected != nil, needs.isUncertain { return }
         }
-        var (refusal, note): (RequestError?, (caller: String?, isRefused: Bool)?) = (nil, nil)
+        var refusal: RequestError?
+        var note: (caller: String?, isRefused: Bool)?
         for effect in effects {
             if case .reply(connection, let message) = effect, let error = message.accessError {
                 refusal = error

@@ -184,7 +184,11 @@ extension HostRun {
     /// Makes each client send a request, a probe, to each host. Scripted clients only finish their
     /// script.
     mutating func startProbes() {
-        guard clients[0].script == nil else { return (probeDeadline, isServing) = (.max, true) }
+        guard clients[0].script == nil else {
+            probeDeadline = .max
+            isServing = true
+            return
+        }
         let timeout = simulation.clients.reduce(.zero) { max($0, $1.timeout) }
         let threeRounds = (timeout + Self.probePause) * Int64(3 * hosts.count)
         // The clocks of the hosts are good for two and a half hours.

@@ -1,3 +1,9 @@
+import Console
+import EdgeCodecs
+import LiveCore
+import LiveNet
+import Protocols
+
 /// `parley-node call METHOD URL [ARGUMENT ...]`: makes one XML-RPC call and prints the result as
 /// JSON.
 struct CallCommand {

@@ -1,3 +1,7 @@
+import Console
+import LiveCore
+import LiveNet
+
 /// `parley-node healthcheck`: checks the health of the local node that has the same settings.
 enum HealthCommand {
     static let usage = """

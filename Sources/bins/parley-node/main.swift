@@ -1,3 +1,7 @@
+import Console
+import LiveCore
+import LiveNet
+import Protocols
 import Glibc
 
 /// The server, `parley-node [--flag value ...]`, and the subcommands that query a running node.

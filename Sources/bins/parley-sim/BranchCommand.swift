@@ -1,3 +1,8 @@
+import Console
+import Protocols
+import SimCodecs
+import SimNet
+
 @preconcurrency import Glibc
 
 /// `branch`: runs seeds up to a rare moment, runs several futures from copies of that state, and

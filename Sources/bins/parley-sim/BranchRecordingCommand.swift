@@ -1,3 +1,8 @@
+import Console
+import Protocols
+import SimCodecs
+import SimNet
+
 @preconcurrency import Glibc
 
 /// `branch --recording`: simulates possible futures of a recorded cluster from one moment on.

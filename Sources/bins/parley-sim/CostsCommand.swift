@@ -1,3 +1,6 @@
+import Console
+import SimNet
+
 /// Prints the table of costs, or compares it with a file.
 struct CostsCommand {
     static let usage = """

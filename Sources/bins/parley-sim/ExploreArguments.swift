@@ -1,3 +1,6 @@
+import Console
+import SimNet
+
 /// The arguments of `explore`.
 struct ExploreArguments {
     var configuration: ExploreConfiguration

@@ -1,3 +1,6 @@
+import Console
+import SimNet
+
 @preconcurrency import Glibc
 
 let exploreUsage = """

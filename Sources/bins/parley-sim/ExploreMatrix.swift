@@ -1,3 +1,6 @@
+import Console
+import SimNet
+
 @preconcurrency import Glibc
 
 /// Enables each planted bug in turn, and reports which exhaustive search finds it and at what cost.

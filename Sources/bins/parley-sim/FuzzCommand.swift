@@ -1,3 +1,7 @@
+import Console
+import SimFuzzers
+import SimNet
+
 /// Runs the fuzzers of single components over a range of seeds.
 struct FuzzCommand {
     static let usage = """

@@ -1,3 +1,6 @@
+import Console
+import SimNet
+
 @preconcurrency import Glibc
 
 /// An ablation study: disables faults and checkers one at a time, to show which bugs need each.

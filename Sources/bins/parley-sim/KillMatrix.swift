@@ -1,3 +1,6 @@
+import Console
+import SimNet
+
 /// The arguments of `kill-matrix`.
 struct KillMatrixArguments {
     /// The bugs to plant. When empty, all that seeds should find.

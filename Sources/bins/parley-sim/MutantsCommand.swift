@@ -1,3 +1,7 @@
+import Console
+import SimFuzzers
+import SimNet
+
 @preconcurrency import Glibc
 
 /// A mechanical change to a machine, which is compiled into this build and enabled at run time.

@@ -1,3 +1,5 @@
+import SimNet
+
 /// A group of pairs that seeds do not reach, and why.
 struct PairGap: Sendable {
     let reason: String

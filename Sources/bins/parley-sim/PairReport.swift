@@ -1,3 +1,5 @@
+import SimNet
+
 /// The output of `--pairs`: the empty groups with their reasons, then each other empty pair.
 func printPairs(_ coverage: PairCoverage) {
     let pairs = coverage.pairs

@@ -1,3 +1,5 @@
+import Console
+
 /// The files of one recording of a node, in order.
 struct Recording {
     private(set) var name: String

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Measures the overhead of recording. The same node steps through the events of a recording with
 /// and without a `RecordingWriter`, in alternating rounds in one process.
 ///

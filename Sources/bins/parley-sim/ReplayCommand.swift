@@ -1,3 +1,6 @@
+import Console
+import SimNet
+
 /// `replay SEED`: reruns one seed and prints the result.
 struct ReplayCommand {
     private var settings = RunSettings()

@@ -1,3 +1,7 @@
+import Console
+import Protocols
+import SimNet
+
 @preconcurrency import Glibc
 
 /// `replay --recording`: replays recordings of live nodes through `Node` and compares the digests.

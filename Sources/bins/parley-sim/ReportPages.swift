@@ -1,3 +1,5 @@
+import Console
+import SimNet
 import CReport
 @preconcurrency import Glibc
 

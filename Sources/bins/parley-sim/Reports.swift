@@ -1,3 +1,7 @@
+import Console
+import Protocols
+import SimNet
+
 /// The path that this program was invoked with, quoted for the shell, for use in printed commands.
 let program = shellQuoted(CommandLine.arguments[0])
 

@@ -1,3 +1,7 @@
+import Console
+import Protocols
+import SimNet
+
 /// The arguments of `run`.
 struct RunArguments {
     var settings = RunSettings()

@@ -1,3 +1,9 @@
+import Console
+import Protocols
+import SimCodecs
+import SimFuzzers
+import SimNet
+
 /// Everything besides the seed that determines a run.
 struct RunSettings {
     var mix = Mix.swarm

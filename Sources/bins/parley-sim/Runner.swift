@@ -1,3 +1,4 @@
+import SimNet
 import Glibc
 
 /// Runs a range of seeds on several threads. The result does not depend on the number of threads.

@@ -1,3 +1,7 @@
+import Console
+import SimCodecs
+import SimNet
+
 /// `run-scenario`: runs scenario files and reports whether their expectations were met.
 struct ScenarioCommand {
     private var paths: [String] = []

@@ -1,3 +1,6 @@
+import Console
+import SimNet
+
 @preconcurrency import Glibc
 
 /// A bug that is compiled into this build and can be enabled at run time.

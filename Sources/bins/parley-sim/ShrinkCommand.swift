@@ -1,3 +1,8 @@
+import Console
+import Protocols
+import SimCodecs
+import SimNet
+
 @preconcurrency import Glibc
 
 /// `shrink`: reduces a failing run to a minimal one that still fails, and writes it as a scenario.

@@ -1,3 +1,5 @@
+import Console
+
 @preconcurrency import Glibc
 
 /// A progress line on standard error, redrawn in place on a terminal.

@@ -1,3 +1,7 @@
+import Console
+import Protocols
+import SimNet
+
 @preconcurrency import Glibc
 
 /// A simulation that can trace its events and effects.

@@ -1,3 +1,5 @@
+import SimNet
+
 /// The help texts.
 enum Usage {
     static let overview = """

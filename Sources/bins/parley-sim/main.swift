@@ -1,3 +1,5 @@
+import Console
+
 @preconcurrency import Glibc
 
 setvbuf(stdout, nil, _IOLBF, 0)

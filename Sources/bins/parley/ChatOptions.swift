@@ -1,3 +1,6 @@
+import Console
+import LiveCodecs
+import Protocols
 import TerminalClient
 
 /// The options of `parley chat`.

@@ -1,3 +1,9 @@
+import Console
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import LiveNet
+import Protocols
 import Glibc
 
 /// The access token that `parley` sends with every request.

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// A node has refused a token as expired or not yet valid. If its clock is wrong, other nodes accept
 /// the token.
 struct ClockRefusal {

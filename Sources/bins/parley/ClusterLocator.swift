@@ -1,3 +1,7 @@
+import Console
+import LiveCodecs
+import LiveCore
+import LiveNet
 import Glibc
 import TerminalClient
 

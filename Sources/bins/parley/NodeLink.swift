@@ -1,3 +1,7 @@
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
 import TerminalClient
 
 /// The WebSocket connection of a chat session: performs its effects and delivers its inputs.

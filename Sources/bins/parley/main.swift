@@ -1,3 +1,4 @@
+import Console
 import Glibc
 
 let code = parley.run(SystemString.arguments.dropFirst())

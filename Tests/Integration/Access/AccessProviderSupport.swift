@@ -1,3 +1,4 @@
+import LiveCore
 import COpenSSL
 import EdgeCodecs
 import Foundation

@@ -1,3 +1,5 @@
+import LiveCodecs
+import Protocols
 import EdgeCodecs
 import Testing
 

@@ -1,3 +1,4 @@
+import LiveCore
 import Protocols
 import Testing
 

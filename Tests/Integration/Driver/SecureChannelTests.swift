@@ -1,3 +1,4 @@
+import LiveCodecs
 import EdgeCodecs
 import Protocols
 import Testing

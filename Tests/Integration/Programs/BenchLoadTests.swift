@@ -1,3 +1,4 @@
+import LiveCore
 import LiveNet
 import TestTiers
 import Testing

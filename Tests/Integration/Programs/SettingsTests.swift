@@ -1,3 +1,5 @@
+import LiveCodecs
+import LiveCore
 import EdgeCodecs
 import Foundation
 import LiveNet

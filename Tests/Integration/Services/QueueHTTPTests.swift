@@ -1,3 +1,4 @@
+import Protocols
 import EdgeCodecs
 import TestTiers
 import Testing

@@ -1,3 +1,4 @@
+import LiveCodecs
 import CReport
 import EdgeCodecs
 import Protocols

@@ -1,3 +1,5 @@
+import LiveCodecs
+import Protocols
 import COpenSSL
 
 /// Verifies tokens and returns the permissions that they grant.

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Authentication over WebSocket. The token is sent in a message because URLs end up in logs.
 ///
 /// ```

@@ -1,3 +1,5 @@
+import Protocols
+
 /// The unverified token of a request.
 public struct HTTPToken: Equatable, Sendable {
     public let text: String

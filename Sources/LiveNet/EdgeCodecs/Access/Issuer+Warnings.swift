@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 extension Issuer {
     /// A message for each part of a rule that is unlikely to do what its author meant. These are
     /// not errors, because claims and names may contain any character.

@@ -1,3 +1,5 @@
+import LiveCodecs
+import Protocols
 import COpenSSL
 
 /// Why a file or a JWKS URL yields no key of an identity provider. The raw value is the message.

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Maps the claims of an identity provider's tokens to a user and permissions.
 public struct IssuerPolicy: Sendable {
     /// Other values of `iss` that mean the same provider.

@@ -1,3 +1,5 @@
+import LiveCodecs
+
 /// The public keys in a PEM file, a JWK set, a single JWK (RFC 7517), or a JSON object that maps
 /// key IDs to certificates, as Firebase publishes it.
 public struct KeySet: Equatable, Sendable {

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Revocations over HTTP, for operators.
 ///
 /// ```

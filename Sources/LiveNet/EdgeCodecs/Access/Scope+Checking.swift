@@ -1,3 +1,5 @@
+import Protocols
+
 extension Scope {
     /// The kinds of resources that a scope can refer to.
     public static let kinds = [

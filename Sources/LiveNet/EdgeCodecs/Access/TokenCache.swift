@@ -1,3 +1,4 @@
+import Protocols
 import COpenSSL
 import Glibc
 

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Why a token is rejected. The description is one line for the caller, and never includes the
 /// token.
 public enum TokenError: Error, Equatable, Sendable, CustomStringConvertible {

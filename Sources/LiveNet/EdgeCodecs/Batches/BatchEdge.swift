@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Atomic batches over HTTP: either all operations are applied, or none.
 ///
 /// ```

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Bulks over HTTP: independent operations that share a request.
 ///
 /// ```

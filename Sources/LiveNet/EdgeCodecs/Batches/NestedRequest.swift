@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// The `operations` of a batch or bulk. Each is read only when it is routed, so that an invalid one
 /// does not fail its whole bulk.
 struct OperationList: Equatable, Sendable {

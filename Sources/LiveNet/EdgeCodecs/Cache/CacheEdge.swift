@@ -1,3 +1,5 @@
+import Protocols
+
 /// The cache over HTTP, below `/cache/{key}`. The entity tag is the version.
 ///
 /// ```

@@ -1,3 +1,5 @@
+import Protocols
+
 // The responses of the chat routes, and the requests that a client sends to them.
 extension ChatEdge {
     public static func response(

@@ -1,3 +1,5 @@
+import Protocols
+
 private typealias Fields = RoomFields
 
 // The chat requests over WebSocket. An error lists fields in the order in which they are read.

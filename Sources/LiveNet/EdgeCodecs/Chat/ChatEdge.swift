@@ -1,3 +1,5 @@
+import Protocols
+
 /// Chat over HTTP, below `/rooms` and `/users`. `{room}` is always an ID, because a name could
 /// imitate one.
 ///

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 extension ChatJSON {
     /// Appends a client's chat request.
     public static func encode(_ request: ChatRequest, into out: inout [UInt8]) {

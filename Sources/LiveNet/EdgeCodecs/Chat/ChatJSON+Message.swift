@@ -1,3 +1,5 @@
+import Protocols
+
 extension ChatJSON {
     /// Appends a node's message to a client.
     ///

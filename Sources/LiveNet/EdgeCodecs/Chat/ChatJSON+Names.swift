@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Resolves field names in WebSocket requests: `roomId` is accepted for `room_id`. An unknown name
 /// is refused if it may be significant, and otherwise listed in the reply (`FieldNames`).
 extension ChatJSON {

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 extension ChatJSON {
     /// The reply to an invalid request.
     public struct Refusal: Error, Equatable, Sendable {

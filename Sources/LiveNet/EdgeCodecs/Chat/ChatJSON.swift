@@ -1,3 +1,5 @@
+import Protocols
+
 /// Encodes and decodes the JSON messages of the chat protocol.
 ///
 /// ## Overview

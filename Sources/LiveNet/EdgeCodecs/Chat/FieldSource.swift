@@ -1,3 +1,5 @@
+import Protocols
+
 /// A chat request over either transport.
 protocol FieldSource {
     /// The value of a field, or its default.

@@ -1,3 +1,5 @@
+import Protocols
+
 // The JSON of a chat message on both transports: first what a sender submits, then what readers get.
 
 extension RoomFields {

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// One type of WebSocket request, declared with the same `Field`s as an `HTTPRoute`.
 public final class MessageType: Sendable {
     /// Appends the reply for an error and its explanation, without the two closing braces.

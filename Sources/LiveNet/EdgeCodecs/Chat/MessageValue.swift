@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// The value of a `Field` in a WebSocket message. Unlike a route, a message converts nothing: `"7"`
 /// is not a number.
 protocol MessageValue: Equatable, Sendable {

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Decodes an object in a node's message, for clients.
 struct ReplyObject {
     /// A required member is missing or invalid.

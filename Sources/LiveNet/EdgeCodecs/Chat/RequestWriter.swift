@@ -1,3 +1,5 @@
+import Protocols
+
 private typealias Fields = RoomFields
 
 /// Appends the fields of a client's chat request to an open object, for either transport.

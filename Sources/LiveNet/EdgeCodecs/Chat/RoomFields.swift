@@ -1,3 +1,5 @@
+import Protocols
+
 /// The fields of the requests of `ChatEdge`. The rules for their values are the service's own.
 enum RoomFields {
     private static let name = FieldType.reference.name

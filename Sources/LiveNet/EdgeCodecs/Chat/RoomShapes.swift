@@ -1,3 +1,5 @@
+import Protocols
+
 /// The objects of chat's responses and events. Those of a message are in `MessageFields.swift`.
 enum RoomShapes {
     static let messageID: Schema = "The ID of the message."

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 // Turns the requests of `ChatEdge`'s routes into commands and queries.
 extension RouteRequest: FieldSource {
     /// A command for the room in the path.

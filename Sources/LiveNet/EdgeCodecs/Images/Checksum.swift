@@ -1,3 +1,4 @@
+import Protocols
 import COpenSSL
 
 /// Computes the checksum of a request body and compares it with the client's.

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 extension ImageEdge {
     public static let routes = [
         HTTPRoute(

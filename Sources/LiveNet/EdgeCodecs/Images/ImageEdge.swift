@@ -1,3 +1,4 @@
+import Protocols
 import Glibc
 
 /// Images over HTTP, with tus 1.0 (https://tus.io/protocols/resumable-upload). Every tus client can

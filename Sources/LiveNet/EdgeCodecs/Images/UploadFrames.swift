@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Why a connection that uses the framed upload protocol is closed.
 public enum UploadFrameError: Error, CustomStringConvertible {
     /// The frame's length is out of range.

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// The value of `Upload-Metadata` (tus 1.0, Creation).
 struct UploadMetadata: Equatable, Sendable {
     /// The pairs as they were sent, except that Parley's own keys have their documented spelling.

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Locks over HTTP, below `/lock/{name}`, and the list of all at `/locks`.
 ///
 /// ```

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Cluster membership over HTTP. A request sets the desired state, and the leader changes the
 /// membership step by step. `GET /cluster` shows the progress.
 ///

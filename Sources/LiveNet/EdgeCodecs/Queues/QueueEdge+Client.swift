@@ -1,3 +1,5 @@
+import Protocols
+
 /// Encodes commands and queries as HTTP requests, for clients.
 extension QueueEdge {
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {

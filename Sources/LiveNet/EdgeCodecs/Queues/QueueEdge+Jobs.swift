@@ -1,3 +1,5 @@
+import Protocols
+
 /// Single jobs over HTTP, below `/queue/{name}/messages` and `/queue/{name}/keys`.
 extension QueueEdge {
     static let jobRoutes = [

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Sending and receiving over HTTP, and the routes about a whole queue.
 extension QueueEdge {
     static let messageRoutes = [

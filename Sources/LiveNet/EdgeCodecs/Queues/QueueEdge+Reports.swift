@@ -1,3 +1,5 @@
+import Protocols
+
 /// What workers report about the jobs that they have received.
 extension QueueEdge {
     static let reportRoutes = [

@@ -1,3 +1,5 @@
+import Protocols
+
 /// The schedules and the settings of a queue over HTTP.
 extension QueueEdge {
     static let scheduleRoutes = [

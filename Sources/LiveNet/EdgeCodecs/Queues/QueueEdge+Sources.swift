@@ -1,3 +1,5 @@
+import Protocols
+
 /// The sources of a queue over HTTP.
 extension QueueEdge {
     static let sourceRoutes = [

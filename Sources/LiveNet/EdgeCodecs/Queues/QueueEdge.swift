@@ -1,3 +1,5 @@
+import Protocols
+
 /// Queues over HTTP, below `/queue/{name}`, and the list of all at `/queues`.
 ///
 /// ```

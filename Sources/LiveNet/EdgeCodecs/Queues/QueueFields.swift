@@ -1,3 +1,5 @@
+import Protocols
+
 /// The fields that several routes of queues have in common.
 enum QueueFields {
     private static let defaults = NewMessage([])

@@ -1,3 +1,5 @@
+import Protocols
+
 /// The objects that several responses of queues have in common.
 enum QueueShapes {
     static let name = Schema.string("The name of the queue.")

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Registers over HTTP: `GET` and `PUT /registers/{key}`. The entity tag is the version.
 ///
 /// ```

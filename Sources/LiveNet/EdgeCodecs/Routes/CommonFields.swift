@@ -1,3 +1,5 @@
+import Protocols
+
 /// The fields that the routes of several services share.
 enum CommonFields {
     // MARK: Reads

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// What the reader and the OpenAPI description know about a field of a request.
 ///
 /// The modifiers change the field itself, so only its declaration may call them.

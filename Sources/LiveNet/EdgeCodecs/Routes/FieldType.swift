@@ -1,3 +1,5 @@
+import Protocols
+
 /// The values that a field accepts: their parser, their schema, and the words of a refusal.
 public struct FieldType<Value: Equatable & Sendable>: Sendable {
     var schema: Schema

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Describes one possible response of a route.
 public struct HTTPResponseSpec: Sendable {
     let status: UInt16

@@ -1,3 +1,5 @@
+import Protocols
+
 /// One operation of the HTTP API, with the fields of its request and its responses. `RouteRequest`
 /// reads requests from this declaration, and `OpenAPI` describes it.
 ///

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Generates the OpenAPI description of the routes.
 public enum OpenAPI {
     /// An OpenAPI 3.1 document in YAML, with the services' routes and `others`.

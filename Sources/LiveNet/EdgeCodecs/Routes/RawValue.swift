@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// The value of a field as the client sent it.
 struct RawValue {
     enum Content {

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 extension RouteRequest {
     typealias Member = (name: String, value: RawValue.Content)
 

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// A request whose fields have all been read and validated, as its route declares them.
 ///
 /// ## Overview

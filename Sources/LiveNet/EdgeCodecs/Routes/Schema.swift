@@ -1,3 +1,5 @@
+import Protocols
+
 /// The JSON Schema of a field. Calling it adds the description: `.integer("The job's priority.")`.
 public struct Schema: Sendable {
     /// The members of an object, in order.

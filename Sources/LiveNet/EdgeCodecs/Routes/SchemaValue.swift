@@ -1,3 +1,5 @@
+import Protocols
+
 /// A value whose type determines its schema, so that a `Shape` needs only its description.
 public protocol SchemaValue: JSONValue {
     static var schema: Schema { get }

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// The routes of all services.
 public enum ServiceRoutes {
     /// A route and the edge of its service.

@@ -1,3 +1,5 @@
+import Protocols
+
 /// The members of a JSON object that stands for a `Value`. One declaration both writes the object
 /// and describes it:
 ///

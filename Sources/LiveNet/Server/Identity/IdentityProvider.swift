@@ -1,3 +1,6 @@
+import EdgeCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// Keeps the keys of one issuer up to date on a background thread.

@@ -1,3 +1,6 @@
+import LiveCodecs
+import LiveCore
+import Protocols
 import CCurl
 
 /// Where the public keys of an identity provider are loaded from.

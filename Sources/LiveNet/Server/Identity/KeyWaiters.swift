@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// The requests of one event loop that wait for the keys of an identity provider.
 ///
 /// Such requests are rare, so the loop polls while there are any. That way the provider's thread

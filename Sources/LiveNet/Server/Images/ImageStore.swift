@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// Performs the steps on an `ImageDirectory` in order, on a dedicated thread.

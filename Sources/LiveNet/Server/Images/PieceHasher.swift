@@ -1,3 +1,5 @@
+import LiveCodecs
+import LiveCore
 import Glibc
 
 /// Computes the hashes of uploaded pieces on a dedicated thread, while they are replicated.

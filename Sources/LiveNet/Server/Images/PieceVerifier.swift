@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Verifies parts of pieces at a fraction of the cost of their SHA-256. One thread uses it.
 ///
 /// The first read of a piece checks all of it against its hash, and remembers a checksum for each

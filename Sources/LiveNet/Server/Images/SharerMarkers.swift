@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// Tells which other nodes really use the same image directory, and not a copy of it.

@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// Parses member lists in any of these formats:
 ///
 /// ```

@@ -1,3 +1,5 @@
+import LiveCodecs
+
 extension NodeSettings {
     /// The key from `CLUSTER_KEY` or `CONFIG_FILE`, for command-line tools; nil if there is none.
     public static func clusterKey(

@@ -1,3 +1,5 @@
+import LiveCodecs
+import Protocols
 import Glibc
 
 /// The variables that systemd would pass to a node from an `EnvironmentFile=`, with warnings about

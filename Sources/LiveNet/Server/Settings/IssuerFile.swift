@@ -1,3 +1,7 @@
+import EdgeCodecs
+import LiveCodecs
+import Protocols
+
 /// The settings of one identity provider, in JSON.
 ///
 /// ```

@@ -1,3 +1,5 @@
+import EdgeCodecs
+import LiveCodecs
 import Glibc
 
 /// Parses `ACCESS_ISSUERS`: `ISSUER=SOURCE` entries, with the same separators as other lists.

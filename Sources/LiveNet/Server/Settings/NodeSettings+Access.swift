@@ -1,3 +1,7 @@
+import EdgeCodecs
+import LiveCore
+import Protocols
+
 /// Access control settings.
 extension NodeSettings {
     /// The addresses at which browsers reach the nodes.

@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// The settings for federation with other clusters.

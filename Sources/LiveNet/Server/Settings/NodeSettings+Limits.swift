@@ -1,3 +1,5 @@
+import Protocols
+
 /// The settings that limit what clients may do and store.
 extension NodeSettings {
     mutating func readLimits(_ source: SettingSource) throws(SettingError) {

@@ -1,3 +1,7 @@
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// The validated settings of a node process.
 ///
 /// In order of precedence, values come from flags, the environment, a file, or defaults. The error

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Looks up settings in flags, the environment and a file, in that order of precedence.
 struct SettingSource {
     private var flags: [String: String] = [:]

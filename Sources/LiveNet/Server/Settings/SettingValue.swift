@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// Normalizes setting values, around which editors, shells and environment files may leave quotes,

@@ -22,7 +22,11 @@ struct RepackAgent: ServiceAgent {
         guard node.isActiveLeader, node.state.effectiveVersion.supports(.repacking),
             case let pressure = node.diskPressure, pressure != .none,
             let queues = node.state.services.state(of: Queues.self)
-        else { return (found, due) = ([], []) }
+        else {
+            found = []
+            due = []
+            return
+        }
         if due.isEmpty {
             // How many bytes may be written for each that is freed. Workers must not be left waiting.
             let maxCost = pressure == .high ? 1 : node.isHeadroomInUse ? maximumSnapshotChunk : 8

@@ -435,7 +435,8 @@ struct ConversationFuzzer {
         let frame = FrameGenerator.encoded(0x81, text, key: 1)
         try step(.edge(.received(Array(frame[..<(6 + held)]))), [])
         var event = ConversationEvent.edge(.received(Array(frame[(6 + held)...])))
-        var (code, ending): (UInt16, [Output]) = (1009, [.edge(.endOutput)])
+        var code: UInt16 = 1009
+        var ending: [Output] = [.edge(.endOutput)]
         if held <= 20 || !codec.isAnonymous {
             try step(event, [.edge(.text(text))])
             let reasons: [(CloseReason, UInt16)] = [

@@ -125,7 +125,9 @@ struct HTTPFuzzer {
                 .response(101, fields: ["Connection: Upgrade", "Upgrade: parley-peer"], body: []),
                 .upgradePeer(request.summary, leftover: Array(stream[consumed..<received])),
             ]
-            return (phase, deadline) = (.finished, nil)
+            phase = .finished
+            deadline = nil
+            return
         }
         phase = .responding
         deadline = nil
@@ -217,7 +219,9 @@ struct HTTPFuzzer {
             // Closing a socket with unread input resets it, which may destroy the response.
             guard isStreaming || received > consumed else { return disconnect() }
             expected.append(.edge(.endOutput))
-            return (phase, deadline) = (.lingering, now + limits.lingerTimeout)
+            phase = .lingering
+            deadline = now + limits.lingerTimeout
+            return
         }
         start += requests.removeFirst().bytes.count
         phase = .reading

@@ -128,7 +128,9 @@ struct DeliveryLeases<Key: Hashable & Sendable>: Sendable {
             let extensionMayEnd = extensionMayEnd
             update(receipt) { lease in
                 guard let time = command.visibility else {
-                    return (lease.until, lease.limit) = (.zero, .zero)
+                    lease.until = .zero
+                    lease.limit = .zero
+                    return
                 }
                 // An extension may also shorten the lease.
                 let end = QueueChecker.earliestEnd(of: time, from: request.at)

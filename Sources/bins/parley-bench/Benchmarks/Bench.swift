@@ -1,3 +1,4 @@
+import Console
 import Glibc
 
 package let bench = Program(

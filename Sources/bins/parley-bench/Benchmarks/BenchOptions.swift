@@ -1,3 +1,7 @@
+import Console
+import LiveCore
+import Protocols
+
 /// The options of one command. `init()` gives the defaults.
 protocol BenchOptions: SendableMetatype {
     static var usage: String { get }

@@ -1,3 +1,8 @@
+import Console
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// A chat client that sends one request at a time, and runs the loop until the reply arrives.
 final class BlockingChatClient: WebSocketClientHandler {
     private let loop: Loop

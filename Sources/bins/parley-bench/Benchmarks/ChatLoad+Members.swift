@@ -1,3 +1,6 @@
+import Console
+import Protocols
+
 extension ChatLoad {
     /// Lets some receivers leave, then checks that every member and every node has the correct
     /// member list for each room. Mismatches are counted in the report.

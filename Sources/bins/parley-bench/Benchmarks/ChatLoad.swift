@@ -1,3 +1,7 @@
+import Console
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// A chat load that measures throughput and latency, and verifies delivery.

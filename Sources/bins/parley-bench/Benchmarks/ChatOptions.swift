@@ -1,3 +1,6 @@
+import Console
+import Protocols
+
 /// The options of `parley-bench chat`.
 struct ChatOptions: BenchOptions {
     var urls: [WebSocketURL] = []

@@ -1,3 +1,5 @@
+import Console
+
 /// The results of a chat load.
 struct ChatReport {
     /// The duration of the measurement.

@@ -1,3 +1,7 @@
+import Console
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
 import Glibc
 import SimNet
 

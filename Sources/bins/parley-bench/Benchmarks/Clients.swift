@@ -1,3 +1,9 @@
+import Console
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
+
 extension WebSocketClient {
     func send(_ request: ClientRequest) {
         var text: [UInt8] = []

@@ -1,3 +1,6 @@
+import Console
+import LiveCore
+import LiveNet
 import Glibc
 import SimNet
 

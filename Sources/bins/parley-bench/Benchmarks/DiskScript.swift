@@ -1,3 +1,5 @@
+import Protocols
+
 /// How a process with an open data directory ends.
 enum DiskShutdown: String, CaseIterable, Sendable {
     /// The process is killed. Everything that it handed to the kernel survives.

@@ -1,3 +1,5 @@
+import Protocols
+
 /// An event at the boundary between a node and its data directory.
 enum DiskTraceEvent: Equatable, Sendable {
     /// The process started and recovered this state.

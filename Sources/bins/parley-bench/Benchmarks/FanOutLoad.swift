@@ -1,3 +1,6 @@
+import Console
+import LiveCore
+
 /// The options of `parley-bench fan-out` and `parley-bench nats`.
 struct FanOutOptions: BenchOptions {
     var endpoints: [Endpoint] = []

@@ -1,3 +1,5 @@
+import Console
+import LiveCore
 import Glibc
 
 /// The options of `parley-bench http`.

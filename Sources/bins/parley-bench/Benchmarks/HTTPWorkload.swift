@@ -1,3 +1,4 @@
+import Protocols
 import Glibc
 
 /// The sequence of requests that one connection of `parley-bench http` sends.

@@ -1,3 +1,5 @@
+import Console
+
 /// A log-linear histogram of durations. The relative error is at most 1.6%, and the cost does not
 /// depend on the number of samples.
 struct Histogram {

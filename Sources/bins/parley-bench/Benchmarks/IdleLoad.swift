@@ -1,3 +1,8 @@
+import Console
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// Holds many idle connections to one node, and measures their effect on its memory and latency.
 ///
 /// ## Overview

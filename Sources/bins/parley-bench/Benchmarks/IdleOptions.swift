@@ -1,3 +1,5 @@
+import Protocols
+
 /// The options of `parley-bench idle`.
 struct IdleOptions: BenchOptions {
     var url: WebSocketURL!

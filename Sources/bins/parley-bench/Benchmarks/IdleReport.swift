@@ -1,3 +1,5 @@
+import Console
+
 /// The results of `parley-bench idle`.
 struct IdleReport {
     let options: IdleOptions

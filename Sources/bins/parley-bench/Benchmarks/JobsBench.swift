@@ -1,3 +1,6 @@
+import Console
+import Protocols
+
 /// The options of `parley-bench jobs`.
 struct JobsOptions: BenchOptions {
     var jobs = Queues.maxLength

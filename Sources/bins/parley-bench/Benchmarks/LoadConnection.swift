@@ -1,3 +1,5 @@
+import LiveCore
+
 /// The most digits that a load reads of a number from a server. More could overflow an `Int`.
 let maxDigits = 18
 

@@ -1,3 +1,7 @@
+import Console
+import LiveCore
+import Protocols
+
 /// One member of a room in a chat load. It connects, joins and, with `--reconnect`, fails over.
 class LoadMember: WebSocketClientHandler {
     unowned let load: ChatLoad

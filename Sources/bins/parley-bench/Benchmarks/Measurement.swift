@@ -1,3 +1,6 @@
+import Console
+import LiveCore
+
 /// Measures the throughput and latency of a load, in the same way for every kind of server.
 final class Measurement {
     let loop = Loop()

@@ -1,3 +1,5 @@
+import Console
+
 /// The options of `parley-bench micro`.
 struct MicroOptions: BenchOptions {
     var filter = ""

@@ -1,3 +1,7 @@
+import EdgeCodecs
+import LiveCodecs
+import Protocols
+
 /// Benchmarks of encoding and decoding.
 enum MicroCodecs {
     static let room = UniqueID(high: 0x0190_B2A4_0000_4000, low: 0x8000_0000_0000_ABCD)

@@ -1,3 +1,6 @@
+import Console
+import Protocols
+
 /// Benchmarks of state machines.
 enum MicroMachines {
     static var factories: [() -> [Micro.Row]] {

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Measures the cost of a node's step while many requests are pending.
 enum MicroNode {
     static var factories: [() -> [Micro.Row]] {

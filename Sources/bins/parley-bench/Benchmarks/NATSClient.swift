@@ -1,3 +1,4 @@
+import LiveCore
 import Glibc
 
 /// One connection to a NATS server, in its plain-text protocol (docs.nats.io, "Client Protocol").

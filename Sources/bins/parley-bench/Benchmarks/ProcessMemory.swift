@@ -1,3 +1,4 @@
+import Console
 import Glibc
 
 /// The memory usage of a process and of the kernel, in bytes, read from `/proc`.

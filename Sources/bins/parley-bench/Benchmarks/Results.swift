@@ -1,3 +1,5 @@
+import Console
+
 /// Prints the line of JSON that scripts read.
 func printResult(of benchmark: String, _ fields: JSONFields) {
     var result: JSONFields = ["benchmark": benchmark]

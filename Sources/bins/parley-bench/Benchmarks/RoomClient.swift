@@ -1,3 +1,7 @@
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// A member of a chat room that counts its messages. Like `NATSClient`, it reads them in place.
 final class RoomClient: LoadConnection, FanOutClient {
     static let command = "fan-out"

@@ -1,3 +1,6 @@
+import Console
+import LiveCore
+
 /// Why a command could not produce a result.
 struct BenchFailure: Error {
     let message: String

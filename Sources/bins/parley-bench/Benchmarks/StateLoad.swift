@@ -1,3 +1,9 @@
+import Console
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// The options of `parley-bench state`.
 struct StateOptions: BenchOptions {
     var url: WebSocketURL!

@@ -1,3 +1,7 @@
+import Console
+import LiveCore
+import LiveNet
+import Protocols
 import Glibc
 
 /// The options of `parley-bench storage`.

@@ -1,3 +1,6 @@
+import Console
+import LiveCore
+import Protocols
 import Glibc
 
 /// `parley backup`.

@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// Why `parley backup` or `parley restore` has failed.

@@ -1,3 +1,5 @@
+import LiveCodecs
+import Protocols
 import Glibc
 
 /// Writes a backup to a file or pipe, and verifies it as a restore would.

@@ -1,3 +1,5 @@
+import Protocols
+
 /// The end of a log that `parley restore --before-entry` leaves out.
 struct DiscardedEntries {
     private let first: UInt64

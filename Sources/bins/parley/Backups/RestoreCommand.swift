@@ -1,3 +1,8 @@
+import Console
+import LiveCodecs
+import LiveCore
+import LiveNet
+import Protocols
 import Glibc
 
 /// `parley restore`.

@@ -1,3 +1,6 @@
+import Console
+import LiveNet
+import Protocols
 import Glibc
 
 /// The data directory that a restore writes.

@@ -1,3 +1,6 @@
+import LiveCodecs
+import LiveNet
+import Protocols
 import Glibc
 
 /// Writes the image files of a restore.

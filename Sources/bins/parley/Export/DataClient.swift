@@ -1,3 +1,7 @@
+import Console
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// Why `parley export` or `parley erase` cannot go on.

@@ -1,3 +1,5 @@
+import Console
+import Protocols
 import Glibc
 
 /// `parley erase`: revokes a user, and removes the user's data.

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Finds a user's data and, except in a dry run, removes it. It writes only where it finds some.
 final class Eraser {
     private let user: UserName

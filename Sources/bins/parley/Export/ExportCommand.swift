@@ -1,3 +1,5 @@
+import Console
+
 /// `parley export`: writes a cluster's data to files that other programs can read.
 enum ExportCommand {
     static let usage = """

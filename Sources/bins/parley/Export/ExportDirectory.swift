@@ -1,3 +1,5 @@
+import Console
+import LiveCodecs
 import Glibc
 
 /// The directory of an export.

@@ -1,3 +1,8 @@
+import EdgeCodecs
+import LiveCodecs
+import LiveNet
+import Protocols
+
 /// Copies data from a cluster to the files of an export. It holds one page of each list at a time.
 final class Exporter {
     /// What to export.

@@ -1,3 +1,6 @@
+import Console
+import Protocols
+
 /// Reports progress on standard error: at once, after a second, and then less and less often, so
 /// that a run of hours does not flood a log.
 struct Progress {

@@ -1,3 +1,8 @@
+import Console
+import EdgeCodecs
+import LiveCodecs
+import Protocols
+
 /// Reads the permissions in this program's own token, before the work begins.
 ///
 /// A node silently leaves the rooms that a token may not read out of its lists, and no route tells

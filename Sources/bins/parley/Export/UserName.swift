@@ -1,3 +1,7 @@
+import Console
+import LiveCodecs
+import Protocols
+
 /// A user as `ISSUER/USER`. Revocations and images carry both parts, but chat has only the second.
 struct UserName {
     /// As it was given.

@@ -1,3 +1,8 @@
+import Console
+import EdgeCodecs
+import LiveCodecs
+import LiveNet
+import Protocols
 import Glibc
 
 /// `parley access`: derives keys, and issues, inspects and revokes tokens.

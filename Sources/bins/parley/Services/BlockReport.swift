@@ -1,3 +1,7 @@
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// A node's response to `GET /blocks`.
 struct BlockReport {
     /// A block or an image.

@@ -1,3 +1,5 @@
+import Console
+import LiveCore
 import Glibc
 
 /// `parley blocks`: finds damaged history, jobs and images, and gives up what no member has.

@@ -1,3 +1,7 @@
+import Console
+import LiveCodecs
+import Protocols
+
 /// `parley cache`: gets, sets, increments and deletes cached values.
 enum CacheCommand {
     static let usage = """

@@ -1,3 +1,7 @@
+import Console
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// `parley cluster`: shows and changes the membership.

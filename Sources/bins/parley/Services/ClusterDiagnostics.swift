@@ -1,3 +1,8 @@
+import Console
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// The checks of `parley doctor`: shows the nodes' findings, and adds what needs a view from outside.
 struct ClusterDiagnostics {
     private struct Node {

@@ -1,3 +1,5 @@
+import Console
+
 /// `parley completion bash`: prints a shell completion script.
 enum Completion {
     static let usage = """

@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 // What `parley doctor` says about addresses, certificates and tokens.
 extension DoctorCommand.Report {
     func diagnoseConnections(_ survey: MemberSurvey) {

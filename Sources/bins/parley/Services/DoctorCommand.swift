@@ -1,3 +1,7 @@
+import Console
+import LiveCodecs
+import LiveNet
+import Protocols
 import Glibc
 
 /// `parley doctor`: diagnoses problems and suggests remedies.

@@ -1,3 +1,5 @@
+import LiveCodecs
+import Protocols
 import TerminalClient
 
 extension HTTPResponse {

@@ -1,3 +1,6 @@
+import LiveCore
+import LiveNet
+import Protocols
 import Glibc
 
 /// The checks of `parley doctor --here`: whether a node could run on this machine.

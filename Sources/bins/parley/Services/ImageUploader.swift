@@ -1,3 +1,7 @@
+import Console
+import EdgeCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// Uploads one file with the tus protocol. After a failure it queries the offset and resumes there.

@@ -1,3 +1,7 @@
+import Console
+import LiveCodecs
+import Protocols
+
 /// The actions of `parley queue` that inspect and control jobs, and a queue's settings.
 enum JobCommand {
     static let actions = ["jobs", "job", "cancel", "retry", "pause", "resume", "limit", "settings"]

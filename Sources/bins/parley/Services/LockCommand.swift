@@ -1,3 +1,6 @@
+import Console
+import Protocols
+
 /// `parley lock`: runs a command under a lock, or lists the locks.
 enum LockCommand {
     static let usage = """

@@ -1,3 +1,9 @@
+import Console
+import LiveCodecs
+import LiveCore
+import LiveNet
+import Protocols
+
 /// Asks the known addresses for `GET /cluster`, and then finds the members that are not among them.
 struct MemberSurvey {
     struct Answer {

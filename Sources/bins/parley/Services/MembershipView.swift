@@ -1,3 +1,4 @@
+import LiveCore
 import Glibc
 
 /// The membership according to the node with the highest applied index, since a newcomer knows

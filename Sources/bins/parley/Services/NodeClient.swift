@@ -1,3 +1,7 @@
+import Console
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// An HTTP client for a cluster. Tries the nodes in turn until one responds.

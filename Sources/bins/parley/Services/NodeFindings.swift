@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 // Shows the findings that a node has computed.
 extension DoctorCommand.Report {
     /// - Parameter running: The nodes that have answered the doctor.

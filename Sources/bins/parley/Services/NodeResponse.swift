@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 extension HTTPResponse {
     /// False if the response comes from a proxy, load balancer or captive portal. Its status then
     /// says nothing about locks, jobs or values: a 404 from a proxy without a backend does not mean

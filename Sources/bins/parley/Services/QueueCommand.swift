@@ -1,3 +1,8 @@
+import Console
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 import TerminalClient
 

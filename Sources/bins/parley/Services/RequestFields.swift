@@ -1,3 +1,6 @@
+import Console
+import Protocols
+
 /// Values from the command line, for a request's JSON body or its query.
 struct RequestFields {
     private var fields: [(name: String, value: String, isJSON: Bool)] = []

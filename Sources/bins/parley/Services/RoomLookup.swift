@@ -1,3 +1,7 @@
+import Console
+import LiveCodecs
+import Protocols
+
 /// A node has refused to look up a room's name.
 struct RoomLookupFailure: Error, CustomStringConvertible, ExitCodeProviding {
     let response: HTTPResponse

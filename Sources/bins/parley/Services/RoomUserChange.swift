@@ -1,3 +1,6 @@
+import LiveCodecs
+import LiveCore
+import Protocols
 import TerminalClient
 
 /// An action of `parley room` that changes one user's place in a room, and then says what holds.

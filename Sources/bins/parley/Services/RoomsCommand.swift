@@ -1,3 +1,6 @@
+import Console
+import LiveCodecs
+import Protocols
 import TerminalClient
 
 /// `parley room`: manages chat rooms and their users, and shows a user's inbox.

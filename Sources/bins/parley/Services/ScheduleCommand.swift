@@ -1,3 +1,7 @@
+import Console
+import LiveCodecs
+import Protocols
+
 /// `parley schedule`: manages recurring jobs.
 enum ScheduleCommand {
     static let usage = """

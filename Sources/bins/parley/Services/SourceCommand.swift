@@ -1,3 +1,6 @@
+import Console
+import LiveCodecs
+import Protocols
 import TerminalClient
 
 /// `parley source`: manages the sources that turn room events into jobs.

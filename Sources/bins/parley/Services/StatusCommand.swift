@@ -1,3 +1,7 @@
+import Console
+import LiveCore
+import Protocols
+
 /// `parley status`: shows the status that each node reports.
 enum StatusCommand {
     static let usage = """

@@ -1,3 +1,6 @@
+import Console
+import LiveCodecs
+import Protocols
 import TerminalClient
 
 /// A text table. On a terminal, long cells are truncated so that each row fits on one line; pipes

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// The check of `parley doctor` that all nodes have the same rules for the zones of schedules.
 struct TimeZoneCheck {
     private var nodesWithoutDatabase: [String] = []

@@ -1,3 +1,5 @@
+import Console
+import LiveNet
 import Glibc
 
 /// Installs a bundle on this machine and starts its node. It never writes to a data directory.

@@ -1,3 +1,4 @@
+import LiveCodecs
 import COpenSSL
 
 /// Issues the certificates of nodes.

@@ -1,3 +1,4 @@
+import Console
 import Glibc
 
 /// The CA and the certificates in the operator's directory. Nothing is written before `save`, so a

@@ -1,3 +1,6 @@
+import Console
+import LiveCodecs
+import Protocols
 import Glibc
 
 /// The operator's directory. It holds a cluster's keys and certificates, from which the bundles and

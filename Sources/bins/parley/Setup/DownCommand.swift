@@ -1,3 +1,5 @@
+import Console
+import Protocols
 import Glibc
 
 /// `parley down`: stops the nodes of `parley up`.

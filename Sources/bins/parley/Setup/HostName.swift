@@ -1,3 +1,5 @@
+import Console
+import LiveCore
 import Glibc
 
 /// A DNS name or an IP address, which is safe to put in a certificate and in settings.

@@ -1,3 +1,5 @@
+import Console
+import LiveNet
 import Glibc
 
 /// One of the three nodes of `parley up`, with its files in `.parley/nodeN`.

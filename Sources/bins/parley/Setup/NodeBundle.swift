@@ -1,3 +1,5 @@
+import LiveNet
+
 /// Everything that one server needs, as one text file:
 ///
 /// ```

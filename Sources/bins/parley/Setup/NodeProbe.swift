@@ -1,3 +1,5 @@
+import LiveCore
+import LiveNet
 import COpenSSL
 import Glibc
 

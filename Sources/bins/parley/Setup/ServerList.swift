@@ -1,3 +1,5 @@
+import Console
+
 /// The servers of a cluster, each with the number of its node.
 struct ServerList: Equatable {
     private var byNumber: [Int: HostName] = [:]

@@ -1,3 +1,5 @@
+import Console
+
 /// `parley cluster init`, `install` and `renew`: sets up a cluster on servers.
 enum SetupCommand {
     static let usage = """

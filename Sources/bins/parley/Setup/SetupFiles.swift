@@ -1,3 +1,5 @@
+import Console
+import LiveCodecs
 import Glibc
 
 /// Why a cluster cannot be created, installed, started or stopped.

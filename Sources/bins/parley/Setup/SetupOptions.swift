@@ -1,3 +1,6 @@
+import Console
+import LiveNet
+
 /// The arguments of `parley cluster init` and `renew`.
 struct SetupOptions {
     /// Issue new certificates even if the present ones are valid.

@@ -1,3 +1,5 @@
+import Console
+import LiveCodecs
 import CBuild
 
 /// Writes the files with which the backup timer, Prometheus and nginx reach a cluster.

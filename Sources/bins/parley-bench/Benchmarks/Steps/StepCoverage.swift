@@ -1,3 +1,5 @@
+import Protocols
+
 /// The kinds of commands and queries that no row has used yet.
 ///
 /// The kinds are found by asking each decoder which first bytes it knows. So a new command, or a new

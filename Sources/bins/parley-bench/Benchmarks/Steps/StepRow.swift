@@ -1,3 +1,5 @@
+import Protocols
+
 /// A state that is the worst one for some requests.
 struct StepState {
     let name: String

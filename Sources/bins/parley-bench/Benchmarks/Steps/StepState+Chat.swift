@@ -1,3 +1,5 @@
+import Protocols
+
 extension StepState {
     private static let peer = ClusterName("peer")
 

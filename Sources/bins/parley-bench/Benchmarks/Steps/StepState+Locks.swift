@@ -1,3 +1,5 @@
+import Protocols
+
 extension StepState {
     static var locks: [StepState] {
         [

@@ -1,3 +1,5 @@
+import Protocols
+
 extension StepState {
     /// The cache, registers and images.
     static var values: [StepState] {

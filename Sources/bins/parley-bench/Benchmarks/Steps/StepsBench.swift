@@ -1,3 +1,6 @@
+import Console
+import Protocols
+
 /// The options of `parley-bench steps`.
 struct StepsOptions: BenchOptions {
     var states: [String] = []

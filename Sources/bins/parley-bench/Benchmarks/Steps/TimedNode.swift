@@ -1,3 +1,4 @@
+import Protocols
 import Glibc
 
 /// A closed cluster of one node, whose disk completes writes at once and whose steps are timed.

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Key bindings; docs/building/Terminal.md lists them.
 extension ChatApp {
     mutating func onFormKey(_ key: Key) {

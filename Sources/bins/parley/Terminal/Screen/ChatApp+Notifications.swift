@@ -1,3 +1,5 @@
+import Protocols
+
 /// Updates the screens from the session's notifications.
 extension ChatApp {
     mutating func handle(_ notification: ChatSession.Notification) {

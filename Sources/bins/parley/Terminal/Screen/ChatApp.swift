@@ -1,3 +1,5 @@
+import Protocols
+
 /// The terminal client as a state machine: keys and connection events go in, requests come out, and
 /// `render` returns the screen.
 ///

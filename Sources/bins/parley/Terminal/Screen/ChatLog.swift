@@ -1,3 +1,5 @@
+import Protocols
+
 /// The scrollable log of a room's messages and notices, wrapped to a given width.
 struct ChatLog: Equatable, Sendable {
     enum Entry: Equatable, Sendable {

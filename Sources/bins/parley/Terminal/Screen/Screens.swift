@@ -1,3 +1,5 @@
+import Protocols
+
 /// The form that asks for nodes and a user name.
 struct ConnectScreen: Equatable, Sendable {
     /// Comma-separated addresses.

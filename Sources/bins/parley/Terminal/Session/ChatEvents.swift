@@ -1,3 +1,5 @@
+import Protocols
+
 extension ChatSession {
     /// The input of `step`.
     public enum Input: Equatable, Sendable {

@@ -1,3 +1,5 @@
+import Protocols
+
 extension RequestError {
     /// True when the same request may succeed in a moment.
     var isTransient: Bool {

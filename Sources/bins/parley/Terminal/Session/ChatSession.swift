@@ -1,3 +1,5 @@
+import Protocols
+
 /// One user's chat session. It is in at most one room, and fails over between nodes.
 ///
 /// ## Overview

@@ -1,3 +1,5 @@
+import Protocols
+
 /// Parses node addresses in the forms that people paste from a browser, a setting or a chat.
 public enum NodeAddresses {
     /// Splits a list at commas, semicolons and white space.

@@ -1,3 +1,5 @@
+import Protocols
+
 extension RestrictionDetails {
     /// Continues a sentence such as "you are muted" with the end and the reason; empty without both.
     public var text: String { text(ifEndless: "") }

@@ -1,2 +1,0 @@
-@_exported import LiveCodecs
-@_exported import ParleyLog

@@ -1,2 +1,0 @@
-@_exported import EdgeCodecs
-@_exported import LiveCore

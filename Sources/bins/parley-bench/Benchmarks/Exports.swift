@@ -1,2 +1,0 @@
-@_exported import Console
-@_exported import LiveNet
