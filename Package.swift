@@ -82,19 +82,22 @@ func pure(
         ])
 }
 
+/// A file must import a module even to use only its members.
+let explicitImports: [SwiftSetting] = [.enableUpcomingFeature("MemberImportVisibility")]
+
 /// A module that may use C libraries and the operating system.
 /// - Parameter isHot: The nodes of the tests spend much of their time in it, so `swift test`
 ///   optimizes it too.
 func live(_ name: String, _ folder: String, uses: String, isHot: Bool = false) -> Target {
     .target(
         name: name, dependencies: targets(uses), path: "Sources/\(folder)",
-        swiftSettings: unchecked + (isHot ? [debugOptimization()] : []))
+        swiftSettings: unchecked + explicitImports + (isHot ? [debugOptimization()] : []))
 }
 
 func program(_ name: String, uses: String, exclude: [String] = []) -> Target {
     .executableTarget(
         name: name, dependencies: targets(uses), path: "Sources/bins/\(name)", exclude: exclude,
-        swiftSettings: unchecked)
+        swiftSettings: unchecked + explicitImports)
 }
 
 /// The tests of one folder: `Simulation/Locks` becomes the module `LocksSimulationTests`.

@@ -1,3 +1,5 @@
+import ParleyKernel
+
 /// Why a string is not a valid key. The error never includes the string, because a mistyped key is
 /// still almost the key.
 public enum EncryptionKeyError: Error, Equatable, Sendable, CustomStringConvertible {

@@ -251,7 +251,6 @@ public final class JSONReader {
         }
     }
 
-    @inline(__always)
     private func withPath<Result>(
         _ key: StaticString, _ inner: cjson_key?, _ body: (UnsafePointer<cjson_key>, Int) -> Result
     ) -> Result {
@@ -263,7 +262,6 @@ public final class JSONReader {
         }
     }
 
-    @inline(__always)
     private static func raw(_ key: StaticString) -> cjson_key {
         precondition(key.hasPointerRepresentation, "a key is a string literal of two bytes or more")
         return cjson_key(

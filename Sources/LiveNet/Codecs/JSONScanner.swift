@@ -212,7 +212,6 @@ package struct JSONScanner {
 
     /// Skips to the next quote, backslash or control character, eight bytes at a time. It may stop
     /// earlier near the end of the text.
-    @inline(__always)
     private func endOfPlainBytes(from start: Int) -> Int {
         let ones: UInt64 = 0x0101_0101_0101_0101
         // The subtraction borrows at the first byte below the limit, and sets its high bit.

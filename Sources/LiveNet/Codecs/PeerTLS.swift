@@ -1,3 +1,4 @@
+import ParleyKernel
 import COpenSSL
 
 /// One end of TLS 1.3 (RFC 8446) between two members, with a pre-shared key instead of certificates.

@@ -1,3 +1,4 @@
+import ParleyKernel
 import CUV
 import Glibc
 

@@ -1,3 +1,4 @@
+import CUV
 import LiveCodecs
 import ParleyKernel
 import ParleyWeb

@@ -1,3 +1,4 @@
+import LiveCodecs
 import ParleyKernel
 import Glibc
 import Synchronization

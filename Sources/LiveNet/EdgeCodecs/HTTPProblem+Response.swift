@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// Errors as problem objects (RFC 9457).

@@ -1,3 +1,4 @@
+import Synchronization
 import EdgeCodecs
 import LiveCodecs
 import LiveCore

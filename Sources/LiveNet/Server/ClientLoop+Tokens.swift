@@ -1,3 +1,5 @@
+import LiveCore
+import Synchronization
 import EdgeCodecs
 import Protocols
 

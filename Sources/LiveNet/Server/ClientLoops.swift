@@ -1,3 +1,4 @@
+import Synchronization
 import LiveCodecs
 import LiveCore
 import Protocols

@@ -1,3 +1,4 @@
+import LiveCore
 import Protocols
 
 /// Authorization of the requests that the driver answers itself, and access logging.

@@ -1,3 +1,4 @@
+import EdgeCodecs
 import LiveCore
 import Protocols
 import Glibc

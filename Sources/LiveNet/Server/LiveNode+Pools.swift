@@ -1,3 +1,4 @@
+import LiveCore
 import Protocols
 
 /// Reports which shared resources are nearly exhausted, and by whom.

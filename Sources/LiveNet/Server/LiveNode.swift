@@ -1,3 +1,4 @@
+import EdgeCodecs
 import LiveCodecs
 import LiveCore
 import Protocols
@@ -339,7 +340,7 @@ public final class LiveNode: PeerLinkOwner {
         node.step(event, at: now, into: &outbox)
         if let recorder, recorder.stepped(outbox.effects) { recorder.endBlock(node) }
         counters.count(outbox.marks)
-        let explained = node.explanations
+        let explained = withNode { $0.explanations }
         if outbox.effects.isEmpty, explained.isEmpty { return outbox.removeAll() }
         let isLocal = outbox.marks.contains(.readAlone)
         var recorded = 0

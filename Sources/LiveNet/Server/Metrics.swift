@@ -1,3 +1,6 @@
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
 import Protocols
 import Glibc
 

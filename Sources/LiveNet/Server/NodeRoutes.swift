@@ -1,3 +1,4 @@
+import LiveCodecs
 import EdgeCodecs
 import LiveCore
 import Protocols

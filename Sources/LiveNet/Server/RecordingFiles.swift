@@ -1,3 +1,4 @@
+import LiveCodecs
 import LiveCore
 import Protocols
 import Glibc

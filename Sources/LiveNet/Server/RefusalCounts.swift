@@ -1,3 +1,5 @@
+import EdgeCodecs
+import LiveCore
 import Protocols
 
 /// How often each `Limit` has refused a request, for `/metrics`.

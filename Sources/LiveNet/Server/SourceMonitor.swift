@@ -1,3 +1,4 @@
+import LiveCore
 import Protocols
 
 /// Finds the sources that skip events, for the log and `/metrics`.

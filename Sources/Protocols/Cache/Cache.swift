@@ -140,7 +140,6 @@ public struct Cache: Service {
 
     /// At least the entry's fence, so that it exceeds the versions from before the counter, and
     /// those that a cluster issued after the backup from which this one was restored.
-    @inline(__always)
     private mutating func nextVersion(_ entry: borrowing AppliedEntry) -> UInt64 {
         guard entry.version.supports(.cacheVersionCounter) else { return entry.fence }
         lastVersion = max(lastVersion &+ 1, entry.fence)

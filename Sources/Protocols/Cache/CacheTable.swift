@@ -63,7 +63,6 @@ struct CacheTable: Equatable, Sendable {
     subscript(key: TextKey) -> CachedValue? { small[key].map(CachedValue.init) ?? large[key] }
 
     /// 0 if the key is absent.
-    @inline(__always)
     func version(of key: TextKey) -> UInt64 {
         small[key]?.afterVersion.version ?? large.read(key) { $0.version } ?? 0
     }

@@ -8,7 +8,7 @@ public struct AgentContext: InPlaceWrapper {
     // MARK: The state and the time
 
     @inlinable public var configuration: NodeConfiguration { _read { yield core.configuration } }
-    @inlinable public var state: ReplicatedState { _read { yield core.state } }
+    @inlinable public var state: ReplicatedState { @_transparent _read { yield core.state } }
     public var now: Instant { core.now }
     public var wallTime: WallTime { core.wallTime }
     package var clusterTime: ClusterTime { core.clusterTime(at: now) }
@@ -150,7 +150,8 @@ extension NodeCore {
         AgentContext.modify(&self, body)
     }
 
-    /// Lends the core to an agent that only reads it.
+    /// Lends the core to an agent that only reads it. In a mutating method of `Node`, this copies the
+    /// core if `body` uses the node, so frequent calls use `withContext` there.
     @inlinable @inline(__always)
     public func inspect<Result>(_ body: (AgentContext) -> Result) -> Result {
         AgentContext.read(self, body)

@@ -36,14 +36,9 @@ extension NodeCore {
             return
         }
         guard case .results(let results)? = answer.bulkAnswer else { return }
-        explainFailures(among: results.items, of: request, connection)
-    }
-
-    mutating func explainFailures(
-        among results: [Bulk.Item], of request: ServiceMessage, _ connection: ConnectionID
-    ) {
-        guard results.contains(where: { $0.message?.isRoomFailure == true }) else { return }
-        for (position, (result, item)) in zip(results, request.bulk?.items ?? []).enumerated() {
+        guard results.items.contains(where: { $0.message?.isRoomFailure == true }) else { return }
+        for (position, (result, item)) in zip(results.items, request.bulk?.items ?? []).enumerated()
+        {
             guard let answer = result.message, answer.isRoomFailure, let operation = item.message
             else { continue }
             explainFailure(answer, of: operation, connection, at: position)
@@ -73,7 +68,7 @@ extension ServiceMessage {
             guard body.count <= 64, case .failed? = roomAnswer else { return false }
             return true
         }
-        guard service == 0, body.first != Self.batchDoneKind,
+        guard service == Batch.service, body.first != Self.batchDoneKind,
             case .stopped(_, let inner)? = batchAnswer
         else { return false }
         return inner.isRoomFailure

@@ -91,7 +91,7 @@ extension NodeCore {
             return stepRaft(.propose(.command, payload: command.encoded()))
         }
         if !proposals.hasRoom(for: claims) { flushProposals() }
-        requests.withCommand(number) {
+        requests.withCommand(number) { [now] in
             proposals.add(
                 $0.operation, header, by: namesCaller ? $0.caller?.text : nil,
                 isJobWork: $0.isJobWork, claims, at: now)

@@ -4,6 +4,8 @@
 /// retain for each reference, for a nonmutating call or a closure. It cannot load an existential, and
 /// hence no struct that contains one. Such a struct keeps its value semantics, and its queries read
 /// it in place. The property takes 32 bytes.
+///
+/// An accessor that yields such a struct must be `@_transparent`, or its callers copy the struct.
 package struct PassedByAddress: Equatable, Sendable {
     private let existential: (any Sendable)? = nil
 
@@ -24,6 +26,7 @@ public func lend<Value, Result>(_ value: inout Value, to body: (Value) -> Result
 /// A struct whose only stored property is a `Wrapped`, and which therefore has the same layout.
 ///
 /// It offers a part of the wrapped value's interface, without the cost of moving the value in and out.
+/// This is unsafe: the compiler cannot check the promise, so a test must.
 public protocol InPlaceWrapper {
     associatedtype Wrapped
 }
@@ -41,7 +44,8 @@ extension InPlaceWrapper {
         }
     }
 
-    /// Lets `body` read `value` through the wrapper.
+    /// Lets `body` read `value` through the wrapper. The pointer is mutable only for `lend`, which
+    /// writes nothing.
     @inlinable @inline(__always)
     public static func read<Result>(_ value: Wrapped, _ body: (Self) -> Result) -> Result {
         withUnsafePointer(to: value) {

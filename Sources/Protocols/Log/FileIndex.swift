@@ -71,7 +71,6 @@ public struct FileIndex: Equatable, Sendable {
     // MARK: Changes
 
     /// Records an entry, which replaces any at or after its index.
-    @inline(__always)
     mutating func add(_ index: LogIndex, segment: UInt64, record: Range<Int>, seed: UInt32) {
         let current = extents.count - 1
         if current >= 0, index == last.next, extents[current].segment == segment,

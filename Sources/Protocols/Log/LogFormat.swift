@@ -65,7 +65,6 @@ enum LogFormat {
     }
 
     /// Mixes the offset into a seed. Different offsets in a segment always give different seeds.
-    @inline(__always)
     static func seed(_ seed: UInt32, offset: Int) -> UInt32 {
         seed ^ UInt32(truncatingIfNeeded: offset)
     }
@@ -249,7 +248,6 @@ struct BatchEncoder {
         base.storeBytes(of: crc.littleEndian, toByteOffset: start, as: UInt32.self)
     }
 
-    @inline(__always)
     private mutating func put<Number: FixedWidthInteger>(_ number: Number) {
         base.storeBytes(of: number.littleEndian, toByteOffset: position, as: Number.self)
         position += MemoryLayout<Number>.size

@@ -136,14 +136,18 @@ extension Node {
         {
             return .limit(.rewrites)
         }
-        guard
-            let rejection = core.inspect({
-                agents.refusal(of: request, info, from: connection, $0)
-            })
-        else { return refusal(ofRemoval: info, from: connection) }
+        guard let rejection = refusal(byAgentsOf: request, info, from: connection) else {
+            return refusal(ofRemoval: info, from: connection)
+        }
         // The image of a repeated request is part of the quota already.
         return rejection == .limit(.imageQuota) && core.state.services.hasAnswered(info)
             ? nil : rejection
+    }
+
+    private func refusal(
+        byAgentsOf request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID
+    ) -> Rejection? {
+        core.inspect { agents.refusal(of: request, info, from: connection, $0) }
     }
 
     /// Handles a request again once this node has caught up.

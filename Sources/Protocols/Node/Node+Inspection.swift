@@ -1,8 +1,8 @@
 /// Read-only views of a node for drivers, checkers and exhaustive searches.
 extension Node {
     @inlinable public var configuration: NodeConfiguration { _read { yield core.configuration } }
-    @inlinable public var raft: Raft { _read { yield core.raft } }
-    @inlinable public var state: ReplicatedState { _read { yield core.state } }
+    @inlinable public var raft: Raft { @_transparent _read { yield core.raft } }
+    @inlinable public var state: ReplicatedState { @_transparent _read { yield core.state } }
     /// Why the node halted; nil while it runs.
     @inlinable public var halted: HaltReason? { core.halted }
     /// The number of unanswered requests, excluding those that wait in a service.

@@ -66,7 +66,7 @@ public struct Node: Machine {
     /// The deadline is stored because drivers read it several times after each step.
     private mutating func updateDeadline() {
         guard core.halted == nil else { return deadline = nil }
-        deadline = earliest(core.deadline, core.inspect { agents.deadline($0) })
+        deadline = earliest(core.deadline, core.withContext { agents.deadline($0) })
     }
 
     private mutating func handle(_ event: NodeEvent) {

@@ -72,7 +72,6 @@ public struct AppliedEntry: Sendable {
     public func nextNumber(after last: UInt64) -> UInt64 { max(last + 1, epoch << 40 + 1) }
 
     /// Advances a counter and returns its new value.
-    @inline(__always)
     public func increment(_ last: inout UInt64) -> UInt64 {
         last = nextNumber(after: last)
         return last
@@ -89,7 +88,6 @@ public struct AppliedEntry: Sendable {
     }
 
     /// Encodes the answer to the current command.
-    @inline(__always)
     public mutating func reply(_ answer: some Writable, isSuccess: Bool) -> ServiceReply {
         let start = effects.answers.bytes.count
         answer.write(to: &effects.answers)
@@ -139,7 +137,6 @@ public struct AppliedEntry: Sendable {
         return condition
     }
 
-    @inline(__always)
     package mutating func stopsIfWorkIsSpent() -> Bool { stops(if: isWorkSpent) }
 }
 

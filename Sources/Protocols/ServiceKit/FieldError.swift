@@ -17,24 +17,24 @@ public struct FieldError: Error {
     public static let nodesOnly = Self("Only nodes may send this command")
 }
 
-@inlinable @inline(__always)
+@inlinable
 public func ensure(_ condition: Bool, _ rule: @autoclosure () -> String) throws(FieldError) {
     guard condition else { throw FieldError(rule()) }
 }
 
-@inlinable @inline(__always)
+@inlinable
 public func ensure<T>(_ field: StaticString, _ value: T, in range: ClosedRange<T>)
     throws(FieldError)
 {
     guard range.contains(value) else { throw FieldError(field, outside: range) }
 }
 
-@inlinable @inline(__always)
+@inlinable
 public func ensure(_ field: StaticString, bytes: Int?, atMost limit: Int) throws(FieldError) {
     try ensure(bytes ?? 0 <= limit, "\(field) must have at most \(limit) bytes")
 }
 
-@inlinable @inline(__always)
+@inlinable
 public func ensure(_ field: StaticString, positive time: Interval, atMost limit: Interval)
     throws(FieldError)
 {

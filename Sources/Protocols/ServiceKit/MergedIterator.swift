@@ -34,7 +34,7 @@ public struct MergedIterator<Key: PackedKey, Value: Unpackable>: IteratorProtoco
         return exchange(&nextPacked, with: packed.next())?.key
     }
 
-    @inlinable @inline(__always)
+    @inlinable
     var isPackedNext: Bool {
         guard let key = nextPacked?.key else { return false }
         guard let other = nextLoose?.key else { return true }

@@ -110,7 +110,6 @@ struct PackedBlock: Equatable, Sendable {
     /// The first of the records that expire next.
     @usableFromInline var indexOfNextExpiry: Int? { expiries.firstIndex { $0 == nextExpiry } }
 
-    @inline(__always)
     private func keyBytes(at index: Int, in bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer
     {
         let start = Int(slots[index].offset) + 1

@@ -113,7 +113,9 @@ package enum RequestRules {
         var isCovered = true
         for command in batch.commands {
             let verdict = isValid(command)
-            guard !command.isQuery, command.service != 0, verdict != false else { return false }
+            guard !command.isQuery, command.service != Batch.service, verdict != false else {
+                return false
+            }
             if verdict == nil { isCovered = false }
             var wait: Interval?
             if case .acquire(let options)? = command.command(to: Locks.self) { wait = options.wait }

@@ -6,7 +6,9 @@ package let serviceSimulations = [
     ServiceSimulation(Locks.number, LockWorkload.self) { LockChecker() },
     ServiceSimulation(Queues.number, QueueWorkload.self) { QueueChecker() },
     ServiceSimulation(Cache.number, CacheWorkload.self) { CacheChecker() },
-    ServiceSimulation(0, minVersion: Cache.since, BatchWorkload.self) { BatchAtomicityChecker() },
+    ServiceSimulation(Batch.service, minVersion: Cache.since, BatchWorkload.self) {
+        BatchAtomicityChecker()
+    },
     ServiceSimulation(Bulk.service, BulkWorkload.self) { BulkOrderChecker() },
     ServiceSimulation(Members.number, speaksHTTP: false, MembershipWorkload.self) {
         MembershipChecker()

@@ -16,7 +16,7 @@ enum ClientKind: NamedChoice, Equatable {
         case .chat: "chat"
         case .guests: "guests"
         case .images: "image"
-        case .service(0): "batch"
+        case .service(Batch.service): "batch"
         case .service(Bulk.service): "bulk"
         case .service(let number): Services.empty.type(of: number)?.name ?? "service\(number)"
         }

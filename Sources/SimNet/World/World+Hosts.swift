@@ -18,7 +18,8 @@ extension World: Driver {
         hosts[host].boot = recovered.boot
         hosts[host].storage = HostStorage()
         hosts[host].storage.writer = recovered.writer
-        hosts[host].storage.writer?.batchLimit = options.logBatchBytes
+        let batchLimit = options.logBatchBytes
+        hosts[host].storage.writer?.batchLimit = batchLimit
         hosts[host].lastWall = WallTime(milliseconds: .min)
         hosts[host].pauses = PauseDetector()
         hosts[host].nextWriteFault = nil

@@ -1,3 +1,4 @@
+import TerminalClient
 import Console
 import Glibc
 

@@ -1,3 +1,4 @@
+import Console
 import EdgeCodecs
 import LiveCodecs
 import LiveCore

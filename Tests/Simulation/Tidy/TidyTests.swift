@@ -21,9 +21,9 @@ import Testing
 
     @Test("no edge or agent refuses a request for capacity without a Limit")
     func refusalsHaveLimits() {
-        let errors = Limit.allCases.map(\.info.error).filter {
-            $0 != .invalidRequest && $0 != .unavailable
-        }
+        // These errors also have causes that are no limits.
+        let general: [RequestError] = [.invalidRequest, .unavailable, .majorityAtRisk]
+        let errors = Limit.allCases.map(\.info.error).filter { !general.contains($0) }
         let banned =
             ["Status(429)", "Status(507)"]
             + Set(errors).flatMap { ["HTTPProblem(.\($0))", ".error(.\($0))", ".failed(.\($0))"] }

@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// Bulks over HTTP: independent operations that share a request.

@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// The cache over HTTP, below `/cache/{key}`. The entity tag is the version.

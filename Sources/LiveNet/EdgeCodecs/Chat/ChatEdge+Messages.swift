@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 // The responses of the chat routes, and the requests that a client sends to them.

@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// Chat over HTTP, below `/rooms` and `/users`. `{room}` is always an ID, because a name could

@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 extension ChatJSON {

@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// The objects of chat's responses and events. Those of a message are in `MessageFields.swift`.

@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// Locks over HTTP, below `/lock/{name}`, and the list of all at `/locks`.

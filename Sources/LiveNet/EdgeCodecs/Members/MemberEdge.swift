@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// Cluster membership over HTTP. A request sets the desired state, and the leader changes the

@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// Encodes commands and queries as HTTP requests, for clients.

@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// What workers report about the jobs that they have received.

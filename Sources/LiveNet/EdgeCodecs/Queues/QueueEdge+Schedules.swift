@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// The schedules and the settings of a queue over HTTP.

@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// The objects that several responses of queues have in common.

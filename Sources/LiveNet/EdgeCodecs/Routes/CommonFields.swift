@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// The fields that the routes of several services share.

@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// The values that a field accepts: their parser, their schema, and the words of a refusal.

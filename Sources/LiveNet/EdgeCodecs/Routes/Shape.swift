@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// The members of a JSON object that stands for a `Value`. One declaration both writes the object

@@ -153,8 +153,8 @@ final class ImageDirectory {
         let files = exchange(&unsynced, with: [])
         for (id, file) in files {
             if fdatasync(file) != 0 {
-                failed = failed + [id]
                 error = errno
+                failed.append(id)
             }
             Glibc.close(file)
         }

@@ -59,10 +59,13 @@ extension NodeCore {
     mutating func record(
         _ cause: FailureCause, of error: RequestError, _ connection: ConnectionID, at position: Int
     ) {
-        explanations.append(
-            Explanation(
-                error: error, cause: cause, connection: connection, position: position,
-                effectCount: effectCount))
+        // The driver keeps an explanation until its reply, which a closed connection does not get.
+        if clients.isOpen(connection) {
+            explanations.append(
+                Explanation(
+                    error: error, cause: cause, connection: connection, position: position,
+                    effectCount: effectCount))
+        }
         guard let limit = cause.limit else { return }
         if error == .overloaded { mark(.overloadRefused) }
         if error == .stateFull { mark(.stateLimitHit) }

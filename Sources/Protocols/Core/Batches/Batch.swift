@@ -8,6 +8,8 @@ public struct Batch: Wire {
     /// The client's idempotency key: a retry with the same key gets the first answer and changes nothing.
     public var key: String?
 
+    /// The service number of batches and their answers.
+    public static let service: UInt8 = 0
     /// The maximum number of commands in a batch that grant something, such as queue messages.
     /// Their answers may be large.
     package static let maxGrants = 8
@@ -72,16 +74,16 @@ public enum BatchAnswer: Wire {
 }
 
 extension ServiceMessage {
-    public init(_ batch: Batch) { self.init(service: 0, key: "", body: batch) }
+    public init(_ batch: Batch) { self.init(service: Batch.service, key: "", body: batch) }
 
     /// The batch; nil if this is another message.
     public var batch: Batch? {
-        service == 0 && !isAnswer && !isQuery ? try? Batch(decoding: body) : nil
+        service == Batch.service && !isAnswer && !isQuery ? try? Batch(decoding: body) : nil
     }
 
     /// True for a batch with an idempotency key. It skips the commands instead of decoding them.
     package var hasIdempotencyKey: Bool {
-        guard service == 0, !isAnswer, !isQuery else { return false }
+        guard service == Batch.service, !isAnswer, !isQuery else { return false }
         var reader = ByteReader(body)
         do throws(DecodeError) {
             for _ in 0..<(try reader.count(limit: reader.remaining)) {
@@ -97,6 +99,6 @@ extension ServiceMessage {
 
     /// The answer to a batch; nil if this is another message.
     public var batchAnswer: BatchAnswer? {
-        service == 0 && isAnswer ? try? BatchAnswer(decoding: body) : nil
+        service == Batch.service && isAnswer ? try? BatchAnswer(decoding: body) : nil
     }
 }

@@ -100,9 +100,6 @@ extension NodeCore {
         guard let results = outcome.partialResults, let pending = requests.commands[number],
             case .service(let message) = pending.operation, var rest = message.bulk
         else { return false }
-        if let client = pending.client, clients.isOpen(client) {
-            explainFailures(among: results, of: message, client)
-        }
         // The operations that are done are skipped, so the log need not carry them again.
         for index in rest.items.indices.prefix(results.count) where rest.items[index].error == nil {
             rest.items[index] = .refused(.rateLimited)

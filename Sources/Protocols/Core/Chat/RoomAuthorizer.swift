@@ -45,7 +45,7 @@ package struct RoomAuthorizer {
     package func refusal(ofActingUser named: String?) -> Rejection? {
         let user = actingUser(named)
         guard user.map(TextRules.isName) != true else { return nil }
-        let field = named == nil ? "The token's user" : "username"
+        let field = user == access?.user ? "The token's user" : "username"
         let fault =
             user == nil ? "The request names no user" : TextRules.fault(ofName: user, in: field)
         return Rejection(.invalidRequest, because: fault)

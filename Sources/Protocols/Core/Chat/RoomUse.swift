@@ -63,7 +63,7 @@ package struct RoomUse {
         guard let id = UniqueID(key) else { return nil }
         var name = user ?? tokenUser
         guard error == .muted || error == .banned else {
-            return state.room(id).flatMap { cause(of: error, in: $0, for: name) }
+            return state.room(id).flatMap { self.cause(of: error, in: $0, for: name) }
         }
         if case .subscribe(let subscriber)? = command?.action { name = subscriber }
         guard let details = state.rooms.restrictionDetails(of: name, in: id) else { return nil }

@@ -221,7 +221,8 @@ extension ServiceMessage {
     package var imageRequest: ServiceMessage? {
         if service == Images.number { return self }
         // The count and the first command's service. Other batches are not worth decoding.
-        return service == 0 && body.starts(with: [1, Images.number]) ? batch?.commands.first : nil
+        return service == Batch.service && body.starts(with: [1, Images.number])
+            ? batch?.commands.first : nil
     }
 }
 

@@ -232,7 +232,7 @@ public struct ReplicatedState: Equatable, Sendable {
         entry.marks.insert(.entryShared)
         try? Command.forEach(sharing: payload) { header, caller, isJobWork, command in
             // Commands other than batches are cheap, and a client may rely on their order.
-            if command.service == 0, entry.stopsIfWorkIsSpent() {
+            if command.service == Batch.service, entry.stopsIfWorkIsSpent() {
                 return entry.unfinished.append(header.ticket)
             }
             entry.ticket = header.ticket
@@ -315,7 +315,8 @@ public struct ReplicatedState: Equatable, Sendable {
             return .plain(execute(bulk: ServiceMessage(copying: command), &entry))
         }
         let batch: Batch? =
-            command.service == 0 && command.isCommand ? try? command.decoded() as Batch : nil
+            command.service == Batch.service && command.isCommand
+            ? try? command.decoded() as Batch : nil
         let since = if let batch { services.since(batch) } else { services.since(command.service) }
         // All members must decide alike, including those that do not know the service yet.
         guard since <= effectiveVersion else { return .plain(.refused(.malformed)) }

@@ -74,7 +74,8 @@ extension ReplicatedState {
     func changedBlocks(of operations: some Sequence<ServiceMessage>) -> [BlockName] {
         var names = [BlockName]()
         var known = Set<BlockName>()
-        for operation in operations where operation.service == 0 || operation.mayChangeMessage {
+        for operation in operations
+        where operation.service == Batch.service || operation.mayChangeMessage {
             for command in operation.batch?.commands ?? [operation] where command.mayChangeMessage {
                 names += blocks(readBy: command).map(\.name).filter {
                     known.insert($0).inserted

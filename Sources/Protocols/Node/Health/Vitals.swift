@@ -61,7 +61,6 @@ extension Node {
 
     /// See `Vitals.fullAt`.
     package var exhaustedStorage: Limit? {
-        var core = core
         let write = RequestInfo(
             caller: TextKey(""), growth: .full, size: NodeCore.commandOverhead + 128)
         let load = core.load(of: write.caller)

@@ -61,7 +61,7 @@ extension Node {
         for command in commands {
             let holder: String
             switch command.command(to: Queues.self) {
-            case .send?, .completeIfRoom?:
+            case .send?, .complete?, .completeIfRoom?:
                 holder = queues.contents(of: command.key, at: core.state.stamp)
             case nil where Services.traits(of: command).growsState:
                 let service = Services.scope(of: command.service)

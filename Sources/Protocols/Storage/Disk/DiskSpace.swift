@@ -347,7 +347,8 @@ extension NodeStorage {
 
     /// False for entries and chunks that would take the space of the compaction in progress. Admission
     /// control does not slow down a follower that is catching up. The leader sends them again.
-    package func hasSpace(for message: RaftMessage, at now: Instant) -> Bool {
+    /// Counts the bytes of a chunk that fits.
+    package mutating func hasSpace(for message: RaftMessage, at now: Instant) -> Bool {
         guard let budget = disk.reports[configuration.id]?.budget else { return true }
         let isDeleting = now < disk.deletingUntil
         switch message.body {

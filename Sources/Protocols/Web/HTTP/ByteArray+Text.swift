@@ -1,7 +1,6 @@
 /// Reads ranges of a message in place. A slice would retain and release the array.
 extension [UInt8] {
     /// The index of the first byte in the range that is not included, or else the range's end.
-    @inline(__always)
     func endOfRun(in range: Range<Int>, while isIncluded: (UInt8) -> Bool) -> Int {
         for index in range where !isIncluded(self[index]) { return index }
         return range.upperBound
@@ -12,7 +11,6 @@ extension [UInt8] {
         literal.withUTF8Buffer { equals(UnsafeRawBufferPointer($0), in: range, by: ==) }
     }
 
-    @inline(__always)
     func equalsIgnoringCase(_ text: UnsafeRawBufferPointer, in range: Range<Int>) -> Bool {
         equals(text, in: range) { $0 == $1 || $0 ^ $1 == 0x20 && HTTP1Parser.isLetter($0) }
     }

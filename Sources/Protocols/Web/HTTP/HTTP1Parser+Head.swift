@@ -58,7 +58,6 @@ extension HTTP1Parser {
 
     /// Consumes a field line. Returns empty ranges at the end of the section, and nil if the line
     /// is incomplete.
-    @inline(__always)
     mutating func nextField() throws(HTTP1Error) -> (name: Range<Int>, value: Range<Int>)? {
         // One pass usually both validates the line and finds its end.
         let checked = searched > start ? start : buffer.firstControl(in: start..<buffer.count)
@@ -169,7 +168,6 @@ extension HTTP1Parser {
     // MARK: Character classes
 
     /// True for the characters of a token (RFC 9110, 5.6.2).
-    @inline(__always)
     static func isTokenByte(_ byte: UInt8) -> Bool {
         switch byte {
         case _ where isLetter(byte), 0x30...0x39: true
@@ -178,10 +176,8 @@ extension HTTP1Parser {
         }
     }
 
-    @inline(__always)
     static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- 0x61 < 26 }
 
-    @inline(__always)
     static func isDigit(_ byte: UInt8) -> Bool { byte >= 0x30 && byte <= 0x39 }
 
     /// True for `host [":" port]`, where the host may be empty or an IP literal in brackets.

@@ -67,11 +67,11 @@ public struct HTTPFields: Equatable, Sendable {
 
     /// The value of the first field with this name. Invalid UTF-8 is replaced with U+FFFD.
     @inlinable public subscript(name: String) -> String? {
-        @inline(__always) get { firstValueRange(of: name).map { text(in: $0) } }
+        get { firstValueRange(of: name).map { text(in: $0) } }
     }
 
     /// Lends the value of the first field with this name.
-    @inlinable @inline(__always)
+    @inlinable
     package func withValue<Result>(
         of name: String, _ body: (UnsafeRawBufferPointer) -> Result
     ) -> Result? {
@@ -103,7 +103,6 @@ public struct HTTPFields: Equatable, Sendable {
         return found
     }
 
-    @inline(__always)
     private func forEachToken(of name: String, _ body: (Range<Int>) -> Void) {
         var offset = 0
         while let value = firstValueRange(of: name, from: offset) {
@@ -151,13 +150,11 @@ public struct HTTPFields: Equatable, Sendable {
     /// The shift uses only the low five bits, which are the same in both cases of a letter.
     @inlinable func mayContain(initial: UInt8) -> Bool { initials & 1 &<< initial != 0 }
 
-    @inline(__always)
     func forEachSpan(_ body: (Span) -> Void) {
         var offset = 0
         while let span = nextSpan(at: &offset) { body(span) }
     }
 
-    @inline(__always)
     private func nextSpan(at offset: inout Int) -> Span? {
         let start = offset + 8
         guard start <= bytes.count else { return nil }
@@ -170,7 +167,6 @@ public struct HTTPFields: Equatable, Sendable {
     func text(in range: Range<Int>) -> String { bytes.text(in: range) }
 
     /// Lowercases an ASCII letter and leaves any other byte unchanged.
-    @inline(__always)
     static func folded(_ byte: UInt8) -> UInt8 {
         byte >= 0x41 && byte <= 0x5A ? byte | 0x20 : byte
     }

@@ -180,7 +180,6 @@ extension HTTPFields {
         }
     }
 
-    @inline(__always)
     private func isSetByEncoder(_ name: Range<Int>) -> Bool {
         let candidate: StaticString
         switch name.count {

@@ -136,7 +136,7 @@ public enum WebSocketFrame {
     }
 
     /// Appends an unmasked frame with the text that `encode` appends. Returns the text's length.
-    @inlinable @inline(__always)
+    @inlinable
     package static func appendText(to frames: inout [UInt8], _ encode: (inout [UInt8]) -> Void)
         -> Int
     {

@@ -136,7 +136,7 @@ extension ChatRequest {
     func isAnswered(by message: ServerMessage) -> Bool {
         guard case .chat(let reply) = message else { return roomQuery != nil }
         switch (basic, reply) {
-        case (_, .requestFailed(_, let error)): return failure(error) == message
+        case (_, .requestFailed(_, let error)): return ChatAction(self).failure(error) == message
         case (.watchRoom, .watching(let watched)): return watched.room.id == room
         case (.unwatchRoom, .unwatched(let id)), (.getHistory, .history(let id, _)),
             (.markRead, .readPosition(let id, _)):

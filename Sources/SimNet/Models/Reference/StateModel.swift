@@ -55,7 +55,8 @@ struct StateModel: Sendable {
             let isShared = entry.payload.first == Command.sharedFormat
             for command in commands {
                 // Other commands keep their order, even in an entry that has no work left.
-                if isShared, case .service(let batch) = command.operation, batch.service == 0,
+                if isShared, case .service(let batch) = command.operation,
+                    batch.service == Batch.service,
                     services.choices.isWorkSpent()
                 {
                     continue

@@ -156,7 +156,7 @@ extension ServiceMessage {
     }
 
     fileprivate var isPackable: Bool {
-        service != 0 && Bulk.accepts(self) && RequestRules.isValid(self) == true
+        service != Batch.service && Bulk.accepts(self) && RequestRules.isValid(self) == true
             && Services.traits(of: self).maxWait == .zero
     }
 }

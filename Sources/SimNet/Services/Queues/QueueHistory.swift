@@ -49,7 +49,9 @@ extension QueueHistoryChecker {
     static func covers(_ queue: String) -> Bool { queue != KeyWorkload.queue }
 
     mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> [QueueRequest]? {
-        guard request.service == Queues.number || request.service == 0 else { return nil }
+        guard request.service == Queues.number || request.service == Batch.service else {
+            return nil
+        }
         let batch = request.batch
         var requests: [QueueRequest] = []
         // `ModelChecker` covers the queues of `BatchWorkload`, which may predate the run.

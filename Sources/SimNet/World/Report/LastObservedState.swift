@@ -55,7 +55,7 @@ extension Recorder {
         }
     }
 
-    private mutating func inspectBars(_ world: borrowing World, _ host: Int) {
+    private mutating func inspectBars(_ world: World, _ host: Int) {
         let now = world.now
         timeline.inspectBars(world.environment, host)
         let isOutsideCore = world.phase != .chaos && !world.environment.hosts[host].isCore

@@ -20,7 +20,8 @@ package enum Trace {
     /// Names an item as `ServiceMessage.description` does.
     static func name(_ service: UInt8, _ key: String) -> String {
         if let type = Services.empty.type(of: service) { return "\(type.name) \(key)" }
-        return service == 0 ? "batch" : service == Bulk.service ? "bulk" : "service \(service)"
+        return service == Batch.service
+            ? "batch" : service == Bulk.service ? "bulk" : "service \(service)"
     }
 
     static func text(_ request: ClientRequest) -> String {

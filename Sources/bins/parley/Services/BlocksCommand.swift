@@ -1,3 +1,4 @@
+import Protocols
 import Console
 import LiveCore
 import Glibc

@@ -1,3 +1,5 @@
+import EdgeCodecs
+import LiveCodecs
 import LiveCore
 import LiveNet
 import Protocols

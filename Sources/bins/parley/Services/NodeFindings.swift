@@ -1,3 +1,4 @@
+import LiveCore
 import LiveCodecs
 import Protocols
 

@@ -1,3 +1,4 @@
+import EdgeCodecs
 import Console
 import Protocols
 

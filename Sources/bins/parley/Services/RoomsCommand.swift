@@ -1,3 +1,4 @@
+import EdgeCodecs
 import Console
 import LiveCodecs
 import Protocols

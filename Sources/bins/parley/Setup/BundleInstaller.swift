@@ -1,3 +1,4 @@
+import LiveCore
 import Console
 import LiveNet
 import Glibc

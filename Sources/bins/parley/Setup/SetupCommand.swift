@@ -1,3 +1,4 @@
+import Protocols
 import Console
 
 /// `parley cluster init`, `install` and `renew`: sets up a cluster on servers.

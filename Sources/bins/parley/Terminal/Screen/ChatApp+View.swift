@@ -1,3 +1,5 @@
+import Protocols
+
 /// Rendering.
 extension ChatApp {
     /// The minimum terminal width at which the member pane is shown beside the log.

@@ -32,8 +32,8 @@ public struct LineEditor: Equatable, Sendable {
         case .left: if let last = before.popLast() { after.insert(last, at: after.startIndex) }
         case .right: if !after.isEmpty { before.append(after.removeFirst()) }
         case .home, .control("a"):
-            before = ""
             after = text
+            before = ""
         case .end, .control("e"):
             before = text
             after = ""
