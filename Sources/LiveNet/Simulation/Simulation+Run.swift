@@ -9,6 +9,8 @@ import Dispatch
     @preconcurrency import Glibc
 #endif
 
+/// Adds to `check(seeds:)` what a pure module cannot do: environment variables, threads, printing and
+/// report files.
 extension Simulation {
     /// Runs the seeds in order, and prints what they covered.
     ///

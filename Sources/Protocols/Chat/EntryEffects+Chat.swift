@@ -1,3 +1,5 @@
+// Access to the room events among an entry's effects. `EntryEffects` cannot name their type, so the
+// methods that need it are here, including the one that writes all effects for the digest.
 extension EntryEffects {
     @inline(__always)
     fileprivate mutating func updateEvents<Result>(_ body: (inout [RoomEvent]) -> Result) -> Result

@@ -1,3 +1,5 @@
+// The snapshot format of rooms, their histories and their memberships, and the shift of sequence
+// numbers after a restore. Reading throws `malformed` for items that are out of order or inconsistent.
 extension Rooms {
     /// Reads the next room.
     mutating func readRoom(

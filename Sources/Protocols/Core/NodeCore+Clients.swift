@@ -1,3 +1,4 @@
+/// Who a connection's caller is, which sessions it may use, and the cleanup after a client has gone.
 extension NodeCore {
     /// Who is charged for the requests of a connection; nil without a token.
     public func caller(of connection: ConnectionID?) -> TextKey? {

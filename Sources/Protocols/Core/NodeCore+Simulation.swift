@@ -1,3 +1,5 @@
+/// Lets the simulator shrink the blocks of in-memory collections, so that short runs split and merge
+/// them. See `Node.shrinkBlocks(to:)`.
 extension NodeCore {
     package mutating func shrinkBlocks(to length: Int) {
         raft.shrinkBlocks(to: length)

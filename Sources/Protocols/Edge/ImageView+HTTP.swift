@@ -1,3 +1,4 @@
+/// Builds the response head of an image download: conditions, byte ranges, media type and file name.
 extension ImageView {
     /// The response head for the image or a range of it, and the range of bytes to send.
     /// `known` is the value of `If-None-Match`.

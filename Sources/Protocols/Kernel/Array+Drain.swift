@@ -1,3 +1,4 @@
+/// Ways to access and remove elements without copying them, for hot paths.
 extension Array {
     /// Lends an element. Reading `self[index]` would copy it, and retain each of its references.
     @inlinable @inline(__always)

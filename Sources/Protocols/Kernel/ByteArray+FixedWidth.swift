@@ -1,3 +1,4 @@
+/// Loads integers from any byte offset, aligned or not. Optimized builds do not check the bounds.
 extension [UInt8] {
     /// Loads a little-endian value. Requires `offset + 4 <= count`.
     @inline(__always)

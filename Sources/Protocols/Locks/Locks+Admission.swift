@@ -1,3 +1,4 @@
+/// The limits on leases that a node checks before it proposes a client's command.
 extension Locks {
     /// The shortest lease that a client may request.
     public static let minLease = Interval.milliseconds(100)

@@ -1,3 +1,5 @@
+/// Recovers the index from a data directory, even if its files are damaged. It writes nothing itself,
+/// but returns the file operations that the caller must perform.
 extension PackIndex {
     /// What recovery has found wrong with the files of the index.
     public enum Fault: Equatable, Sendable {

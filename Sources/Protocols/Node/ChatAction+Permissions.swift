@@ -1,3 +1,5 @@
+// Determines which permissions a chat request needs. They depend on the caller and on the room as this
+// node currently knows it.
 extension ChatAction {
     func requirements(_ rooms: Rooms, _ authorizer: RoomAuthorizer) -> ClientRequest.Requirements {
         typealias Requirements = ClientRequest.Requirements

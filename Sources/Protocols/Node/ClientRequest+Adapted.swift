@@ -1,3 +1,5 @@
+// Rewrites a client's commands before they are proposed, to fit the cluster version and the node's
+// image quota.
 extension ClientRequest {
     /// Turns the request into what this node writes to the log. Adapting is idempotent.
     ///

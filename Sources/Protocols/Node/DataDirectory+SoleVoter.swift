@@ -1,3 +1,4 @@
+/// Keeps the only voter of a cluster from waiting for peers to repair the lost tail of its log.
 extension DataDirectory {
     /// Calls `recover` with `lostTail`, and again with `refuse` if the result relies on peers that
     /// do not exist: the settings may list other members although the log has none.

@@ -1,3 +1,4 @@
+/// Decides whether the node can serve, and releases its clients to other nodes when it cannot.
 extension Node {
     /// Why the node cannot serve; `nil` when it can.
     public var notReady: NotReady? {

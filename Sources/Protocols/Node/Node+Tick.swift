@@ -1,3 +1,4 @@
+/// The work that a node does at its deadline: timeouts, delayed requests and periodic maintenance.
 extension Node {
     mutating func onTick() {
         core.maintenance.didResume(core.now)

@@ -1,3 +1,4 @@
+/// Takes the queues from the node's local replica, which may be behind the leader's.
 extension QueueCopyInput {
     /// `live` lists the members that the node can reach, including itself, ascending.
     public init(_ node: Node, live: [NodeID]) {

@@ -1,3 +1,5 @@
+// Derives what a node must know to admit a request to a service, such as its validity, size and longest
+// wait. All of it follows from the message, without the replicated state.
 extension RequestInfo {
     init(_ message: ServiceMessage, numbering: RequestNumbering? = nil) {
         self.init()

@@ -1,3 +1,4 @@
+// Builds the read-only views of a queue: its counts, pages of jobs, and the bodies of deliveries.
 extension Queue {
     /// The counts reported by `stats`.
     func view(at stamp: ClusterTime) -> QueueView {

@@ -1,3 +1,5 @@
+/// The snapshot format of queues, their payload blocks, schedules and sources. Each item is a separate
+/// part, so that writing and restoring can be spread over many steps.
 extension Queues {
     /// The first byte of a part. Those from `extendedMessage` on need `jobsSince`.
     private enum PartKind: UInt8 {

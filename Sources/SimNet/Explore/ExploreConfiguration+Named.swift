@@ -1,3 +1,4 @@
+/// The predefined searches of Raft's state space, with their bounds and starting states.
 extension ExploreConfiguration {
     /// All named searches. Each of them terminates.
     public static let named: [ExploreConfiguration] = [

@@ -1,5 +1,6 @@
 import SimCore
 
+// Runs the seeds of a simulation without I/O, and shrinks the first failure to a small scenario.
 extension Simulation {
     /// Runs the seeds in order, and throws the first failure after shrinking it.
     ///

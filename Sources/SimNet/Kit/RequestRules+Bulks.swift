@@ -1,3 +1,4 @@
+// Which operations of a bulk a node must reject, and a way to observe which ones it did reject.
 extension RequestRules {
     package static let bulkVersion = ClusterFeature.bulks.version
 

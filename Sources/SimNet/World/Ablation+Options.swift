@@ -1,3 +1,4 @@
+// Adds checkers to an ablation by name, and applies an ablation to the options of a run.
 extension Ablation {
     /// Disables one checker; false if there is none of that name.
     public mutating func leaveOut(checker name: String) -> Bool {

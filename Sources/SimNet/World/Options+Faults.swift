@@ -1,3 +1,4 @@
+// Derives the fault options and the fault plan of a run from the options of its world.
 extension Options {
     /// The options that concern the environment and the plan.
     package var faultOptions: FaultOptions {

@@ -1,6 +1,7 @@
 import LiveCodecs
 import Protocols
 
+/// Finds likely mistakes in an issuer's access rules, such as a list that is written as one string.
 extension Issuer {
     /// A message for each part of a rule that is unlikely to do what its author meant. These are
     /// not errors, because claims and names may contain any character.

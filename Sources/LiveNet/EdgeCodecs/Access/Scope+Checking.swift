@@ -1,5 +1,6 @@
 import Protocols
 
+/// Validates the scopes that an operator writes, so that a typo does not silently grant nothing.
 extension Scope {
     /// The kinds of resources that a scope can refer to.
     public static let kinds = [

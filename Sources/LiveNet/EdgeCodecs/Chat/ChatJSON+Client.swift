@@ -1,6 +1,7 @@
 import LiveCodecs
 import Protocols
 
+/// The client's side of the WebSocket protocol: encodes requests and decodes a node's messages.
 extension ChatJSON {
     /// Appends a client's chat request.
     public static func encode(_ request: ChatRequest, into out: inout [UInt8]) {

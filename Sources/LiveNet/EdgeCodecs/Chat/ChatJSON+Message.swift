@@ -1,6 +1,7 @@
 import LiveCodecs
 import Protocols
 
+/// Encodes the replies, events and errors that a node sends over WebSocket.
 extension ChatJSON {
     /// Appends a node's message to a client.
     ///

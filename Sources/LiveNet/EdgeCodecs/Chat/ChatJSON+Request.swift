@@ -1,6 +1,8 @@
 import LiveCodecs
 import Protocols
 
+// Decodes the requests that a node receives over WebSocket, and builds the replies to those that are
+// invalid or not allowed there.
 extension ChatJSON {
     /// The reply to an invalid request.
     public struct Refusal: Error, Equatable, Sendable {

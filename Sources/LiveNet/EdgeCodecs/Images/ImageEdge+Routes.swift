@@ -1,6 +1,7 @@
 import LiveCodecs
 import Protocols
 
+/// The HTTP API for images: uploads by the tus 1.0 protocol, downloads, listing and deletion.
 extension ImageEdge {
     public static let routes = [
         HTTPRoute(

@@ -1,6 +1,7 @@
 import LiveCodecs
 import Protocols
 
+/// Reads the body of an HTTP request as its route declares it: as fields, JSON data or raw bytes.
 extension RouteRequest {
     typealias Member = (name: String, value: RawValue.Content)
 

@@ -1,3 +1,4 @@
+/// Detects misspelled names of settings, which would otherwise be ignored silently.
 extension Setting {
     /// A warning for each name that looks like a misspelled critical setting. Without its member
     /// list a node would bootstrap a cluster of its own, and without its key it could not connect

@@ -1,3 +1,4 @@
+/// Checks a client's token and permissions, and ends its waits once the token is no longer valid.
 extension NodeCore {
     /// True if the token of an open connection has expired or was revoked since its request was admitted.
     public func hasLostAccess(_ connection: ConnectionID) -> Bool {

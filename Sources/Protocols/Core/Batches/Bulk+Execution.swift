@@ -1,3 +1,5 @@
+// Executes the operations of a bulk in order. Unlike in a batch, each succeeds or fails on its own, and
+// the commands may be spread over several log entries.
 extension Bulk {
     /// Once its queries have taken this much `Work`, the remaining ones are refused as `overloaded`.
     static let maxQueryWork = 160_000

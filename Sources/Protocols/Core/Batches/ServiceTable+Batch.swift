@@ -1,3 +1,5 @@
+/// Applies batches atomically: if a command fails, the changes and effects of those before it are
+/// rolled back.
 extension ServiceTable {
     /// The first cluster version that supports all services used in the batch.
     package func since(_ batch: Batch) -> UInt32 {

@@ -1,3 +1,4 @@
+/// Shorthands that wrap a read or write of a register in a `ServiceMessage`.
 extension ClientRequest {
     public static func readRegister(key: String) -> ClientRequest {
         .service(ServiceMessage(Registers.self, key, query: Nothing()), request: nil)

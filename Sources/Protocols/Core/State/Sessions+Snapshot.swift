@@ -1,3 +1,5 @@
+// The snapshot format of sessions. The nodes' records and the tickets come first, and then the sessions
+// in ascending order of their IDs.
 extension Sessions {
     func encodeNodes(into writer: inout SnapshotWriter) {
         writer.item { stream in

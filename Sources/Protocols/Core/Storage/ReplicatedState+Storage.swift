@@ -1,3 +1,5 @@
+/// The storage machine's view of the state: its sizes, and the blocks of room history and job payloads.
+/// Loading and evicting a block change where it is kept, never the content of the state.
 extension ReplicatedState: StoredState {
     package var summary: StateSummary {
         var summary = StateSummary()

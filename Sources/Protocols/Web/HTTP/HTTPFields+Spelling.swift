@@ -1,3 +1,4 @@
+/// Looks up header fields by name, ignoring case and the separators `-`, `_` and `.`.
 extension HTTPFields {
     /// A field's name without its case and separators, so that `If_Match` and `ifMatch` are `If-Match`.
     package struct Spelling: Sendable {

@@ -1,3 +1,4 @@
+/// Which hosts and network paths a fault affects. Hosts are given by index, not by `NodeID`.
 extension FaultAction {
     /// The hosts that this action names.
     package var hosts: [Int] {

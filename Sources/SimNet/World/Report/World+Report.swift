@@ -1,3 +1,4 @@
+// Turns a recorded run into the data of its HTML report.
 extension World {
     /// Renders the run as a self-contained HTML page.
     ///

@@ -1,5 +1,7 @@
 import Protocols
 
+/// Other benchmarks. Each state is built at its usual size, given here, and at ten times that. Each row
+/// runs on a copy of its state. In an `.ask` row, `$0` is the request's position in a batch or bulk.
 extension StepState {
     /// The cache, registers and images.
     static var values: [StepState] {
