@@ -3,16 +3,16 @@
 /// Chances are out of 65,536.
 package struct FaultOptions: Equatable, Sendable {
     package var nodes = 3
-    /// Virtual time of the whole run. The liveness phase may exceed it.
+    /// Virtual time of the whole run. The final phase may exceed it.
     package var duration = Interval.seconds(60)
     /// How long before the end of `duration` the faults stop.
     package var settling = Interval.seconds(10)
-    /// How long the faults continue for the hosts outside the core.
+    /// How long the faults continue for the hosts outside the healthy majority.
     package var stallPeriod = Interval.seconds(60)
     package var ablation = Ablation()
     /// The number of clients among which a `resetClient` is drawn.
     package var clients = 1
-    /// The faults stop only for a drawn majority, not for all hosts.
+    /// The faults stop only for a healthy majority ("core") that the seed chooses, not for all hosts.
     package var drawsCore = false
     /// Links carry streams of bytes, so the data of an old and a new link never mix.
     package var carriesBytes = false

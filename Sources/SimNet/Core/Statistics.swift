@@ -1,6 +1,6 @@
 /// How a run ended.
 public enum Verdict: Equatable, Sendable {
-    /// No checker fired, and the core served its clients and converged.
+    /// No checker fired, and the healthy majority served its clients and converged.
     case held
     /// A checker found a violation.
     case violated(Violation)

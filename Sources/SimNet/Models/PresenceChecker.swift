@@ -95,8 +95,8 @@ package struct PresenceChecker: Checker {
         }
     }
 
-    /// The memberships of clients on the nodes outside `core`, which last until those nodes'
-    /// sessions expire.
+    /// The memberships of clients on the nodes outside `core`, which last until those nodes' sessions
+    /// expire. `core` is the healthy majority, or empty to get the memberships on all nodes.
     private static func memberships(in node: Node, outside core: [Node]) -> [Membership] {
         let unreachable = node.state.sessions.nodes.map(\.key).filter { member in
             !core.contains { $0.configuration.id == member }

@@ -376,7 +376,7 @@ public struct Checkers: Sendable {
         }
     }
 
-    /// Final checks after the liveness phase has passed. `nodes` is the healthy majority, which has
+    /// The checks at the end of a successful final phase. `nodes` is the healthy majority, which has
     /// converged.
     mutating func finished(_ nodes: [Node]) throws(Violation) {
         if let first = nodes.first { try finished(first.state, of: first.configuration.id) }

@@ -17,7 +17,7 @@ extension World {
         push(.checkConverged, after: lifetime + .seconds(2))
     }
 
-    /// What the core has held at every poll. Upkeep holds things too, but only briefly.
+    /// What the healthy majority has held at every poll. Upkeep holds things too, but only briefly.
     mutating func pollLeftovers() -> [RemainingWork] {
         let found = coreHosts.flatMap { host in
             holdings(host).map {
@@ -43,8 +43,8 @@ extension World {
         found += nodes[host].resourceCounts.filter { $0.count > 0 }.map {
             ("\($0.name)", $0.count)
         }
-        // Each renewal of a node's session discards the outcome of the previous one. A node outside
-        // the core may never receive that outcome.
+        // Each renewal of a node's session discards the outcome of the previous one. A node outside the
+        // healthy majority may never receive that outcome.
         let state = nodes[host].state
         let disturbed = hosts.indices.filter { !environment.hosts[$0].isCore }
             .compactMap { state.nodeSession(of: hosts[$0].id) }

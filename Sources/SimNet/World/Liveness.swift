@@ -1,6 +1,7 @@
 // The end of a run: the faults stop for a majority, which must then finish its remaining work.
 extension World {
-    /// Begins the liveness phase: the faults stop for the core and continue for the other hosts.
+    /// Begins the final phase: the faults stop for the healthy majority and continue for the other
+    /// hosts.
     mutating func beginSettling() {
         phase = .settling
         chooseCore()
@@ -30,12 +31,13 @@ extension World {
         push(.checkConverged, after: .milliseconds(100))
     }
 
-    /// The nodes for which the faults stop.
+    /// The nodes of the healthy majority ("core"), for which the faults stop.
     var coreIDs: [NodeID] { coreHosts.map { hosts[$0].id } }
 
-    /// Chooses the core: the undamaged hosts that the plan names, extended to at least a majority.
+    /// Chooses the healthy majority ("core"): the undamaged hosts that the plan names, extended to at
+    /// least a majority.
     ///
-    /// Until every node has the first membership on disk, the core is all undamaged hosts, because
+    /// Until every node has the first membership on disk, it consists of all undamaged hosts, because
     /// the first start needs all members.
     private mutating func chooseCore() {
         let undamaged = undamagedHosts
@@ -65,10 +67,10 @@ extension World {
         if isChanging || !core.allSatisfy({ isMajority(core, of: nodes[$0].raft.quorum.voters) }) {
             core = undamaged
         }
-        // The only good copy of a block may be outside the core.
+        // The only good copy of a block may be outside the healthy majority.
         if core.contains(where: { !hosts[$0].packs.unreadable.isEmpty }) { core = undamaged }
-        // An upload resumes only from its safe bytes. If a host of the core has lost its copy, the
-        // only other one may be outside the core.
+        // An upload resumes only from its safe bytes. If a host of the healthy majority has lost its
+        // copy, the only other one may be on a host outside it.
         for id in core.flatMap({ hosts[$0].images.lost })
         where undamaged.contains(where: { nodes[$0].state.images[id]?.isComplete == false }) {
             core = undamaged
@@ -83,8 +85,8 @@ extension World {
             || !core.allSatisfy { isMajority(core, of: nodes[$0].raft.quorum.voters) }
     }
 
-    /// A change of the voters may rely on a member outside the core that still responds. The faults
-    /// then stop for that one too.
+    /// A change of the voters may rely on a member that is outside the healthy majority ("core") but
+    /// still responds. The faults then stop for that one too.
     private mutating func extendCoreIfNeeded() {
         guard !environment.hosts.allSatisfy(\.isCore), hasLostQuorum else { return }
         for host in undamagedHosts
@@ -143,7 +145,7 @@ extension World {
         environment.resume(host)
     }
 
-    /// Ends the run when the core has no work left, or makes no progress with it.
+    /// Ends the run when the healthy majority has no work left, or makes no progress with it.
     mutating func checkConverged() {
         guard phase == .settling || phase == .leaving else { return }
         if phase == .settling { extendCoreIfNeeded() }
@@ -163,14 +165,15 @@ extension World {
         verdict = verdict(onStalled: work)
     }
 
+    /// The indexes of the hosts in the healthy majority ("core").
     var coreHosts: [Int] { hosts.indices.filter { environment.hosts[$0].isCore } }
 
-    /// The hosts of the core if they have no work left; otherwise nil.
+    /// The hosts of the healthy majority ("core") if they have no work left; otherwise nil.
     package var convergedCore: [Int]? {
         phase == .settling && remainingWork.isEmpty ? coreHosts : nil
     }
 
-    /// Compares the states of the core and ends the run.
+    /// Compares the states of `core`, the healthy majority, and ends the run.
     package mutating func finish(_ core: [Int]) {
         phase = .finished
         // A muted checker sets no verdict, and without one the run would never end.

@@ -6,7 +6,7 @@ extension Options {
         faults.nodes = nodes
         faults.duration = duration
         faults.settling = settling
-        // Faults outside the core must outlast a stall that they cause.
+        // Faults outside the healthy majority must outlast a stall that they cause.
         faults.stallPeriod = settling + stallPeriod + stallPeriod / 4
         faults.ablation = ablation
         faults.latency = latency

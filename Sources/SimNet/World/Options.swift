@@ -119,12 +119,13 @@ public struct Options: Equatable, Sendable {
     public var mix: Mix
     /// The names of the subjects that the seed has drawn; empty if the options were set by hand.
     package var subjects: [String] = []
-    /// Virtual time of the whole run. The liveness phase may exceed it.
+    /// Virtual time of the whole run. The final phase may exceed it.
     public var duration = Interval.seconds(60)
     /// How long before the end of `duration` the faults stop.
     public var settling = Interval.seconds(10)
-    /// How long the core may go without progress once the faults have stopped. It is twice the longest
-    /// timeout that holds up work: the disk budget of a member that is gone counts for a minute.
+    /// How long the healthy majority may go without progress once the faults have stopped. It is twice
+    /// the longest timeout that holds up work: the disk budget of a member that is gone counts for a
+    /// minute.
     package var stallPeriod = Interval.seconds(120)
 
     public var nodes = 3

@@ -141,10 +141,9 @@ extension World: Driver {
 
     /// The operator's policy for starting a node whose log has a damaged tail.
     ///
-    /// In the liveness phase, the members that could return the lost entries may be gone, so the
-    /// operator accepts the loss. That is safe after a mere crash, which loses nothing
-    /// acknowledged. A host with damaged data asks the members in any phase; it is not part of the
-    /// core.
+    /// In the final phase, the members that could return the lost entries may be gone, so the operator
+    /// accepts the loss. That is safe after a mere crash, which loses nothing acknowledged. A host with
+    /// damaged data asks the members in any phase; it is not part of the healthy majority.
     private func lostTail(_ host: Int) -> LostTailPolicy {
         if hosts.count == 1 { return .refuse }
         let mayWait = phase == .chaos || environment.hosts.allSatisfy(\.isCore)

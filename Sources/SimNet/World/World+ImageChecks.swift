@@ -154,8 +154,8 @@ extension World {
     /// Every image that its client has completed and not removed is still there, unless the
     /// operator has given it up.
     ///
-    /// Without a core, for example when an operator has removed all of its members, the images are
-    /// on other nodes.
+    /// `core` is the healthy majority. If it is empty, for example because an operator has removed all
+    /// of its members, the images are on other nodes.
     func checkImages(on core: [Int]) throws(Violation) {
         if let host = core.first, options.keysOutlastRun {
             let ids = nodes[host].state.images.table.values.map(\.key.text).filter(isSimulatedImage)

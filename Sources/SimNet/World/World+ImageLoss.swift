@@ -80,8 +80,8 @@ extension World {
         }
     }
 
-    /// True if the core has no good copy of the image, and only members outside it may have one. The
-    /// node must name the image, unless it still waits for their answers.
+    /// True if the healthy majority has no good copy of the image, and only members outside it may have
+    /// one. The node must name the image, unless it still waits for their answers.
     func isOutOfReach(_ id: String, for host: Int) -> Bool {
         let core = memberHosts(of: host).filter { environment.hosts[$0].isCore }
         guard let image = nodes[host].state.images[id], hosts.contains(where: { $0.hasLost(id) }),

@@ -1,4 +1,4 @@
-// What the core must finish once the faults have stopped, and all excuses for not finishing it.
+// What the healthy majority must finish in the final phase, and all excuses for not finishing it.
 extension World {
     /// The name in reports.
     static let liveness = "liveness"

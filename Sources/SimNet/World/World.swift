@@ -8,9 +8,10 @@
 /// exactly, and a change to one part leaves the others alone.
 ///
 /// ## Function
-/// A run begins with the chaos phase, in which safety is checked after each step. Then the faults
-/// stop for a majority, the core, and continue for the other nodes. The core must elect a leader,
-/// serve every client and converge. It may take any time, as long as it makes progress.
+/// A run begins with the chaos phase, in which safety is checked after each step. In the final phase,
+/// the faults stop for a healthy majority ("core" in identifiers) and continue for the other nodes. That
+/// majority must elect a leader, serve every client and converge. It may take any time, as long as it
+/// makes progress.
 public struct World: Sendable {
     /// The phase of a run.
     public enum Phase: Equatable, Sendable {
@@ -101,7 +102,8 @@ public struct World: Sendable {
     /// False from the first fault, transfer or change of members on.
     package var isCalm = true
     var progress: ProgressChecker
-    /// What the core has held at every poll since all clients left; nil before the first poll.
+    /// What the healthy majority has held at every poll since all clients left; nil before the first
+    /// poll.
     var leftovers: [RemainingWork]?
     /// The number of leftover checks that passed.
     var leftoverChecks = 0

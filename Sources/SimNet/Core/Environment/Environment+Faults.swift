@@ -66,7 +66,7 @@ extension Environment {
         }
     }
 
-    /// Stops the faults for the hosts of the core, and starts those that are down.
+    /// Stops the faults for the hosts of the healthy majority, and starts those that are down.
     package mutating func stopFaults() {
         phase = .settling
         healPaths()
@@ -94,7 +94,7 @@ extension Environment {
         if hosts[host].status == .down { push(.restart, host: host) }
     }
 
-    /// Ends clogs and random faults on the paths between the hosts of the core.
+    /// Ends clogs and random faults on the paths between the hosts of the healthy majority ("core").
     package mutating func quietCorePaths() {
         for a in hosts.indices where hosts[a].isCore {
             for b in hosts.indices where a != b && hosts[b].isCore {
@@ -108,8 +108,8 @@ extension Environment {
 }
 
 extension Driver {
-    /// Injects the fault that is due. In the liveness phase, faults hit only hosts outside the
-    /// core.
+    /// Injects the fault that is due. In the final phase, faults hit only hosts outside the healthy
+    /// majority.
     mutating func onPlannedFault(_ event: Scheduled) {
         guard event.epoch == environment.planEpoch, environment.phase != .finished else { return }
         let number = Int(event.payload)

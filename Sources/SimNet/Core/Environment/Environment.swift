@@ -12,7 +12,7 @@ package struct Environment: Sendable {
     package enum Phase: Equatable, Sendable {
         /// Faults can hit any host.
         case chaos
-        /// The faults have stopped for the hosts of the core.
+        /// The faults have stopped for the hosts of the healthy majority.
         case settling
         /// The run is over.
         case finished

@@ -50,7 +50,7 @@ package struct HostState: Sendable {
     /// No write completes before this time.
     package var diskStalledUntil: Int64 = 0
 
-    /// The host belongs to the majority that must serve in the liveness phase.
+    /// The host belongs to the healthy majority ("core"), which must serve in the final phase.
     package var isCore = true
     /// The node is not started again.
     package var staysDown = false

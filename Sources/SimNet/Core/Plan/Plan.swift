@@ -40,7 +40,7 @@ public struct Plan: Equatable, Sendable {
 
 /// The last phase of a run: the faults stop for a majority and continue for the other nodes.
 public struct FinalPhase: Equatable, Sendable {
-    /// The fault that continues for a node outside the core.
+    /// The fault that continues for a node outside the healthy majority.
     public enum Condition: String, CaseIterable, Sendable {
         /// It is never started again.
         case down
@@ -54,9 +54,10 @@ public struct FinalPhase: Equatable, Sendable {
         case connected
     }
 
-    /// The indexes of the hosts in the core; nil for all with undamaged data.
+    /// The indexes of the hosts in the healthy majority ("core"); nil for all with undamaged data.
     package var core: [Int]?
-    /// The condition of each host if it is outside the core; `down` beyond the end of the array.
+    /// The condition of each host if it is outside the healthy majority; `down` beyond the end of the
+    /// array.
     package var conditions: [Condition] = []
 
     package init() {}

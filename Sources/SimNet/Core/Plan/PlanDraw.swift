@@ -129,7 +129,8 @@ extension Plan {
 }
 
 extension Fault {
-    /// True for faults that continue outside the core after they have stopped in it.
+    /// True for faults that continue outside the healthy majority ("core") after they have stopped in
+    /// it.
     fileprivate var continuesOutsideCore: Bool {
         let kinds: [Fault] = [
             .crash, .crashMidStep, .crashOfAll, .pause, .slowNode, .diskSlow, .diskStall,
@@ -231,7 +232,7 @@ extension FaultOptions {
 }
 
 extension FinalPhase {
-    /// Draws a majority as the core, and the conditions of the other hosts.
+    /// Draws the healthy majority (`core`), and the conditions of the other hosts.
     fileprivate static func draw(_ options: FaultOptions, _ seed: UInt64) -> FinalPhase {
         var finalPhase = FinalPhase()
         guard options.drawsCore else { return finalPhase }

@@ -92,7 +92,7 @@ extension PlanShrinker {
 
     // MARK: Faults
 
-    /// Removes planned faults, and then the conditions of the nodes outside the core.
+    /// Removes planned faults, and then the conditions of the nodes outside the healthy majority.
     package mutating func shrinkFaults() {
         pass = "faults"
         deltaDebug {

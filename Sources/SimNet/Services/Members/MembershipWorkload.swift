@@ -27,7 +27,8 @@ struct MembershipWorkload: ServiceWorkload {
             rows = []
             return .member(newcomer.id, .add(replacing: old?.id))
         }
-        // The members outside the core have just failed, and the leader has not noticed yet.
+        // The members outside the healthy majority have just failed, and the leader has not noticed
+        // yet.
         if isQuiescing, current.count > 2, prng.chance(1, in: 3) {
             rows = []
             return .member(prng.pick(current).id, .remove)

@@ -2,11 +2,11 @@
 public struct Trial: Equatable, Sendable {
     /// How a trial ended.
     public enum Ending: Equatable, Sendable {
-        /// No checker fired, and the core served.
+        /// No checker fired, and the healthy majority served.
         case held
         /// This checker fired.
         case violated(String)
-        /// The core did not serve in time.
+        /// The healthy majority did not serve in time.
         case stuck
         /// The program crashed. Only a trial in another process can show that.
         case trapped

@@ -8,11 +8,11 @@
 public struct Scenario: Equatable, Sendable {
     /// What should be true when the run is over.
     public enum Expectation: Equatable, Sendable {
-        /// No checker fires, and the core serves.
+        /// No checker fires, and the healthy majority serves.
         case held
         /// This checker fires.
         case violation(String)
-        /// The core does not serve in time.
+        /// The healthy majority does not serve in time.
         case stuck
         /// This host becomes leader by this time, and after the leaders of earlier lines.
         case leader(Int, by: Interval)

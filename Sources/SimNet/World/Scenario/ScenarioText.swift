@@ -24,7 +24,7 @@ extension Scenario {
         if let core = plan.finalPhase.core {
             lines.append("core \(core.map(FaultAction.name).joined(separator: " "))")
         }
-        // Includes the hosts of the core, because a damaged host drops out of it.
+        // Includes the hosts of the healthy majority (`core`), because a damaged host drops out of it.
         for host in 0..<options.nodes where plan.finalPhase.condition(of: host) != .down {
             lines.append(
                 "outside \(FaultAction.name(host)) \(plan.finalPhase.condition(of: host).rawValue)")

@@ -188,7 +188,7 @@ extension Options {
     /// Every fault that is enabled strikes before the faults stop, however short the run is.
     private mutating func fitFaultsIntoRun() {
         settling = min(settling, duration / 3)
-        // Faults outside the core are planned for the whole stall period.
+        // Faults outside the healthy majority are planned for the whole stall period.
         let latest = max((duration - settling) / 2, stallPeriod / 2_000)
         meanIntervals = meanIntervals.map { min($0, latest) }
         for path in [\Options.load.lagPeriod, \.load.replacementAt, \.rolloutAt, \.lastCopyPeriod] {
