@@ -7,7 +7,8 @@ extension LiveNode {
     /// How many stale reads may wait for the disk. Each holds up to about 2 MiB of blocks.
     private static let maxDeferredReads = 4
 
-    /// The `Age` field bounds how stale the answer is.
+    /// The caller must have authorized the request: no permissions are checked here. The `Age` field of
+    /// the response bounds how stale the answer is.
     func answerFromReplica(
         _ request: ServiceRequest, then respond: @escaping (HTTPResponse) -> Void
     ) {

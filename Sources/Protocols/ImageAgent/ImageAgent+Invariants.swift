@@ -23,7 +23,8 @@ extension ImageAgent {
         }
     }
 
-    /// Each of these flags blocks further work until its command ends.
+    /// An entry in `pendingHolds` blocks further reports for its image, and `appointing` blocks further
+    /// appointments. Each must have a pending command, because only the end of that command clears it.
     private func checkCommands(_ check: inout Invariants, _ node: AgentContext) {
         var holds = 0
         for (number, purpose) in pendingCommands {

@@ -97,7 +97,8 @@ extension Node {
         core.session == nil ? nil : core.storage.nextSnapshotBytes
     }
 
-    /// How stale the local state may be. Nil until the node first catches up.
+    /// How stale the local state may be. Nil until the node first catches up, and while
+    /// `SplitBrainGuard` keeps it from serving.
     public func copyAge(at now: Instant) -> Interval? {
         core.splitBrain.obstacle == nil ? core.freshness.asOf.map { now - $0 } : nil
     }

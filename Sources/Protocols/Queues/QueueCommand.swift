@@ -58,8 +58,8 @@ public enum QueueCommand: Wire {
     /// Like `complete`, but a node that has no room for the result refuses the request instead of
     /// dropping the result. Nodes log it as `complete`.
     case completeIfRoom(QueueReceipt, result: [UInt8])
-    /// Like `extend`, for a worker that waits for room. The job's time limit does not shorten this
-    /// lease, and counts from now for later ones.
+    /// Like `extend`, for a worker that waits for free capacity in a full cluster. The job's time limit
+    /// does not shorten this lease, and counts from now for later leases.
     case extendBlocked(QueueReceipt, Interval)
     /// Moves payloads from a block to a new one. Only the leader proposes this.
     case repack(block: UInt64, [MovedPayload])

@@ -1,6 +1,8 @@
 /// The workload and checker of each service. A new service needs an entry here.
 ///
-/// The first entry also executes the `read` and `write` orders of scenarios.
+/// Seeds choose entries by index, so adding or reordering entries changes the clients of existing
+/// seeds. The first entry must be that of the registers. It also executes the `read` and `write` orders
+/// of scenarios.
 package let serviceSimulations = [
     ServiceSimulation(Registers.number, RegisterWorkload.self) { LinearizabilityChecker() },
     ServiceSimulation(Locks.number, LockWorkload.self) { LockChecker() },
@@ -26,7 +28,8 @@ package func makeServiceCheckers() -> [any ServiceChecker] {
 }
 
 extension ServiceSimulation {
-    /// A further workload, which the checkers of `makeServiceCheckers` judge.
+    /// A further workload, which the checkers of `makeServiceCheckers` judge. The `WaiterChecker()` is
+    /// only a placeholder: `makeChecker` is called only for the entries of `serviceSimulations`.
     package init(
         _ service: UInt8, minVersion: UInt32? = nil, _ workload: (some ServiceWorkload).Type
     ) {

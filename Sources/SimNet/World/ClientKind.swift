@@ -1,7 +1,9 @@
-/// A kind of drawn client.
+/// A kind of client that `Workload.draw` creates at random from a seed. `Load.focus` selects among
+/// them.
 enum ClientKind: NamedChoice, Equatable {
     case chat
-    /// Clients that create and delete rooms.
+    /// Ordinary chat clients that create and delete short-lived rooms. They are unrelated to the guests
+    /// of federation, who are users of another cluster.
     case guests
     case images
     /// The clients of the entries of `serviceSimulations` for the service with this number.

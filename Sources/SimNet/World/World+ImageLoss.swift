@@ -1,4 +1,5 @@
-// An image that faults have destroyed must be named, and no other may be given up.
+// An image that faults have destroyed must be listed in the node's `ImageReport`, and no other may be
+// given up.
 extension World {
     /// True if each safe piece can be read from one of these hosts.
     func isIntact(_ image: Image, _ id: String, on group: [Int]) -> Bool {
@@ -19,7 +20,8 @@ extension World {
 
     // MARK: Damage is never silent
 
-    /// The image whose file the node believes to be whole, if this read has found otherwise.
+    /// The image whose file the node believes to be whole, if this read has found otherwise. Call it
+    /// before the node gets the read's result, which may change what the node believes.
     func damagedImage(revealedBy step: ImageFileStep, _ host: Int) -> String? {
         guard let (id, range) = step.readRange, hosts[host].hasLost(id), isSimulatedImage(id),
             nodes[host].core.session != nil, let image = nodes[host].state.images[id],
@@ -30,6 +32,8 @@ extension World {
         return found?.starts(with: expected) == true ? nil : id
     }
 
+    /// Fails the run unless the node now counts the image as damaged. Call it with the image from
+    /// `damagedImage`, after the node has handled the read's result.
     mutating func checkIsReported(_ id: String, _ host: Int) {
         guard environment.hosts[host].status == .up, nodes[host].state.images[id] != nil,
             !nodes[host].isDamaged(image: id)
@@ -81,7 +85,7 @@ extension World {
     }
 
     /// True if the healthy majority has no good copy of the image, and only members outside it may have
-    /// one. The node must name the image, unless it still waits for their answers.
+    /// one. The node must list the image in its report, unless it still waits for their answers.
     func isOutOfReach(_ id: String, for host: Int) -> Bool {
         let core = memberHosts(of: host).filter { environment.hosts[$0].isCore }
         guard let image = nodes[host].state.images[id], hosts.contains(where: { $0.hasLost(id) }),

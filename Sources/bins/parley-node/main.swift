@@ -29,7 +29,8 @@ do {
     printError("\(error)")
     exit(2)
 }
-// It keeps its file and its reserve of disk space until the process exits, so all runs share it.
+// A `Log` keeps its file and its reserve of disk space until the process exits, so all calls of `run`
+// share this one.
 let log: Log
 do {
     if let path = settings.logFile {
@@ -80,7 +81,8 @@ func run(_ settings: NodeSettings, _ log: Log) -> Int32? {
     }
     loop.run()
     if node.exitReason == .reloading {
-        // The handlers would now drop a request to stop. End at once instead, as during a start.
+        // The node starts again to load the leader's snapshot. The loop has stopped, so its signal
+        // handlers would drop a request to stop. End at once instead, as during a start.
         for number in [SIGTERM, SIGINT] { CrashReporter.handle(number) }
     }
     node.shutDown()
@@ -102,6 +104,7 @@ func run(_ settings: NodeSettings, _ log: Log) -> Int32? {
             log.writeLast(.error, "cannot start: \(error)")
             return 1
         }
+    // The next run loads the leader's snapshot from disk, so free the old state first.
     case .reloading: node.releaseState()
     }
     // Closing the loop has restored the default actions.

@@ -3,7 +3,8 @@ import Protocols
 /// A state that is the worst one for some requests.
 struct StepState {
     let name: String
-    /// The usual number of its items.
+    /// The usual number of its items. The benchmark builds the state at this size and at ten times
+    /// that, unless `--size` gives another.
     let size: Int
     /// Builds the state with this many items, and returns what to measure in it.
     let build: (inout TimedNode, Int) -> [StepRow]
@@ -62,6 +63,8 @@ struct StepRow {
     /// Only the node whose session has ended takes this step, in which it closes all connections.
     static var sessionLoss: Self { event("loss of the own session") { $0.endSession(isOwn: true) } }
 
+    /// Cancels the waiting commands of the node's session, as a leader does when it suspects that the
+    /// node is down. The session stays open.
     static var withdrawal: Self {
         event("withdrawal of waits") {
             $0.propose(.withdrawWaits(of: $0.node.core.session ?? SessionID(0)))
