@@ -37,8 +37,8 @@ extension Chat {
                 room.keys.shiftSequences(by: step)
             }
         }
-        for (clientMessageID, _) in clusters.table {
-            clusters.table.update(clientMessageID) { $0.outbox.shiftSequences(by: step) }
+        for (cluster, _) in clusters.table {
+            clusters.table.update(cluster) { $0.outbox.shiftSequences(by: step) }
         }
     }
 }

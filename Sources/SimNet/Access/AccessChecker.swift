@@ -82,7 +82,7 @@ package struct AccessChecker: Checker {
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
         at now: Instant
     ) throws(Violation) {
-        guard node.pointee.configuration.access != .open, node.pointee.halted == nil else { return }
+        guard node.configuration.access != .open, node.halted == nil else { return }
         swapView(of: id)
         defer { swapView(of: id) }
         try check(makeStep(id, node, event, now), event, effects)
@@ -105,16 +105,16 @@ package struct AccessChecker: Checker {
             wall = time.milliseconds
             view.reading = (time.milliseconds, now)
         }
-        let applied = node.pointee.state.applied.index
+        let applied = node.state.applied.index
         let before = view.revocations
         let count = applied - view.applied
         if count != 0 {
             view.applied = applied
-            view.revocations = node.pointee.state.revocations
+            view.revocations = node.state.revocations
         }
         return Step(
             id: id, node: node, now: now, wall: wall,
-            isClosed: node.pointee.configuration.access == .closed, appliedCount: count,
+            isClosed: node.configuration.access == .closed, appliedCount: count,
             before: before, after: view.revocations)
     }
 
@@ -312,7 +312,7 @@ package struct AccessChecker: Checker {
                     step.node)
             }?.isUncertain == true
         }
-        guard step.isClosed, step.node.pointee.state.clusterVersion >= RequestRules.bulkVersion,
+        guard step.isClosed, step.node.state.clusterVersion >= RequestRules.bulkVersion,
             !isUncertain,
             let errors = step.node.refusals(
                 ofBulkFrom: connection, count: bulk.items.count,
@@ -327,7 +327,7 @@ package struct AccessChecker: Checker {
                         by: PermissionModel.caller(of: token), step.node)
                 else { continue }
                 expected = needs.refusal(of: token, step.after)
-                let isOld = !step.node.pointee.state.clusterVersion.supports(.actingUsers)
+                let isOld = !step.node.state.clusterVersion.supports(.actingUsers)
                 if expected == .userRevoked, isOld { expected = .forbidden }
             }
             exercised += 1
@@ -403,10 +403,10 @@ package struct AccessChecker: Checker {
         case .chat(.joined(let reply)), .chat(.watching(let reply)):
             try require(room: reply.room.name, isPrivate: reply.room.details?.isPrivate)
         case .chat(.history(let id, _)):
-            let room = step.node.pointee.state.room(id)
+            let room = step.node.state.room(id)
             try require(room: room?.name, isPrivate: room?.isPrivate)
         case .chat(.messageSent(let id, _, _, _, _)), .chat(.changeDone(let id, _)):
-            let room = step.node.pointee.state.room(id)
+            let room = step.node.state.room(id)
             try require(room: room?.name, isPrivate: room?.isPrivate, isWrite: true)
         default:
             for room in message.listedRooms ?? [] {

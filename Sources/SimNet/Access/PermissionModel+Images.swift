@@ -9,7 +9,7 @@ extension PermissionModel {
         let last = needs.alternatives.count - 1
         guard let id = needs.alternatives[last][0].name else {
             guard let room = (try? ImageLookup(decoding: message.body))?.room else { return }
-            let name = node.pointee.state.room(room)?.name
+            let name = node.state.room(room)?.name
             if name == nil { needs.isUncertain = true }
             return needs.alternatives[last].append(Right("moderate", name, isWrite: false))
         }
@@ -23,7 +23,7 @@ extension PermissionModel {
             needs.alternatives.append(rights(in: room, roles: [.editor, .poster], as: user, node))
             return needs.isUncertain = true
         }
-        let image = node.pointee.state.images[id]
+        let image = node.state.images[id]
         let own = ownership(of: image, by: caller)
         if image == nil || image?.room != nil { needs.isUncertain = true }
         guard let room = image?.room else {
@@ -35,7 +35,7 @@ extension PermissionModel {
             return
         }
         if !message.isQuery {
-            needs.alternatives[last].append(Right("moderate", node.pointee.state.room(room)?.name))
+            needs.alternatives[last].append(Right("moderate", node.state.room(room)?.name))
         }
         let general = needs.alternatives[last]
         if message.isQuery {
@@ -63,7 +63,7 @@ extension PermissionModel {
     package static func rights(
         in id: UniqueID, roles: [UserRole], as user: String? = nil, _ node: UnsafePointer<Node>
     ) -> [Right] {
-        let room = node.pointee.state.room(id)
+        let room = node.state.room(id)
         let isWrite = !roles.contains(.reader)
         let moderation = user == nil ? [Right("moderate", room?.name, isWrite: isWrite)] : []
         guard let room, room.host == nil, !(isWrite && room.isClosed) else { return moderation }

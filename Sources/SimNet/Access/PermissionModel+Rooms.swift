@@ -27,7 +27,7 @@ extension PermissionModel {
             let user = message.user
             var needs = needs(.write, id, as: user, mayBeForeign: true, node)
             // A moderator who may only read can join a private room, but not write to it.
-            if let room = node.pointee.state.room(id), room.isPrivate, !room.lists(user) {
+            if let room = node.state.room(id), room.isPrivate, !room.lists(user) {
                 needs.writeIfReadable = Right("moderate", room.name, isWrite: false, subject: user)
             }
             return needs.writing(as: user, isMessage: true)
@@ -90,7 +90,7 @@ extension PermissionModel {
         case .deleteRoom: return needs(.write, id, as: user, node).creatingOrDeletingRoom
         case .deleteMessage: return needs(.write, id, as: user, node)
         case .subscribe(let name), .unsubscribe(let name):
-            let room = id.flatMap { node.pointee.state.room($0) }
+            let room = id.flatMap { node.state.room($0) }
             var own = needs(.read, id, as: name, node).writing(as: name)
             if case .unsubscribe = command.action { own = needs(toActAs: name) }
             if room == nil { own.add(needs(.read, id, as: user, node)) }
@@ -117,7 +117,7 @@ extension PermissionModel {
         _ node: UnsafePointer<Node>
     ) -> Needs {
         var needs = needs(toActAs: user)
-        let room = id.flatMap { node.pointee.state.room($0) }
+        let room = id.flatMap { node.state.room($0) }
         let moderation = Right("moderate", room?.name, isWrite: use != .read, subject: user)
         needs.isUncertain = room == nil
         guard room != nil || mayBeForeign else { return needs }

@@ -194,7 +194,7 @@ package enum PermissionModel {
             let kind = message.service == Registers.number ? "register" : "*"
             needs.alternatives.append([Right(kind, nil)])
         case .images(.append(let id, _, _)):
-            let own = ownership(of: node.pointee.state.images[id], by: caller)
+            let own = ownership(of: node.state.images[id], by: caller)
             needs.alternatives = [[Right("image", id)] + (own.map { [$0] } ?? [])]
         case .images: break
         case .chat(let request): return self.needs(of: request, node)

@@ -142,9 +142,9 @@ struct AttachmentFuzzer {
             var needs = PermissionModel.needs(of: request, by: token.caller, node)
             // This is checked later than the other rights, when the upload lease is granted.
             if case .images(.append(let id, _, _)) = request,
-                let room = node.pointee.state.images[id]?.room
+                let room = node.state.images[id]?.room
             {
-                let user = node.pointee.state.images[id]?.namedUser.flatMap {
+                let user = node.state.images[id]?.namedUser.flatMap {
                     $0 != token.user && PermissionModel.grants(token, .init("user", $0)) ? $0 : nil
                 }
                 needs?.alternatives.append(

@@ -39,7 +39,7 @@ package struct FailoverChecker: Checker {
         switch event {
         // A delayed message is a sign of life.
         case .peer(let peer, _): suspicions.removeAll { $0.dead == peer }
-        case .tick where node.pointee.raft.role == .leader: try check(id, node, localTime)
+        case .tick where node.raft.role == .leader: try check(id, node, localTime)
         default: break
         }
     }
@@ -47,16 +47,16 @@ package struct FailoverChecker: Checker {
     private mutating func check(
         _ id: NodeID, _ node: UnsafePointer<Node>, _ now: Instant
     ) throws(Violation) {
-        guard node.pointee.state.clusterVersion >= Operation.withdrawSince,
-            node.pointee.state.applied.index == node.pointee.raft.log.last.index
+        guard node.state.clusterVersion >= Operation.withdrawSince,
+            node.state.applied.index == node.raft.log.last.index
         else { return }
-        let term = node.pointee.raft.term
-        let raft = node.pointee.configuration.raft
+        let term = node.raft.term
+        let raft = node.configuration.raft
         let waiting = node.withNode { $0.state.waiting }
-        for member in node.pointee.state.members.map(\.id) where dead.contains(member) {
+        for member in node.state.members.map(\.id) where dead.contains(member) {
             let index = suspicions.firstIndex { $0.dead == member && $0.leader == id }
             let known = index.map { suspicions.remove(at: $0) }
-            let session = node.pointee.state.nodeSession(of: member)
+            let session = node.state.nodeSession(of: member)
             guard let waiter = waiting.first(where: { $0.ticket.session == session }) else {
                 continue
             }
@@ -66,7 +66,7 @@ package struct FailoverChecker: Checker {
                 dead: member, leader: id, term: term, since: now, waitCount: count, checkedAt: now)
             // Each slice of the waits has its own deadline.
             if let known, known.term == term,
-                count >= known.waitCount || !node.pointee.state.limits.hasShortSlices,
+                count >= known.waitCount || !node.state.limits.hasShortSlices,
                 now - known.checkedAt <= raft.electionLower
             {
                 suspicion = known

@@ -72,15 +72,17 @@ package struct IsolationChecker: Checker {
         _ id: NodeID, _ node: UnsafePointer<Node>, _ effects: [NodeEffect]
     ) throws(Violation) {
         // Runs that continue from a recording use the recorded nodes' settings, which may be open.
-        guard isActive, node.pointee.configuration.access == .closed else { return }
+        guard isActive, node.configuration.access == .closed else { return }
         if exchange(&isGreedyStep, with: false) {
-            let used = node.pointee.state.byteCount
+            let used = node.state.byteCount
             largestState = max(largestState, used)
             if used + 100_000 < largestState || hasForgottenShares[id] {
                 mayHaveTakenReserve = true
             }
         }
-        let isFull = node.pointee.core.reachedLimits.contains { $0.info.error == .stateFull }
+        let isFull = node.withNode({ $0.core.reachedLimits }).contains {
+            $0.info.error == .stateFull
+        }
         if isFull, isExhausted(node) { exhaustedSteps[id] += 1 }
         for case .reply(let connection, let message) in effects {
             let known = connections[id, connection]
@@ -110,8 +112,8 @@ package struct IsolationChecker: Checker {
         let limit = node.withNode { $0.core.stateLimit }
         // A disk's limit may also fall below what is already used.
         let mayLackReserve =
-            mayHaveTakenReserve || limit < node.pointee.configuration.limits.stateBytes
-        return mayLackReserve && node.pointee.state.byteCount > limit - limit / 64
+            mayHaveTakenReserve || limit < node.configuration.limits.stateBytes
+        return mayLackReserve && node.state.byteCount > limit - limit / 64
     }
 
     private mutating func checkRefusal(

@@ -61,7 +61,7 @@ package struct JobProposalChecker: Checker {
     ) throws(Violation) {
         guard var sent = message.command(to: Queues.self),
             let (number, pending) = node.withNode({ $0.core.requests.commands.last }),
-            pending.deadline == now + node.pointee.configuration.limits.requestTimeout,
+            pending.deadline == now + node.configuration.limits.requestTimeout,
             case .service(let proposal) = pending.operation, proposal.key == message.key,
             let logged = proposal.command(to: Queues.self), logged.plain == sent.plain
         else { return }
@@ -85,7 +85,7 @@ package struct JobProposalChecker: Checker {
             let first = dueTimes.first(after: max(wall, lastRun ?? wall, beforeStart))
             allowed = [.schedule(name, definition, firstRun: first, creator: creator)]
             try Self.require(
-                creator != nil || node.pointee.configuration.access != .closed,
+                creator != nil || node.configuration.access != .closed,
                 "\(id) defines schedule \(name) without its creator")
         } else if case .send(var new) = sent, let at = new.at {
             guard let wall = wallTime(id, now) else { return }
@@ -93,11 +93,11 @@ package struct JobProposalChecker: Checker {
             allowed = [.send(new)]
         } else if case .putSource(let name, _, let creator, let moderated) = logged {
             return try Self.require(
-                creator != nil && moderated != nil || node.pointee.configuration.access != .closed,
+                creator != nil && moderated != nil || node.configuration.access != .closed,
                 "\(id) defines source \(name) without its creator")
         } else if case .deleteSource(let name, let moderated) = logged {
             return try Self.require(
-                moderated != nil || node.pointee.configuration.access != .closed,
+                moderated != nil || node.configuration.access != .closed,
                 "\(id) deletes source \(name) whatever its rooms")
         } else if !version.supports(.jobs) {
             allowed = [sent.plain]
@@ -121,7 +121,7 @@ package struct JobProposalChecker: Checker {
             ($0.state.byteCount, $0.core.stateLimit)
         }
         if used >= limit { return false }
-        let margin = node.pointee.configuration.access == .closed ? 1 << 20 : 4_096
+        let margin = node.configuration.access == .closed ? 1 << 20 : 4_096
         return used + margin >= limit ? nil : true
     }
 
@@ -147,7 +147,7 @@ package struct JobProposalChecker: Checker {
         var leader = leaders[id]
         defer { leaders[id] = leader }
         leader.hasSchedules = true
-        let deadline = now + node.pointee.configuration.limits.requestTimeout
+        let deadline = now + node.configuration.limits.requestTimeout
         var proposed: [ScheduleKey] = []
         for (number, pending) in node.withNode({ $0.core.requests.commands })
         where pending.client == nil {
@@ -200,7 +200,7 @@ package struct JobProposalChecker: Checker {
             return
         }
         let end = min(wall, schedule.definition.endAt ?? wall)
-        let grace = node.pointee.configuration.state.scheduleGrace.milliseconds
+        let grace = node.configuration.state.scheduleGrace.milliseconds
         // After downtime, one run decides all missed times, and only the last may get a job.
         var last = run.expected
         var count = 1

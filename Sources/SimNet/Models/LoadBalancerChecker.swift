@@ -59,7 +59,7 @@ package struct LoadBalancerChecker: Checker {
             record.commits.append((now, committed))
         }
         if let (at, needed) = record.failure {
-            if node.pointee.state.applied.index >= needed {
+            if node.state.applied.index >= needed {
                 record.failure = nil
             } else if now - at > Self.gracePeriod, !isLeader {
                 exercised += 1

@@ -46,26 +46,26 @@ package struct MemoryChecker: Checker {
     }
 
     package mutating func check(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
-        let raft = node.pointee.configuration.raft
-        let limits = node.pointee.configuration.limits
+        let raft = node.configuration.raft
+        let limits = node.configuration.limits
         // A log may reach twice the size that triggers a snapshot, because the previous snapshot
         // may still be in progress. The trigger size grows with the last snapshot.
-        let trigger = max(limits.snapshotLogBytes, node.pointee.raft.snapshot?.size ?? 0)
+        let trigger = max(limits.snapshotLogBytes, node.raft.snapshot?.size ?? 0)
         try compare(
-            id, "a log", node.pointee.raft.log.byteCount,
+            id, "a log", node.raft.log.byteCount,
             limit: 4 * trigger + 2 * Raft.trailingForTransfers * raft.trailingBytes
                 + raft.uncommittedBytes
                 + MemoryChecker.logSlack)
         // A new leader also counts older entries as uncommitted until it commits one of its own.
-        if node.pointee.raft.log.term(at: node.pointee.raft.commitIndex)
-            == node.pointee.raft.term
+        if node.raft.log.term(at: node.raft.commitIndex)
+            == node.raft.term
         {
             try compare(
-                id, "uncommitted bytes", node.pointee.raft.uncommittedBytes,
+                id, "uncommitted bytes", node.raft.uncommittedBytes,
                 limit: raft.uncommittedBytes + overshoot)
         }
         // Other clusters may have as many pending calls as clients have requests.
-        let requestSources = node.pointee.configuration.federation.peers.isEmpty ? 1 : 2
+        let requestSources = node.configuration.federation.peers.isEmpty ? 1 : 2
         try compare(
             id, "pending requests", node.withNode { $0.pendingCount },
             limit: requestSources * limits.pendingRequests + MemoryChecker.internalRequests)
@@ -84,9 +84,9 @@ package struct MemoryChecker: Checker {
     package mutating func checkTail(
         _ id: NodeID, _ node: UnsafePointer<Node>, before: ReplicaSummary
     ) throws(Violation) {
-        let tail = node.pointee.configuration.limits.logTailBytes
+        let tail = node.configuration.limits.logTailBytes
         guard tail > 0 else { return }
-        let log = node.pointee.raft.log
+        let log = node.raft.log
         var bytes = log.residentBytes
         var index = log.lastIndex
         while index > min(before.applied, before.durable), let entry = log.entry(at: index) {
@@ -94,12 +94,12 @@ package struct MemoryChecker: Checker {
             index = index.previous
         }
         try compare(id, "a tail", bytes, limit: tail)
-        try compare(id, "chunks", node.pointee.raft.snapshot?.chunks.count ?? 0, limit: 0)
+        try compare(id, "chunks", node.raft.snapshot?.chunks.count ?? 0, limit: 0)
     }
 
     private mutating func checkState(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
-        let limits = node.pointee.configuration.state
-        let sessions = node.pointee.state.sessions
+        let limits = node.configuration.state
+        let sessions = node.state.sessions
         try compare(id, "client sessions", sessions.clientCount, limit: limits.clientSessions)
         for (_, session) in sessions.table {
             try compare(
@@ -107,7 +107,7 @@ package struct MemoryChecker: Checker {
         }
         // A history may exceed its limits by one block, and a block by one message.
         let blockCount = limits.historyBlockBytes / MemoryChecker.minMessageBytes + 1
-        for (_, room) in node.pointee.state.rooms.table {
+        for (_, room) in node.state.rooms.table {
             try compare(
                 id, "messages", room.history.count, limit: limits.historyCount + blockCount)
             try compare(

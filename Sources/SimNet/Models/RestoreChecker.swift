@@ -46,9 +46,9 @@ package struct RestoreChecker: Checker {
         of model: inout ModelChecker, _ id: NodeID, _ node: UnsafePointer<Node>
     ) throws(Violation) {
         let applied = model.witness.state.applied.index
-        guard node.pointee.state.applied.index == applied else { return }
+        guard node.state.applied.index == applied else { return }
         try Self.require(
-            node.pointee.state.rollingDigest == model.witness.state.rollingDigest,
+            node.state.rollingDigest == model.witness.state.rollingDigest,
             "the first \(applied.rawValue) entries have other effects on \(id) than on a replica that "
                 + "was restored from snapshots")
         guard applied.rawValue >= nextTwin else { return }

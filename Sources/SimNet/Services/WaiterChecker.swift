@@ -32,7 +32,7 @@ package struct WaiterChecker: RequestChecker {
         }
         for waiter in node.withNode({ $0.state.waiting }) {
             // The waits of an ended session are removed in slices, even if they were served meanwhile.
-            guard node.pointee.state.session(waiter.ticket.session) != nil else { continue }
+            guard node.state.session(waiter.ticket.session) != nil else { continue }
             switch waiter.service {
             case Locks.number: try check(lock: waiter.key, waiter.ticket, id, node)
             case Queues.number: try check(queue: waiter.key, id, node)
@@ -44,7 +44,7 @@ package struct WaiterChecker: RequestChecker {
     private mutating func check(
         lock name: String, _ ticket: Ticket, _ id: NodeID, _ node: UnsafePointer<Node>
     ) throws(Violation) {
-        guard let locks = node.pointee.state.services.state(of: Locks.self),
+        guard let locks = node.state.services.state(of: Locks.self),
             case .state(let lock) = locks.answer(.state, of: name, at: .zero)
         else { return }
         exercised += 1
@@ -66,7 +66,7 @@ package struct WaiterChecker: RequestChecker {
     private mutating func check(
         queue name: String, _ id: NodeID, _ node: UnsafePointer<Node>
     ) throws(Violation) {
-        let queues = node.pointee.state.services.state(of: Queues.self)
+        let queues = node.state.services.state(of: Queues.self)
         guard let queues, case .state(let queue) = queues.answer(.state, of: name, at: .zero) else {
             return
         }
@@ -74,11 +74,11 @@ package struct WaiterChecker: RequestChecker {
         // The client may also wait for the end of a job, or for the entry that reports it.
         try Self.require(
             queue.waiting + queue.ready + queue.delayed + queue.taken > 0
-                || queue.done > 0 && queues.nextExpiry ?? .zero <= node.pointee.state.stamp,
+                || queue.done > 0 && queues.nextExpiry ?? .zero <= node.state.stamp,
             "at \(id) a client waits on queue \(name), and \(queue)")
         // An entry that has done its share of work leaves the rest to the next, which is due at once.
         guard queue.waiting > 0, queue.ready > 0, queue.settings == QueueSettings(),
-            queues.nextExpiry ?? .zero > node.pointee.state.stamp,
+            queues.nextExpiry ?? .zero > node.state.stamp,
             case .jobs(let ready, _, _) = queues.answer(
                 .jobs(.ready, after: 0, limit: 8), of: name, at: .zero)
         else { return }

@@ -158,7 +158,7 @@ public struct Checkers: Sendable {
         localTime: Instant, at worldTime: Instant
     ) throws(Violation) {
         let before = summaries[id]
-        if node.pointer.pointee.configuration.limits.logTailBytes > 0 {
+        if node.pointer.configuration.limits.logTailBytes > 0 {
             for case .persist(let write, _) in effects { record(write, of: id) }
             for case .storage(.blocks(let request)) in effects { blocks.record(request, of: id) }
             try checkStep(of: StoredReplica(node, written: written[id]), id, effects)
@@ -171,9 +171,9 @@ public struct Checkers: Sendable {
             try muted.filter(clusterTime.appended(id, entry, at: worldTime))
             if entry.kind == .clusterVersion { try checkUpgrade(node, entry, at: worldTime) }
         }
-        let applied = node.pointer.pointee.state.applied.index
+        let applied = node.pointer.state.applied.index
         if applied != before?.applied { try checkState(id, node, applied, at: worldTime) }
-        let timeout = node.pointer.pointee.configuration.limits.inactivityTimeout
+        let timeout = node.pointer.configuration.limits.inactivityTimeout
         try muted.filter(presence.stepped(id, effects, timeout: timeout, at: worldTime))
         try checkResponses(id, node, effects, applied)
         // The report of a pause does no other work. Another event follows it at once.
@@ -246,25 +246,25 @@ public struct Checkers: Sendable {
         for index in services.indices {
             try muted.filter(services[index].stepped(id, node.pointer))
         }
-        let digest = node.pointer.pointee.state.rollingDigest
+        let digest = node.pointer.state.rollingDigest
         try muted.filter(stateAgreement.applied(id, upTo: applied, digest))
-        try muted.filter(clusterTime.applied(id, node.pointer.pointee.state.stamp, at: worldTime))
+        try muted.filter(clusterTime.applied(id, node.pointer.state.stamp, at: worldTime))
         if let entry = node.entry(at: applied) { try muted.filter(clusterTime.applied(id, entry)) }
         if restore.isDue(applied) || restore.isDueForWaiters(node.pointer, applied) {
-            try muted.filter(restore.check(id, blocks.loaded(node.pointer.pointee.state)))
+            try muted.filter(restore.check(id, blocks.loaded(node.pointer.state)))
         }
     }
 
     private mutating func checkUpgrade(
         _ node: NodeRef, _ entry: Entry, at worldTime: Instant
     ) throws(Violation) {
-        let state = node.pointer.pointee.state
+        let state = node.pointer.state
         // A member that was added meanwhile does not restart the wait.
         let members = state.founders.map(\.id).filter(state.members.map(\.id).contains)
         try muted.filter(
             rollback.raised(
                 from: state.clusterVersion, stamp: entry.stamp, members: members,
-                delay: node.pointer.pointee.configuration.limits.upgradeDelay, at: worldTime))
+                delay: node.pointer.configuration.limits.upgradeDelay, at: worldTime))
     }
 
     /// Checks what a node sends to its clients in one step.
@@ -279,7 +279,7 @@ public struct Checkers: Sendable {
                 try muted.filter(freshReads.answered(id, connection, message, from: applied))
                 try muted.filter(
                     deletion.answered(id, connection, message) {
-                        node.pointer.pointee.state.room($0).map { $0.host == nil } ?? false
+                        node.pointer.state.room($0).map { $0.host == nil } ?? false
                     })
                 guard case .answered(let answer) = message else { continue }
                 for index in services.indices {
@@ -324,10 +324,10 @@ public struct Checkers: Sendable {
     mutating func restarted(_ id: NodeID, _ node: NodeRef) throws(Violation) {
         failover.restarted(id)
         try checkRestart(id, StoredReplica(node, written: written[id]))
-        let applied = node.pointer.pointee.state.applied.index
+        let applied = node.pointer.state.applied.index
         modelChecker?.restarted(id, applied)
         if applied > .zero {
-            let digest = node.pointer.pointee.state.rollingDigest
+            let digest = node.pointer.state.rollingDigest
             try muted.filter(stateAgreement.applied(id, upTo: applied, digest))
         }
     }

@@ -100,11 +100,11 @@ extension World {
         else { return }
         let peer = hosts[sender].id
         // A node ignores senders that are not members, and does not report them as faulty.
-        guard nodes[host].raft.role == .leader, nodes[host].connectedMembers.contains(peer),
-            nodes[host].raft.quorum.contains(peer)
+        guard nodes[host].core.raft.role == .leader, nodes[host].connectedMembers.contains(peer),
+            nodes[host].core.raft.quorum.contains(peer)
         else { return }
-        let term = nodes[host].raft.term
-        let last = nodes[host].raft.log.last
+        let term = nodes[host].core.raft.term
+        let last = nodes[host].core.raft.log.last
         let body: RaftMessage.Body =
             switch environment.pathStreams[environment.network.path(sender, host)].below(6) {
             case 0: .heartbeat(commit: last.index, round: 1)

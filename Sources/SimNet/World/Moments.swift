@@ -14,14 +14,15 @@ extension World {
     /// Counts the moments of a step that took a marked path.
     mutating func countMoments(_ host: Int, _ marks: MarkSet) {
         moments.host = host
-        let raft = nodes[host].raft
+        let raft = nodes[host].core.raft
         if marks.contains(.electedLeader) {
             // Not counting the leader's own first entry.
             if raft.term > Term(1), raft.log.lastIndex > raft.commitIndex.next {
                 moments.leaderChanges += 1
             }
             let hasOtherLeader = hosts.indices.contains {
-                $0 != host && environment.hosts[$0].status == .up && nodes[$0].raft.role == .leader
+                $0 != host && environment.hosts[$0].status == .up
+                    && nodes[$0].core.raft.role == .leader
             }
             if hasOtherLeader { moments.concurrentLeaders += 1 }
         }

@@ -89,7 +89,7 @@ extension World {
     private mutating func transfer(_ target: Int?) {
         if let target, !hosts.indices.contains(target) { return }
         for host in hosts.indices
-        where environment.hosts[host].status == .up && nodes[host].raft.role == .leader {
+        where environment.hosts[host].status == .up && nodes[host].core.raft.role == .leader {
             arrive(.transfer, host, payload: target.map { UInt32($0) + 1 } ?? 0)
         }
     }
@@ -131,7 +131,7 @@ extension World {
     private mutating func wipe(_ host: Int, _ downtime: Interval?) {
         // An acknowledgement in flight may still commit an entry, so everything on this disk must
         // already be committed.
-        guard mayDamage(host), nodes[host].raft.durableIndex <= checkers.lastCommitted else {
+        guard mayDamage(host), nodes[host].core.raft.durableIndex <= checkers.lastCommitted else {
             return
         }
         statistics.count(.wiped)
@@ -162,7 +162,7 @@ extension World {
         var disk = environment.hosts[host].disk
         disk.foreignBytes = 0
         _ = disk.crash(.nothing, from: &environment.hosts[host].faultStream)
-        hosts[host].backup = DiskBackup(disk, nodes[host].raft)
+        hosts[host].backup = DiskBackup(disk, nodes[host].core.raft)
     }
 
     /// Replaces data directories by their older copies.
@@ -186,7 +186,7 @@ extension World {
             environment.hosts[host].disk.perform(.append(name, identity))
             environment.hosts[host].disk.perform(.sync(name))
             hosts[host].backup = nil
-            let last = max(hosts[host].highestWritten, nodes[host].raft.log.lastIndex)
+            let last = max(hosts[host].highestWritten, nodes[host].core.raft.log.lastIndex)
             hosts[host].restoredFrom = max(last, hosts[host].restoredFrom ?? last)
             checkers.diskRolledBack(hosts[host].id)
             if let downtime { push(.restart, after: downtime, host: host) }
@@ -200,12 +200,12 @@ extension World {
             !hosts[host].isDamaged,
             !hosts[host].isWiped
         else { return false }
-        let raft = nodes[host].raft
+        let raft = nodes[host].core.raft
         let holders = hosts.indices.count { other in
             other != host && !hosts[other].isDamaged && !hosts[other].isWiped
                 && environment.hosts[other].status == .up && hosts[other].packs.unreadable.isEmpty
-                && nodes[other].raft.durableIndex >= raft.log.lastIndex
-                && nodes[other].raft.log.matches(raft.log.last)
+                && nodes[other].core.raft.durableIndex >= raft.log.lastIndex
+                && nodes[other].core.raft.log.matches(raft.log.last)
         }
         return holders > hosts.count / 2 && backup.term == raft.term && backup.vote == raft.vote
     }

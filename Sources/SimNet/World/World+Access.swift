@@ -94,7 +94,8 @@ extension World {
     mutating func probeAccess(_ request: ClientRequest, of client: Int, _ host: Int) {
         // Nodes that continue from a recording keep their own access setting.
         guard options.load.tokens, environment.hosts[host].status == .up,
-            clientLinks[client].prng.chance(1, in: 12), nodes[host].configuration.access == .closed
+            clientLinks[client].prng.chance(1, in: 12),
+            nodes[host].core.configuration.access == .closed
         else { return }
         let clock = environment.hosts[host].clock
         let reading = max(clock.monotonic(at: now), environment.hosts[host].lastNow)

@@ -109,7 +109,7 @@ extension World {
             case .request(let client, .watch(let query, WorkloadOptions.currentIndex, let wait)) =
                 event
         else { return stepCheckingQuota(host, event) }
-        let index = nodes[host].state.fingerprint(of: query)
+        let index = nodes[host].core.state.fingerprint(of: query)
         step(host, .request(client, .watch(query, known: index, wait: wait)))
     }
 

@@ -49,9 +49,9 @@ extension World: Driver {
         environment.hosts[host].deadline = nodes[host].deadline
         // The node started, so at most the tail of the log was damaged, and recovery has truncated
         // it.
-        hosts[host].isDamaged = hosts[host].isDamaged && nodes[host].raft.isInRepair
+        hosts[host].isDamaged = hosts[host].isDamaged && nodes[host].core.raft.isInRepair
         hosts[host].isTailDamaged = hosts[host].isDamaged
-        if nodes[host].raft.isInRepair {
+        if nodes[host].core.raft.isInRepair {
             note { "\($0.hosts[host].id)'s log may lack what it acknowledged" }
         }
         do throws(Violation) {
@@ -304,7 +304,7 @@ extension World: Driver {
         let chance = UInt64(min(options.load.pace, 4))
         guard stepFailures.prng.chance(chance, in: 8), nodes[host].isReady else { return }
         if stepFailures.prng.chance(1, in: 8) { return step(host, .found) }
-        let used = nodes[host].state.services.state(of: Queues.self)?.schedules.all
+        let used = nodes[host].core.state.services.state(of: Queues.self)?.schedules.all
             .map { $0.value.definition.timing.zone?.name }
         for zone in SimTimeZone.all where used?.contains(zone.name) == true {
             // A file that is being replaced may be cut short.

@@ -24,8 +24,8 @@ extension World {
     /// The images according to a node that has applied everything that is committed, if one has.
     private var latestImages: Images? {
         let committed = checkers.lastCommitted
-        return nodes.indices.first { nodes[$0].state.applied.index == committed }
-            .map { nodes[$0].state.images }
+        return nodes.indices.first { nodes[$0].core.state.applied.index == committed }
+            .map { nodes[$0].core.state.images }
     }
 
     /// Compares all files with the log, about once a second.
@@ -98,7 +98,7 @@ extension World {
             case .request(_, .service(let message, _)) = event,
             let new = message.command(to: Images.self)?.newImage, new.length <= Images.maxLength
         else { return step(host, event) }
-        let total = nodes[host].state.images.table.values.reduce(new.length) {
+        let total = nodes[host].core.state.images.table.values.reduce(new.length) {
             $0 + $1.value.length
         }
         let quota = options.limits.imageQuota
@@ -113,7 +113,8 @@ extension World {
         let unreserved = options.load.tokens ? room - room / 10 : room
         // A state that is nearly full causes the same error.
         if total <= unreserved, imageChecks.refusal == .stateFull,
-            nodes[host].state.byteCount + 8_192 * hosts.count < nodes[host].core.stateLimit / 10 * 9
+            nodes[host].core.state.byteCount + 8_192 * hosts.count < nodes[host].core.stateLimit
+                / 10 * 9
         {
             failImages("\(hosts[host].id) refuses images of \(total) bytes; the quota is \(quota)")
         }
@@ -128,7 +129,7 @@ extension World {
         for host in members where !imageChecks.clients.isEmpty {
             let id = hosts[host].id
             let disk = hosts[host].images
-            let images = nodes[host].state.images
+            let images = nodes[host].core.state.images
             for (key, _) in disk.files where images[key.text] == nil {
                 work.append("\(id) keeps the file of the removed image \(key.text)")
             }
@@ -158,7 +159,8 @@ extension World {
     /// of its members, the images are on other nodes.
     func checkImages(on core: [Int]) throws(Violation) {
         if let host = core.first, options.keysOutlastRun {
-            let ids = nodes[host].state.images.table.values.map(\.key.text).filter(isSimulatedImage)
+            let ids = nodes[host].core.state.images.table.values.map(\.key.text).filter(
+                isSimulatedImage)
             try ImageChecker.require(
                 Set(ids.map(uploadName)).count == ids.count,
                 "a repeated POST has made two of \(ids)")

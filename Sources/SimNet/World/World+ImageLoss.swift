@@ -24,7 +24,7 @@ extension World {
     /// before the node gets the read's result, which may change what the node believes.
     func damagedImage(revealedBy step: ImageFileStep, _ host: Int) -> String? {
         guard let (id, range) = step.readRange, hosts[host].hasLost(id), isSimulatedImage(id),
-            nodes[host].core.session != nil, let image = nodes[host].state.images[id],
+            nodes[host].core.session != nil, let image = nodes[host].core.state.images[id],
             image.isComplete, image.holders[hosts[host].id] == image.length
         else { return nil }
         let expected = imageContent(of: id, count: range.upperBound).suffix(range.count)
@@ -35,7 +35,7 @@ extension World {
     /// Fails the run unless the node now counts the image as damaged. Call it with the image from
     /// `damagedImage`, after the node has handled the read's result.
     mutating func checkIsReported(_ id: String, _ host: Int) {
-        guard environment.hosts[host].status == .up, nodes[host].state.images[id] != nil,
+        guard environment.hosts[host].status == .up, nodes[host].core.state.images[id] != nil,
             !nodes[host].isDamaged(image: id)
         else { return }
         failImages("\(hosts[host].id) has read a damaged piece of \(id), and does not report it")
@@ -47,7 +47,7 @@ extension World {
     /// The node must refuse that for any image of which a copy is left.
     mutating func attendToImages(_ host: Int) {
         guard phase != .chaos || !options.load.removesMembers else { return }
-        let images = nodes[host].state.images
+        let images = nodes[host].core.state.images
         let report = nodes[host].imageReport(limit: 100)
         let members = memberHosts(of: host)
         var accepted: [String] = []
@@ -88,7 +88,8 @@ extension World {
     /// one. The node must list the image in its report, unless it still waits for their answers.
     func isOutOfReach(_ id: String, for host: Int) -> Bool {
         let core = memberHosts(of: host).filter { environment.hosts[$0].isCore }
-        guard let image = nodes[host].state.images[id], hosts.contains(where: { $0.hasLost(id) }),
+        guard let image = nodes[host].core.state.images[id],
+            hosts.contains(where: { $0.hasLost(id) }),
             !isIntact(image, id, on: core)
         else { return false }
         let coreIDs = core.map { hosts[$0].id }

@@ -25,7 +25,7 @@ extension World {
 
         var out = Outbox<NodeEffect>()
         swap(&out, &outbox)
-        let applied = trace == nil ? .zero : nodes[host].state.applied.index
+        let applied = trace == nil ? .zero : nodes[host].core.state.applied.index
         let committed = checkers.lastCommitted
         var violation: Violation?
         do throws(Violation) {
@@ -162,7 +162,8 @@ extension World {
         case .note(.outdatedCopy), .note(.secondCluster):
             fail("halt", "\(hosts[host].id) withdraws without cause: \(effect)")
         case .note(.entriesLost(let last, let through)):
-            guard through > hosts[host].restoredFrom ?? .zero, !nodes[host].raft.isInRepair else {
+            guard through > hosts[host].restoredFrom ?? .zero, !nodes[host].core.raft.isInRepair
+            else {
                 break
             }
             fail(
@@ -172,13 +173,13 @@ extension World {
         case .call, .abandonCall: sendToCluster(effect, host)
         case .imageFile(let number, let step): submitImageOperation(step, number, host)
         case .note(.membersChanged):
-            if case let index = nodes[host].state.applied.index, index > voters.index {
+            if case let index = nodes[host].core.state.applied.index, index > voters.index {
                 recordVotersOfImages()
                 voters = (nodes[host].members, index)
             }
             for other in hosts.indices where hosts[other].isWiped {
                 let member = Member(id: hosts[other].id, incarnation: hosts[other].incarnation)
-                hosts[other].isWiped = !nodes[host].state.members.contains(member)
+                hosts[other].isWiped = !nodes[host].core.state.members.contains(member)
             }
         case .note(.repaired):
             if hosts[host].isTailDamaged { hosts[host].isDamaged = false }

@@ -29,7 +29,7 @@ extension World {
             guard case let core = coreHosts, core.count < hosts.count, let host = core.first else {
                 return false
             }
-            return clients[client].requiredVersion > nodes[host].state.clusterVersion
+            return clients[client].requiredVersion > nodes[host].core.state.clusterVersion
         case .removals(let leader):
             switch nodes[leader].memberObstacle {
             case .learner(let id)?: return !isLeaving(id, at: leader)
@@ -40,7 +40,7 @@ extension World {
                     return true
                 }
                 // The image's other pieces may depend on the leaver, if an outsider has this one.
-                let missing = nodes[host].state.images.missing(at: member)
+                let missing = nodes[host].core.state.images.missing(at: member)
                 return !hasSpace(host) || missing.contains { isOutOfReach($0, for: host) }
                     || !coreIDs.contains(leaver) && nodes[host].connectedMembers.contains(leaver)
             // Only the operator can end this wait.
@@ -85,16 +85,18 @@ extension World {
         // Until a leader has committed an entry, restarted nodes stay at their snapshots, which may
         // happen to be equal.
         let isCurrent = core.contains {
-            nodes[$0].raft.leader != nil && nodes[$0].state.applied.term == nodes[$0].raft.term
+            nodes[$0].core.raft.leader != nil
+                && nodes[$0].core.state.applied.term == nodes[$0].core.raft.term
         }
-        let committed = core.map { nodes[$0].raft.commitIndex }.max() ?? .zero
-        let applied = core.map { nodes[$0].state.applied.index }.max() ?? .zero
+        let committed = core.map { nodes[$0].core.raft.commitIndex }.max() ?? .zero
+        let applied = core.map { nodes[$0].core.state.applied.index }.max() ?? .zero
         var found = work("elections", isCurrent && !hasLostQuorum ? 0 : 1)
         for host in core {
             let id = hosts[host].id
             let isUp = environment.hosts[host].status == .up
             let lag = max(
-                applied - nodes[host].state.applied.index, committed - nodes[host].raft.commitIndex)
+                applied - nodes[host].core.state.applied.index,
+                committed - nodes[host].core.raft.commitIndex)
             found += work("starts of \(id)", isUp ? 0 : 1)
             found += work("entries that \(id) is behind", lag)
             // Until it has a new session, the users of its previous boot stay in their rooms.
@@ -110,7 +112,7 @@ extension World {
 
     private func removalWork(_ core: [Int]) -> [RemainingWork] {
         guard !checkers.isMuted(MembershipChecker.name),
-            let leader = core.first(where: { nodes[$0].raft.role == .leader }),
+            let leader = core.first(where: { nodes[$0].core.raft.role == .leader }),
             !isExcused(.removals(leader: leader))
         else { return [] }
         let all = nodes[leader].members + nodes[leader].learners
@@ -125,14 +127,14 @@ extension World {
         guard !checkers.isMuted(ImageChecker.name) else { return [] }
         let members = core.filter { nodes[$0].members.contains(hosts[$0].id) }
         let missing = members.flatMap { host in
-            nodes[host].state.images.missing(at: hosts[host].id)
+            nodes[host].core.state.images.missing(at: hosts[host].id)
                 .filter { !isExcused(.fetching(image: $0, host: host)) }
                 .map { "\(hosts[host].id) lacks image \($0)" }
         }
         // Once all members are healthy, the one with the highest ID must become the coordinator.
         let isElecting =
-            members.count == hosts.count && nodes[0].state.effectiveVersion >= Images.since
-            && nodes[0].state.images.coordinator?.node != nodes[0].members.max()
+            members.count == hosts.count && nodes[0].core.state.effectiveVersion >= Images.since
+            && nodes[0].core.state.images.coordinator?.node != nodes[0].members.max()
         return (unfinishedImageWork(on: members) + missing).flatMap { work($0, 1) }
             + work("elections of the image coordinator", isElecting ? 1 : 0)
     }

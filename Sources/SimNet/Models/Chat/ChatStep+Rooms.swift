@@ -129,7 +129,7 @@ extension ChatStep {
     private func isRevoked(_ user: String, for token: Access?) -> Bool {
         let future = WallTime(milliseconds: .max)
         guard let issuer = token?.issuer, !isOpen else { return false }
-        return node.pointee.state.isRevoked(
+        return node.state.isRevoked(
             Access(issuer: issuer, user: user, issued: future, expires: future))
     }
 

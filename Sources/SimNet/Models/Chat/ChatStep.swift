@@ -14,10 +14,10 @@ struct ChatStep {
 
     var before: LogIndex { entries.lowerBound }
     var after: LogIndex { entries.upperBound }
-    var limits: NodeLimits { _read { yield node.pointee.configuration.limits } }
-    var isFederated: Bool { !node.pointee.configuration.federation.peers.isEmpty }
+    var limits: NodeLimits { _read { yield node.configuration.limits } }
+    var isFederated: Bool { !node.configuration.federation.peers.isEmpty }
     /// The node checks no tokens, so it refuses or defers nothing on their account.
-    var isOpen: Bool { node.pointee.configuration.access == .open }
+    var isOpen: Bool { node.configuration.access == .open }
 
     /// The positions in `model.executions` of the commands after `index` that the node has applied.
     func executions(after index: LogIndex) -> Range<Int> {
@@ -84,7 +84,7 @@ extension ModelChecker {
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect]
     ) throws(Violation) {
         let before = chat.applied[id]
-        let applied = node.pointee.state.applied.index
+        let applied = node.state.applied.index
         var isRelevant = applied != before
         switch event {
         case .request, .disconnected, .access: isRelevant = true

@@ -116,7 +116,7 @@ struct InboxObserver: Sendable {
     }
 
     private func requirePendingNotices(to listener: Listener, _ step: ChatStep) throws(Violation) {
-        for id in listener.stale where step.node.pointee.halted == nil {
+        for id in listener.stale where step.node.halted == nil {
             try step.require(
                 step.node.withNode { $0.mayNotifyInbox(of: listener.user, about: id) },
                 "leaves \(listener.connection) with \(listener.rooms[id] as Any) of room \(id) in "

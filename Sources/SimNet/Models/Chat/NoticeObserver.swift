@@ -44,7 +44,7 @@ struct NoticeObserver: Sendable {
         }
         for (id, reply) in replies { recordEnd(reply, for: id, step) }
         defer { for (id, reply) in replies { recordStart(reply, for: id, step) } }
-        guard step.before != step.after, step.node.pointee.halted == nil else { return 0 }
+        guard step.before != step.after, step.node.halted == nil else { return 0 }
         var count = 0
         for id in followers[step.id] {
             for followed in clients[step.id, id].followed {

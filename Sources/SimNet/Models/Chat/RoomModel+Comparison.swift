@@ -10,7 +10,7 @@ extension RoomModel {
         for position in comparedExecutions..<executions.count {
             let execution = executions[position]
             guard let sequence = execution.sequence,
-                let actual = node.pointee.state.sessions.table.read(
+                let actual = node.state.sessions.table.read(
                     execution.session, { $0.outcomes[sequence] }) ?? nil
             else { continue }
             guard actual.ofChat == execution.outcome else {
@@ -19,11 +19,11 @@ extension RoomModel {
             }
         }
         for peer in federation.peers {
-            let calls = node.pointee.state.clusters.table[peer.name]?.outbox.items.map(\.value)
+            let calls = node.state.clusters.table[peer.name]?.outbox.items.map(\.value)
             let found = Self.differs("the calls", calls ?? [], peer.outbox.map(\.item))
             if let found { return "owes cluster \(peer.name.text) \(found)" }
         }
-        return changed.isEmpty ? nil : difference(from: node.pointee.state.rooms, in: changed)
+        return changed.isEmpty ? nil : difference(from: node.state.rooms, in: changed)
     }
 
     /// The first difference in these rooms, or in the number of all rooms.

@@ -70,7 +70,7 @@ extension ModelChecker {
         _ error: RequestError, _ pending: PendingRequest, _ connection: ConnectionID, _ step: Step,
         _ node: UnsafePointer<Node>
     ) -> Bool {
-        var limits = node.pointee.configuration.limits
+        var limits = node.configuration.limits
         // Small disks lower these.
         (limits.stateBytes, limits.imageQuota) = node.withNode {
             ($0.core.stateLimit, $0.core.imageQuota)
@@ -80,7 +80,7 @@ extension ModelChecker {
         // permissions.
         // `AccessChecker` judges these.
         case (.unauthenticated, _), (.forbidden, _), (.userRevoked, _):
-            return node.pointee.configuration.access == .closed
+            return node.configuration.access == .closed
         case (.majorityAtRisk, .service(let message, _)): return message.service == Members.number
         case (.nameTaken, _), (.notMember, _), (.roomNotFound, _), (.unauthorized, _),
             (.invalidState, _), (.deletionFailed, _), (.majorityAtRisk, _), (.messageNotFound, _),
@@ -105,20 +105,20 @@ extension ModelChecker {
         case (.stateFull, _) where marks.contains(.blockEvicted): return true
         case (.stateFull, _):
             // Later entries of the same step may have freed some space.
-            let used = node.pointee.state.byteCount + 4_096
-            guard node.pointee.configuration.access == .closed else {
+            let used = node.state.byteCount + 4_096
+            guard node.configuration.access == .closed else {
                 return used >= limits.stateBytes
             }
             // A caller may be refused if one such request on every node could reach into the last
             // tenth of the budget.
             let size = pending.request.maxGrowth
-            return used + size * node.pointee.state.members.count >= limits.stateBytes / 10 * 9
+            return used + size * node.state.members.count >= limits.stateBytes / 10 * 9
         case (.rateLimited, _):
             limits.callerWork = 0
             return pending.wasDelayed || limits.throttlesClients
         case (.roomLimit, .service(let message, _)):
             // A closed node keeps the last tenth for callers with few rooms.
-            let reserve = node.pointee.configuration.access == .closed ? limits.roomLimit / 10 : 0
+            let reserve = node.configuration.access == .closed ? limits.roomLimit / 10 : 0
             return message.createsRoom && limits.roomLimit > 0
                 && [step.entries.lowerBound, step.entries.upperBound].contains {
                     model.rooms.rooms(at: $0).count >= limits.roomLimit - reserve
@@ -144,7 +144,7 @@ extension ModelChecker {
         else { return false }
         let caller = node.withNode { $0.core.caller(of: connectionIDs.toNode(connection, step.id)) }
         let scoped = caller.map { IdempotencyKeys.scope(key, to: $0.text) } ?? key
-        let keys = node.pointee.state.services.state(of: IdempotencyKeys.self)
+        let keys = node.state.services.state(of: IdempotencyKeys.self)
         return keys?.table[TextKey(scoped)] != nil
     }
 }

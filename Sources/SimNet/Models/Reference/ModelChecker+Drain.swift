@@ -29,7 +29,7 @@ extension ModelChecker {
     {
         guard let since = clients.drainingSince, !hasTimedOut(since, step) else { return }
         try step.require(
-            node.pointee.raft.role != .leader || node.pointee.raft.quorum.voters.count == 1,
+            node.raft.role != .leader || node.raft.quorum.voters.count == 1,
             "stopped as the leader before the drain timeout")
     }
 

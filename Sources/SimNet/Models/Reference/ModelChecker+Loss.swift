@@ -11,12 +11,12 @@ extension ModelChecker {
 
     /// Before a block is given up, a `receive` leaves out its jobs if no member can supply them.
     mutating func noteUnavailableJobs(at node: UnsafePointer<Node>) {
-        guard node.pointee.state.services.payloadSizes.evicted > 0 else { return }
+        guard node.state.services.payloadSizes.evicted > 0 else { return }
         for block in node.withNode({ $0.core.damagedBlocks(limit: 100) }) {
             guard case .payloads(let number) = block.loss,
-                node.pointee.core.storage.isUnavailable(block.name, node.pointee.state)
+                node.pointee.core.storage.isUnavailable(block.name, node.state)
             else { continue }
-            model.lose(node.pointee.state.services.jobs(inBlock: number))
+            model.lose(node.state.services.jobs(inBlock: number))
         }
     }
 }

@@ -10,7 +10,7 @@ extension ModelChecker {
             let commandID = item.commandID
             let command = item.command
             let expected = item.expected
-            let outcome = node.pointee.state.outcome(commandID)
+            let outcome = node.state.outcome(commandID)
             if let answer = expected.answer ?? outcome?.answer {
                 record(
                     CommandOutcome(
@@ -34,7 +34,7 @@ extension ModelChecker {
     mutating func compareServices(
         _ step: Step, _ node: UnsafePointer<Node>
     ) throws(Violation) {
-        let now = node.pointee.state.stamp
+        let now = node.state.stamp
         var queries: [ServiceMessage] = [.locks(.list, ""), .queues(.list, "")]
         queries += model.services.locks.locks.keys.map { .locks(.state, $0.text) }
         queries += queueQueries + [.images(.list, ""), .images(.uploads, "")]
@@ -45,14 +45,14 @@ extension ModelChecker {
             ServiceMessage(Registers.self, $0.text, query: Nothing())
         }
         let tables = model.services.tables
-        let hasEvictedJobs = node.pointee.state.services.payloadSizes.evicted > 0
+        let hasEvictedJobs = node.state.services.payloadSizes.evicted > 0
         for query in queries {
             exercised += 1
             // What a node reads from its packs is compared when a client asks for it.
             let body =
-                hasEvictedJobs && !node.pointee.state.blocks(readBy: query).isEmpty
+                hasEvictedJobs && !node.state.blocks(readBy: query).isEmpty
                 ? witness.state.services.answer(query, at: now)
-                : node.pointee.state.services.answer(query, at: now)
+                : node.state.services.answer(query, at: now)
             let actual = body.map { query.answer($0) }
             let expected = tables.answer(to: query, at: now)
             try step.require(
@@ -65,7 +65,7 @@ extension ModelChecker {
     }
 
     private func compareRevocations(_ step: Step, _ node: UnsafePointer<Node>) throws(Violation) {
-        let actual = node.pointee.state.revocations.table.values.map {
+        let actual = node.state.revocations.table.values.map {
             ($0.key, $0.value.issuedBefore ?? WallTime(milliseconds: .max))
         }
         let expected = model.services.revocations.revoked.map { ($0.key, $0.value) }
@@ -81,7 +81,7 @@ extension ModelChecker {
         var expiry = model.closing.isEmpty ? model.services.nextExpiry : .zero
         for session in model.sessions {
             try step.require(
-                node.pointee.state.session(session.id) != nil,
+                node.state.session(session.id) != nil,
                 "has ended session \(session.id.rawValue), which is open in the reference model")
             try step.require(
                 session.node == nil || !session.hasOverflowed,
@@ -89,7 +89,7 @@ extension ModelChecker {
             expiry = earliest(expiry, model.expiry(of: session))
         }
         guard let expiry else { return }
-        let deadline = node.pointee.state.nextExpiry
+        let deadline = node.state.nextExpiry
         try step.require(
             deadline.map { $0 <= expiry } ?? false,
             "something expires at \(expiry.nanoseconds) ns in the reference model, but the node "

@@ -238,13 +238,13 @@ extension ModelChecker.ClientViews {
         _ now: Instant, _ node: UnsafePointer<Node>, didApply: Bool
     ) -> ModelChecker.StepTime {
         var timing = ModelChecker.StepTime(
-            now: now, stamp: stamp, timeout: node.pointee.configuration.limits.requestTimeout)
+            now: now, stamp: stamp, timeout: node.configuration.limits.requestTimeout)
         timing.latest = appliedAt.map { stamp + (now - $0) }
         if didApply {
             appliedAt = now
-            stamp = node.pointee.state.stamp
-            appliedIndex = node.pointee.state.applied.index
-            version = node.pointee.state.clusterVersion
+            stamp = node.state.stamp
+            appliedIndex = node.state.applied.index
+            version = node.state.clusterVersion
             timing.latest = timing.latest.map { max($0, stamp) }
         }
         timing.interruptedAt = drainingSince == nil ? snapshotAt : now

@@ -29,7 +29,7 @@ extension ModelChecker {
     func checkWaiters(
         _ clients: inout ClientViews, _ step: Step, _ node: UnsafePointer<Node>, _ event: NodeEvent
     ) throws(Violation) {
-        guard node.pointee.halted == nil else { return }
+        guard node.halted == nil else { return }
         var watches = 0
         var numberings: [RequestNumbering] = []
         clients.mayHaveWaiters = false

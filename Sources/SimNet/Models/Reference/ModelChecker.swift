@@ -162,11 +162,13 @@ package struct ModelChecker: Checker {
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
         localTime now: Instant
     ) throws(Violation) {
-        if node.pointee.core.reachedLimits.contains(where: { $0.info.error == .rateLimited }) {
+        if node.withNode({ $0.core.reachedLimits }).contains(where: {
+            $0.info.error == .rateLimited
+        }) {
             clientViews.update(id) { $0.hasHitRateLimit = true }
         }
         let before = self.applied[id]
-        let applied = node.pointee.state.applied.index
+        let applied = node.state.applied.index
         guard applied != before || isDue(event) || effects.contains(where: \.isForClients) else {
             return
         }
@@ -203,7 +205,7 @@ package struct ModelChecker: Checker {
             default: break
             }
         }
-        if case .tick = event, node.pointee.halted == nil {
+        if case .tick = event, node.halted == nil {
             try checkTimeouts(&clients, step)
             try checkUndeliveredGrants(&clients, step, node)
             try checkRequestsAreHeld(clients, step, node)
@@ -215,7 +217,7 @@ package struct ModelChecker: Checker {
         to index: LogIndex, _ id: NodeID, _ node: UnsafePointer<Node>
     ) throws(Violation) {
         while model.index < index {
-            guard let entry = node.pointee.raft.log.entry(at: model.index.next) else {
+            guard let entry = node.raft.log.entry(at: model.index.next) else {
                 throw Violation(Self.name, "\(id) applied an entry that its log does not hold")
             }
             if pastTables.count == 512 { pastTables.removeFirst(256) }

@@ -17,21 +17,21 @@ package struct ImageChecker: ServiceChecker {
     private var added: [String: UInt64] = [:]
 
     package mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
-        let applied = node.pointee.state.applied.index
+        let applied = node.state.applied.index
         var touched: [String] = []
-        while index < applied, let entry = node.pointee.raft.log.entry(at: index.next) {
+        while index < applied, let entry = node.raft.log.entry(at: index.next) {
             index = entry.index
             guard case .command = entry.kind else { continue }
             for command in Command.all(in: entry.payload) {
                 guard case .service(let message) = command.operation else { continue }
                 switch message.command(to: Images.self) {
                 case .appoint?:
-                    let new = node.pointee.state.epoch << 40 + entry.index.rawValue
+                    let new = node.state.epoch << 40 + entry.index.rawValue
                     // An appointment that was refused because its session had expired is not in the
                     // state.
                     let isNew = appointments.insert([command.session.rawValue, command.sequence])
                         .inserted
-                    if isNew, new <= node.pointee.state.images.coordinator?.epoch ?? 0 {
+                    if isNew, new <= node.state.images.coordinator?.epoch ?? 0 {
                         epochs.append(new)
                     }
                 case .add(let new)?:
@@ -46,7 +46,7 @@ package struct ImageChecker: ServiceChecker {
         epochs.removeFirst(epochs.count - 1)
         for key in touched where index == applied {
             exercised += 1
-            let offset = node.pointee.state.images.offset(of: key)
+            let offset = node.state.images.offset(of: key)
             try Self.require(
                 offset <= added[key] ?? 0,
                 "\(id) has \(offset) bytes of \(key), and \(added[key] ?? 0) were added under the "
@@ -69,7 +69,7 @@ package struct ImageChecker: ServiceChecker {
         for room in rooms {
             exercised += 1
             try Self.require(
-                node.pointee.state.room(room) != nil,
+                node.state.room(room) != nil,
                 "\(id) answers \(answer), although the room \(room) does not exist")
         }
     }

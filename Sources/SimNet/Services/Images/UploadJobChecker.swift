@@ -28,10 +28,10 @@ struct UploadJobChecker: QueueHistoryChecker {
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) {
         guard node.pointee.core.state.services.followsRooms,
             node.pointee.core.state.applied.index > index,
-            Self.source(in: node.pointee.state) != nil
+            Self.source(in: node.state) != nil
         else { return }
-        index = node.pointee.state.applied.index
-        let images = node.pointee.state.images.table.values.filter(\.value.isComplete)
+        index = node.state.applied.index
+        let images = node.state.images.table.values.filter(\.value.isComplete)
         for (key, image) in images where complete?.contains(key.text) == false {
             uploads.update(key, default: Upload(room: image.room, length: image.length)) {
                 $0.completions += 1

@@ -45,14 +45,14 @@ struct LockChecker: RequestChecker {
     private static let slack = Interval.milliseconds(500)
 
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
-        latestStamp = max(latestStamp, node.pointee.state.stamp)
+        latestStamp = max(latestStamp, node.state.stamp)
     }
 
     mutating func answered(
         _ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>
     ) throws(Violation) {
         guard case .granted(let grant)? = answer.answer(of: Locks.self),
-            let locks = node.pointee.state.services.state(of: Locks.self),
+            let locks = node.state.services.state(of: Locks.self),
             case .state(let lock) = locks.answer(.state, of: answer.key, at: latestStamp),
             let remaining = lock.holders.first(where: { $0.fence == grant.fence })?.lease
         else { return }

@@ -95,11 +95,11 @@ package struct MembershipChecker: RequestChecker {
 
     /// A node that has applied its whole log must compute quorums from the members in its state.
     package mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
-        let members = node.pointee.state.members.map(\.id)
-        let applied = node.pointee.state.applied.index
+        let members = node.state.members.map(\.id)
+        let applied = node.state.applied.index
         if applied > membersIndex, !members.isEmpty {
             // A voter that has become a learner may still be told to stay.
-            let all = members + node.pointee.state.learners.map(\.id).filter(self.members.contains)
+            let all = members + node.state.learners.map(\.id).filter(self.members.contains)
             removed.formUnion(self.members.filter { !all.contains($0) })
             self.members = all
             membersIndex = applied
@@ -107,15 +107,15 @@ package struct MembershipChecker: RequestChecker {
                 removed.isDisjoint(with: all), "\(all) are members, and \(removed) have left")
         }
         guard !members.isEmpty,
-            node.pointee.raft.log.last.index == node.pointee.state.applied.index
+            node.raft.log.last.index == node.state.applied.index
         else { return }
         exercised += 1
-        let voters = node.pointee.raft.quorum.voters
+        let voters = node.raft.quorum.voters
         try Self.require(
             voters == members.sorted(),
             "\(id) uses the voters \(voters), but \(members) are members")
-        let others = node.pointee.raft.others
-        let learners = node.pointee.state.learners.map(\.id)
+        let others = node.raft.others
+        let learners = node.state.learners.map(\.id)
         try Self.require(
             others == (members + learners).filter { $0 != id }.sorted(),
             "\(id) replicates to \(others), but \(members) are members, \(learners) learn")

@@ -31,7 +31,7 @@ struct QueueChecker: QueueHistoryChecker {
     private var purges: [String: RequestSpan] = [:]
 
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) {
-        deduplicationWindow = node.pointee.configuration.state.deduplicationWindow
+        deduplicationWindow = node.configuration.state.deduplicationWindow
     }
 
     mutating func lost(jobs: [UInt64]) {

@@ -38,10 +38,10 @@ struct SourceChecker: QueueHistoryChecker {
 
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) {
         guard start == nil, node.pointee.core.state.services.followsRooms,
-            Self.source(in: node.pointee.state) != nil
+            Self.source(in: node.state) != nil
         else { return }
         var rooms = OrderedMap<UniqueID, Position>()
-        for (id, room) in node.pointee.state.rooms.table {
+        for (id, room) in node.state.rooms.table {
             rooms[id] = Position(
                 sequence: 0...room.history.lastSequence, revision: 0...room.history.revision)
         }

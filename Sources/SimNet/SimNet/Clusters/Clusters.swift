@@ -184,7 +184,9 @@ public struct Clusters: Sendable {
         worlds[index].remoteClusters = RemoteClusters(output.configuration)
         do throws(Violation) {
             for host in output.steppedHosts
-            where !checkers.hasApplied(worlds[index].nodes[host].state.applied.index, of: index) {
+            where !checkers.hasApplied(
+                worlds[index].nodes[host].core.state.applied.index, of: index)
+            {
                 try checkers.applied(index, worlds[index].loadedNode(host).state)
             }
             for room in output.deletedRooms { try checkers.checkDeleted(index, room) }

@@ -125,7 +125,8 @@ package struct ErraticPeer: Sendable {
         calls += 1
         if lastCall == nil || !prng.chance(1, in: 8) {
             let cluster = prng.int(in: 0..<clusters)
-            let (call, context) = drawCall(worlds[cluster].nodes[0].state.rooms.table.map(\.key))
+            let (call, context) = drawCall(
+                worlds[cluster].nodes[0].core.state.rooms.table.map(\.key))
             lastCall = (cluster, call, context)
         }
         guard let (cluster, call, context) = lastCall else { return nil }

@@ -23,7 +23,7 @@ extension World {
     package mutating func beginRecordingPairs() { pairs = PairRecorder() }
 
     mutating func recordPairs(before event: NodeEvent, _ host: Int) {
-        let applied = Int(nodes[host].state.applied.index.rawValue)
+        let applied = Int(nodes[host].core.state.applied.index.rawValue)
         pairs?.applied = applied
         guard case .request(let connection, let request) = event, var recorder = pairs.take()
         else { return }
@@ -42,7 +42,7 @@ extension World {
                 .withWatcher: others.count > waiters,
                 .inBurst: recent.flatMap(\.operations).contains { $0.object == operation.object },
             ])
-            let modes = nodes[host].state.modes(for: operation)
+            let modes = nodes[host].core.state.modes(for: operation)
             recorder.coverage.record(
                 operation, atNode.union(operation.packaging).union(company).union(modes))
         }
@@ -58,10 +58,10 @@ extension World {
 
     mutating func recordPairs(after effects: [NodeEffect], _ host: Int) {
         guard var recorder = pairs.take() else { return }
-        while recorder.log.count < nodes[host].state.applied.index.rawValue {
+        while recorder.log.count < nodes[host].core.state.applied.index.rawValue {
             let index = LogIndex(UInt64(recorder.log.count + 1))
             let entry =
-                nodes[host].raft.log.entry(at: index)
+                nodes[host].core.raft.log.entry(at: index)
                 ?? checkers.writtenLog(of: hosts[host].id).entry(at: index)
             recorder.log.append(entry?.kind == .command ? entry?.payload ?? [] : [])
         }

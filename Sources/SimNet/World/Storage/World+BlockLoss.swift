@@ -4,7 +4,7 @@ extension World {
     mutating func destroyBlock(_ host: Int) {
         let isIdle = hosts.indices.allSatisfy {
             isHealthy($0) && hosts[$0].storage.backgroundJobs.isEmpty && nodes[$0].pendingCount == 0
-                && nodes[$0].raft.log.lastIndex == checkers.lastCommitted
+                && nodes[$0].core.raft.log.lastIndex == checkers.lastCommitted
         }
         guard isIdle else { return }
         let candidates = expendableBlocks(host)
@@ -22,8 +22,8 @@ extension World {
     /// The blocks that every node has only in its packs, and whose clients expect losses.
     private func expendableBlocks(_ host: Int) -> [BlockReference] {
         let names = Self.archiveRooms + (0..<options.load.scripted).flatMap(plan.rooms(of:))
-        let rooms = names.compactMap(nodes[host].state.rooms.room(named:))
-        return nodes[host].state.storedBlocks.filter { block in
+        let rooms = names.compactMap(nodes[host].core.state.rooms.room(named:))
+        return nodes[host].core.state.storedBlocks.filter { block in
             if case .history(let room) = block.owner, !rooms.contains(room) { return false }
             return nodes.allSatisfy { $0.state.isEvicted(block) }
         }
@@ -47,7 +47,7 @@ extension World {
             }
             return
         }
-        let candidates = nodes[host].state.storedBlocks.filter { block in
+        let candidates = nodes[host].core.state.storedBlocks.filter { block in
             nodes.allSatisfy { $0.state.isEvicted(block) }
         }
         guard !candidates.isEmpty else { return }

@@ -120,7 +120,7 @@ extension World {
         if options.disks.isFirstLarge, isUncounted, percentNeeded(host) > 100 {
             hosts[host].outgrownBelow = checkers.lastCommitted.next
         }
-        let isOutgrown = nodes[host].state.applied.index < hosts[host].outgrownBelow
+        let isOutgrown = nodes[host].core.state.applied.index < hosts[host].outgrownBelow
         guard hosts[host].hasLostSpace || isOutgrown else {
             return fail(
                 World.diskSpace, "\(hosts[host].id) runs out of space: \(describeDisk(host))")
@@ -153,7 +153,7 @@ extension World {
             && coreHosts.allSatisfy { hosts[$0].storage.inspection.remainingWork.isEmpty }
         // Deleting does not help a disk that the data has outgrown, since the log still has that data.
         let isOutgrown =
-            nodes[host].raft.log.start.index < hosts[host].outgrownBelow
+            nodes[host].core.raft.log.start.index < hosts[host].outgrownBelow
             && environment.hosts[host].disk.freeBytes == 0
         let mustDrain = options.load.pipelines > 0 && !isOutgrown
         if isOperatorAddingSpace, !mustDrain,
@@ -221,8 +221,8 @@ extension World {
     mutating func fillAllDisks() {
         let isIdle = hosts.indices.allSatisfy {
             environment.hosts[$0].isCore && isHealthy($0) && hosts[$0].filler == nil
-                && nodes[$0].state.applied.index == checkers.lastCommitted
-                && nodes[$0].raft.canTakeSnapshot && hosts[$0].storage.backgroundJobs.isEmpty
+                && nodes[$0].core.state.applied.index == checkers.lastCommitted
+                && nodes[$0].core.raft.canTakeSnapshot && hosts[$0].storage.backgroundJobs.isEmpty
         }
         guard isIdle else { return }
         note { _ in "another program fills all disks" }
@@ -254,9 +254,9 @@ extension World {
     func percentNeeded(_ host: Int) -> Int {
         guard options.disks.areSmall else { return 0 }
         let newest = nodes.indices.max {
-            nodes[$0].state.applied.index < nodes[$1].state.applied.index
+            nodes[$0].core.state.applied.index < nodes[$1].core.state.applied.index
         }
-        let state = nodes[newest ?? host].state
+        let state = nodes[newest ?? host].core.state
         let blocks = options.usesPacks ? state.services.blockSizes : BlockSizes()
         let cached = min(blocks.resident, options.limits.blockCacheBytes)
         let hasQueues = state.services.state(of: Queues.self)?.count ?? 0 > 0
@@ -287,7 +287,7 @@ extension World {
         return "the data needs \(percentNeeded(host)) % of \(disk.capacity) bytes, of which "
             + "\(disk.freeBytes) are free, \(disk.ballastBytes) ballast, \(disk.foreignBytes) foreign, "
             + sizes.joined(separator: ", ")
-            + "; the state has \(nodes[host].state.byteCount) bytes and "
-            + "\(nodes[host].state.services.blockSizes)"
+            + "; the state has \(nodes[host].core.state.byteCount) bytes and "
+            + "\(nodes[host].core.state.services.blockSizes)"
     }
 }

@@ -17,9 +17,9 @@ struct RemovalHistory: Sendable {
 extension World {
     /// Judges the memberships that a leader appends.
     mutating func checkRemovals(in entries: [Entry], _ host: Int) {
-        guard nodes[host].raft.role == .leader else { return }
-        for entry in entries where entry.kind == .membership && entry.term == nodes[host].raft.term
-        {
+        guard nodes[host].core.raft.role == .leader else { return }
+        for entry in entries
+        where entry.kind == .membership && entry.term == nodes[host].core.raft.term {
             guard let next = try? MembershipPayload(decoding: entry.payload) else { continue }
             let staying = (next.members + next.learners).map(\.id)
             for id in next.learners.map(\.id)
@@ -83,10 +83,10 @@ extension World {
     private mutating func lastBlocks(at leaver: Int, remaining: [Int]) -> [BlockName] {
         guard let first = remaining.first, !hosts[first].packs.struck.isEmpty else { return [] }
         for host in remaining + [leaver] { updatePackDamage(host) }
-        return nodes[first].state.storedBlocks.flatMap { place -> [BlockName] in
+        return nodes[first].core.state.storedBlocks.flatMap { place -> [BlockName] in
             let unreadable = remaining.compactMap { host -> BlockName? in
-                guard let own = nodes[host].state.storedBlock(at: place),
-                    nodes[host].state.isEvicted(own),
+                guard let own = nodes[host].core.state.storedBlock(at: place),
+                    nodes[host].core.state.isEvicted(own),
                     hosts[host].packs.unreadable.contains(own.name)
                 else { return nil }
                 return own.name
@@ -99,10 +99,10 @@ extension World {
     /// A leaver whose disk has failed a read may have said that it has no copy.
     private func images(atRiskWith leaver: Int) -> [(key: TextKey, value: Image)] {
         let newest = nodes.indices.max {
-            nodes[$0].state.applied.index < nodes[$1].state.applied.index
+            nodes[$0].core.state.applied.index < nodes[$1].core.state.applied.index
         }
         guard !imageChecks.clients.isEmpty, let newest else { return [] }
-        let images = nodes[newest].state.images
+        let images = nodes[newest].core.state.images
         return images.table.values.filter { key, _ in
             isSimulatedImage(key.text) && images[key.text] != nil
                 && !hosts[leaver].images.misread.contains(key.text)

@@ -17,7 +17,7 @@ extension World {
 
     mutating func inspectTexts(_ host: Int, isHealthy: Bool) {
         guard options.load.archiveBytes + options.load.streamBytes > 0 else { return }
-        let rooms = nodes[host].state.rooms
+        let rooms = nodes[host].core.state.rooms
         var samples = hosts[host].storage.inspection.samples
         let new = drawSample(host, rooms)
         let delay = options.limits.erasureDelay
