@@ -1,3 +1,4 @@
+import ParleyKernel
 import COpenSSL
 import Glibc
 
@@ -22,7 +23,10 @@ package struct CertificateExpiry: CustomStringConvertible {
 
     /// A chain is valid only as long as all its certificates are.
     mutating func include(issuer: CertificateExpiry) {
-        if issuer.time < time { (time, isIssuer) = (issuer.time, true) }
+        if issuer.time < time {
+            time = issuer.time
+            isIssuer = true
+        }
         renewalTime = min(renewalTime, issuer.renewalTime)
     }
 

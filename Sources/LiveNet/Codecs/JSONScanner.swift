@@ -83,7 +83,8 @@ package struct JSONScanner {
     package mutating func objects(limit: Int) throws(SyntaxError) -> ([[Member]], count: Int)? {
         skipSpace()
         guard next == UInt8(ascii: "[") else { return nil }
-        var (objects, count) = ([[Member]](), 0)
+        var objects = [[Member]]()
+        var count = 0
         while try nextElement(isFirst: count == 0) {
             guard let members = try members() else { return nil }
             if count < limit { objects.append(members) }
@@ -211,7 +212,6 @@ package struct JSONScanner {
 
     /// Skips to the next quote, backslash or control character, eight bytes at a time. It may stop
     /// earlier near the end of the text.
-    @inline(__always)
     private func endOfPlainBytes(from start: Int) -> Int {
         let ones: UInt64 = 0x0101_0101_0101_0101
         // The subtraction borrows at the first byte below the limit, and sets its high bit.

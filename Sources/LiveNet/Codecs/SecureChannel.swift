@@ -1,3 +1,5 @@
+import ParleyKernel
+
 /// Which side opened the connection.
 public enum SecureChannelRole: UInt8, Sendable {
     /// The side that connected.
@@ -164,7 +166,8 @@ public final class SecureChannel {
             return newPeer.take()
         } catch {
             state = .failed(error)
-            (partial, received) = ([], FrameBuffer())
+            partial = []
+            received = FrameBuffer()
             throw error
         }
     }

@@ -1,3 +1,5 @@
+import LiveCodecs
+import ParleyKernel
 import Glibc
 import Synchronization
 

@@ -1,3 +1,6 @@
+import LiveCodecs
+import ParleyKernel
+import ParleyWeb
 import CUV
 import Glibc
 
@@ -600,8 +603,12 @@ public final class Stream: Handle {
     package func discard() {
         close()
         for part in parts + deferredParts { uncharge(part) }
-        (parts, deferredParts, tail, plaintext) = ([], [], [], [])
-        (partBytes, deferredBytes) = (0, 0)
+        parts = []
+        deferredParts = []
+        tail = []
+        plaintext = []
+        partBytes = 0
+        deferredBytes = 0
     }
 
     override func didClose() {

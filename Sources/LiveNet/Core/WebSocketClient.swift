@@ -1,3 +1,7 @@
+import LiveCodecs
+import ParleyKernel
+import ParleyWeb
+
 /// How a client's connection ended.
 public enum WebSocketEnd: Equatable, Sendable, CustomStringConvertible {
     /// The TCP connection could not be established.
@@ -153,7 +157,8 @@ public final class WebSocketClient: StreamHandler {
 
     private func releaseConnector() {
         guard let connector else { return }
-        (triedAddresses, hasUntriedAddress) = (connector.tried, connector.hasUntriedAddress)
+        triedAddresses = connector.tried
+        hasUntriedAddress = connector.hasUntriedAddress
         self.connector = nil
     }
 

@@ -1,3 +1,9 @@
+import Synchronization
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// Drives the `Conversation` of one client: feeds it socket events and performs its effects.
 final class ClientConnection: BaseConnection, StreamHandler {
     private var conversation: Conversation
@@ -453,7 +459,8 @@ final class ClientConnection: BaseConnection, StreamHandler {
             step(.resume)
         }
         guard isDeferred else { return authenticate(token) }
-        (deferredMessages, deferredTokenBytes) = ([], token.utf8.count)
+        deferredMessages = []
+        deferredTokenBytes = token.utf8.count
     }
 
     private func authenticate(_ token: String) {
@@ -552,7 +559,7 @@ extension ClientConnection: ConversationCodec {
         if !answerInfo.causes.isEmpty { swap(&context.causes, &answerInfo.causes) }
         context.takeBuffer = { exchange(&self.server.spareBody, with: []) }
         context.onRefusal = { limit in
-            self.server.onNode { $0.explainer.refusals.count(limit, at: $0.loop.now) }
+            self.server.onNode { $0.refusals.count(limit, at: $0.loop.now) }
         }
         return request.response(answer, in: context)
     }

@@ -1,8 +1,15 @@
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
 import Synchronization
 
 /// The port on which a connection was accepted.
 enum ClientPort {
-    case webSocket, http, xmlRPC, frames
+    case webSocket
+    case http
+    case xmlRPC
+    case frames
 }
 
 /// Serves the clients of one event loop: TLS, parsing, JSON, compression, timeouts and writing.

@@ -1,3 +1,7 @@
+import Synchronization
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// The node's side of all client loops. Confined to the node's thread.
@@ -27,7 +31,6 @@ final class ClientLoops {
             self.mailbox = mailbox
         }
 
-        @inline(__always)
         func write(_ message: consuming LoopMessage, bytes: Int = 0) {
             outgoing.append(consume message)
             outgoing.bytes += bytes
@@ -198,8 +201,8 @@ final class ClientLoops {
     }
 
     /// Sends the cluster view to all loops if it has changed.
-    func publishView(of node: inout Node) {
-        guard view.update(from: &node) else { return }
+    func publishView(of node: Node) {
+        guard view.update(from: node) else { return }
         let view = view
         for link in links { link.write(.run { $0.view = view }) }
     }

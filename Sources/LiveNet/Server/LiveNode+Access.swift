@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// Authorization of the requests that the driver answers itself, and access logging.
 extension LiveNode {
     /// The problem to respond with if the caller lacks this permission; nil otherwise.
@@ -25,8 +28,8 @@ extension LiveNode {
         guard isRefused else { return nil }
         let cause: FailureCause? =
             error == .forbidden
-            ? FailureCause("This needs a token with `\(needs)`; nothing was done.")
-            : withNode { $0.cause(ofEnded: access) }
+            ? FailureCause(missing: needs)
+            : withNode { $0.core.cause(ofEnded: access) }
         return HTTPProblem(error).explained(by: cause)
     }
 

@@ -1,11 +1,15 @@
+import EdgeCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 // The node's side of `GET /backup`, and the time of the last complete backup.
 extension LiveNode {
     /// Captures what the node has applied. Sorting a million blocks takes a thread of its own.
     func backup(then completion: @escaping (Backup) -> Void) {
-        let (storage, log) = (storage, log)
-        let (backup, state) = withNode { (storage.backup(of: &$0, log: log), $0.state) }
+        let storage = storage
+        let log = log
+        let (backup, state) = withNode { (storage.backup(of: $0, log: log), $0.state) }
         let call = BackgroundCall("backup") { backup.orderedByAge(in: state) }
         func poll() {
             if let ordered = call.result { completion(ordered) } else { soon(poll) }

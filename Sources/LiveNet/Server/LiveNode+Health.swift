@@ -1,3 +1,7 @@
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// Gives `Health` what it needs, and shows its findings in the log and the metrics.
 extension LiveNode {
     /// Brings the findings up to date, and returns them.
@@ -43,7 +47,7 @@ extension LiveNode {
             Int(counters.syncs.count), Interval(nanoseconds: Int64(counters.syncs.sum * 1e9))
         )
         vitals.refusedConnections = Int(counters.connectionsRefused)
-        vitals.refusals = explainer.refusals.all(at: now)
+        vitals.refusals = refusals.all(at: now)
         vitals.skippingSources = sourceMonitor.skipping.map {
             ($0.key, $0.reason ?? "", $0.skipped)
         }

@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// Log lines for the node's operator.
 extension LiveNode {
     /// Warns at startup if the limit on open files is low.
@@ -88,7 +91,7 @@ extension LiveNode {
     }
 
     private func reportBlockedWorker(of queue: String, _ limit: Limit) {
-        explainer.refusals.blockedQueues[limit] = queue
+        refusals.blockedQueues[limit] = queue
         logRateLimited(
             .warning, "a worker waits for room",
             [

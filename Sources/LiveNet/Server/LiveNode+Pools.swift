@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// Reports which shared resources are nearly exhausted, and by whom.
 extension LiveNode {
     private static let poolCheckInterval = Interval.seconds(5)

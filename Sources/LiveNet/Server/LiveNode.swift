@@ -1,3 +1,7 @@
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// The real driver of one `Node`: feeds it events and performs its effects.
@@ -49,7 +53,8 @@ public final class LiveNode: PeerLinkOwner {
     /// Shows that a peer is still catching up, which can take hours with a large history.
     var blocksSent = 0
     lazy var lastBackupTime = readLastBackupTime()
-    var explainer = FailureExplainer()
+    var refusals = RefusalCounts()
+    private var explanations = PendingExplanations()
     var sourceMonitor = SourceMonitor()
     private var trimmer = HeapTrimmer()
     private var pauses = PauseDetector()
@@ -255,7 +260,7 @@ public final class LiveNode: PeerLinkOwner {
     private func publishClusterView() {
         guard publishedSteps != counters.steps else { return }
         publishedSteps = counters.steps
-        clients.publishView(of: &node)
+        withNode { clients.publishView(of: $0) }
     }
 
     /// Reloads the certificate. Existing connections are not affected.
@@ -331,23 +336,29 @@ public final class LiveNode: PeerLinkOwner {
     private func stepNow(_ event: NodeEvent, at now: Instant) {
         counters.steps += 1
         recorder?.record(event, at: now)
-        explainer.observe(event)
+        if case .disconnected(let connection) = event { explanations.forget(connection) }
         node.step(event, at: now, into: &outbox)
         if let recorder, recorder.stepped(outbox.effects) { recorder.endBlock(node) }
         counters.count(outbox.marks)
-        let hits = node.limitHits
-        if outbox.effects.isEmpty, hits.isEmpty { return outbox.removeAll() }
+        let explained = withNode { $0.explanations }
+        if outbox.effects.isEmpty, explained.isEmpty { return outbox.removeAll() }
         let isLocal = outbox.marks.contains(.readAlone)
-        var (recorded, performed) = (0, 0)
+        var recorded = 0
+        var performed = 0
         outbox.drain { effect in
-            while recorded < hits.count, hits[recorded].effectCount == performed {
-                explainer.record(hits[recorded], at: now)
+            while recorded < explained.count, explained[recorded].effectCount == performed {
+                record(explained[recorded], at: now)
                 recorded += 1
             }
             performed += 1
-            perform(effect, during: event, isLocal: isLocal)
+            perform(effect, isLocal: isLocal)
         }
-        for index in recorded..<hits.count { explainer.record(hits[index], at: now) }
+        for explanation in explained[recorded...] { record(explanation, at: now) }
+    }
+
+    private func record(_ explanation: Explanation, at now: Instant) {
+        explanations.add(explanation)
+        if let limit = explanation.cause.limit { refusals.count(limit, at: now) }
     }
 
     private func recordWriteLatency(_ token: PersistToken) {
@@ -377,7 +388,7 @@ public final class LiveNode: PeerLinkOwner {
                 addressesUpdatedAt = now
                 updatePeerAddresses()
             }
-            for event in timeZones.changes(for: &node, at: now) { step(event) }
+            for event in withNode({ timeZones.changes(for: $0, at: now) }) { step(event) }
             let proposes = withNode { $0.hasBufferedCommands }
             step(.tick)
             // A leader sends the new entry in this iteration, together with its other messages.
@@ -400,7 +411,7 @@ public final class LiveNode: PeerLinkOwner {
     }
 
     /// `isLocal` means that the step has answered a read without asking the leader.
-    private func perform(_ effect: consuming NodeEffect, during event: NodeEvent, isLocal: Bool) {
+    private func perform(_ effect: consuming NodeEffect, isLocal: Bool) {
         switch consume effect {
         case .send(let peer, let message): send(message, to: peer)
         case .persist(let write, let token):
@@ -409,7 +420,7 @@ public final class LiveNode: PeerLinkOwner {
         case .saveSnapshot(let snapshot, let token): storage.saveSnapshot(snapshot, token)
         case .compactLog(let index): storage.compact(through: index)
         case .storage(let request): storage.perform(request)
-        case .reply(let id, let message): reply(id, message, during: event, isLocal: isLocal)
+        case .reply(let id, let message): reply(id, message, isLocal: isLocal)
         case .deliver(let receivers, let message):
             counters.deliveries += UInt64(receivers.count)
             clients.deliver(message, to: receivers).forEach(dropSlowClient)
@@ -423,10 +434,7 @@ public final class LiveNode: PeerLinkOwner {
         }
     }
 
-    private func reply(
-        _ id: ConnectionID, _ message: consuming ServerMessage, during event: NodeEvent,
-        isLocal: Bool
-    ) {
+    private func reply(_ id: ConnectionID, _ message: consuming ServerMessage, isLocal: Bool) {
         report(message)
         var info = AnswerInfo(isLocal: isLocal)
         if case .answered(let answer) = message, let query = answer.indexedQuery {
@@ -434,7 +442,7 @@ public final class LiveNode: PeerLinkOwner {
         } else if case .answered(let answer) = message, answer.service == Bulk.service {
             info.indexes = withNode { answer.indexedQueries.map($0.state.fingerprint) }
         }
-        info.causes = explainer.causes(of: message, to: id, during: event, &node)
+        info.causes = explanations.take(for: message, to: id)
         let isHistory = message.isHistory
         guard clients.reply(id, message, info) else { return dropSlowClient(id) }
         // Hold back the next history batch until the loop has reported the client's backlog for
@@ -449,9 +457,9 @@ public final class LiveNode: PeerLinkOwner {
         step(.backlog(id, bytes: settings.limits.clientBacklog + 1))
     }
 
-    /// Reads computed properties of the node. Without `inout`, each access would first copy the
-    /// node, which takes longer than most requests.
-    func withNode<Answer>(_ body: (inout Node) -> Answer) -> Answer { body(&node) }
+    /// Reads the node in place. Any other access would first copy it, which takes longer than most
+    /// requests.
+    func withNode<Answer>(_ body: (Node) -> Answer) -> Answer { lend(&node, to: body) }
 
     // MARK: Exiting
 
@@ -463,7 +471,8 @@ public final class LiveNode: PeerLinkOwner {
     }
 
     private func halt(_ reason: HaltReason) {
-        let (node, directory) = (settings.node, settings.dataDirectory)
+        let node = settings.node
+        let directory = settings.dataDirectory
         let line: String
         switch reason {
         case .drained: return end(.stopped)

@@ -1,3 +1,6 @@
+import LiveCore
+import Protocols
+
 /// A message from a client loop to the node.
 enum NodeMessage {
     /// An event to step.
@@ -57,7 +60,6 @@ struct MessageBatch<Message> {
     }
 
     /// Removes and returns the oldest message of a collected batch, which must not be empty.
-    @inline(__always)
     mutating func removeFirst() -> Message {
         defer { if all.isEmpty { reset() } }
         return all.removeLast()

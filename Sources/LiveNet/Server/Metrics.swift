@@ -1,3 +1,7 @@
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// The `/metrics` route: JSON, or the Prometheus text format for clients that accept plain text.
@@ -82,7 +86,8 @@ extension LiveNode {
     }
 
     private var quorumMetrics: [Metric] {
-        let (voters, connected) = (node.members.count, node.liveMembers.count)
+        let voters = node.members.count
+        let connected = node.liveMembers.count
         return [
             Metric("voters", voters, "The members that count for a majority."),
             Metric(
@@ -188,7 +193,7 @@ extension LiveNode {
             writer.value(service.bytes)
         }
         writePools(to: &writer)
-        explainer.refusals.write(to: &writer, at: loop.now)
+        refusals.write(to: &writer, at: loop.now)
         checkSources(loop.now)
         sourceMonitor.write(to: &writer)
         for (name, histogram, _) in histograms {
@@ -242,7 +247,7 @@ extension LiveNode {
         }
         text += poolMetrics
         begin("refusals_total", "counter", "Requests and operations that each limit has refused.")
-        text += explainer.refusals.samples
+        text += refusals.samples
         checkSources(loop.now)
         let sources = sourceMonitor.samples
         begin("source_skipped_total", "counter", "Events that got no job of their own, by source.")

@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// Records the inputs of one node, so that `parley-sim replay --recording` can reproduce its run.
@@ -82,13 +84,11 @@ final class Recorder {
     // MARK: Steps
 
     /// Records an event. Call it before its step, with the same time.
-    @inline(__always)
     func record(_ event: NodeEvent, at now: Instant) {
         if !isStopped { writer.write(event, at: now) }
     }
 
     /// Records the effects of the step. Returns true if `endBlock` is due.
-    @inline(__always)
     func stepped(_ effects: [NodeEffect]) -> Bool {
         guard !isStopped else { return false }
         writer.addEffects(effects)

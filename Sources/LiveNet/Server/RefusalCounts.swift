@@ -1,3 +1,7 @@
+import EdgeCodecs
+import LiveCore
+import Protocols
+
 /// How often each `Limit` has refused a request, for `/metrics`.
 struct RefusalCounts {
     private var counts: [Limit: (total: Int, lastAt: Instant)] = [:]
@@ -36,7 +40,7 @@ struct RefusalCounts {
 extension LiveNode {
     /// Counts a refusal that the state machine has not seen.
     func refuse(_ limit: Limit) -> HTTPResponse {
-        explainer.refusals.count(limit, at: loop.now)
+        refusals.count(limit, at: loop.now)
         return HTTPProblem(limit: limit).response
     }
 }

@@ -1,3 +1,6 @@
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// An open data directory, with what was recovered from it.
@@ -271,7 +274,8 @@ public final class Storage {
 
     /// Reads the undamaged blocks of the packs on this thread, until `consume` returns false.
     func readBlocks(_ consume: (DataBlock) -> Bool) {
-        let (packs, files) = (writer.files.packs, DirectoryReader(path: executor.path))
+        let packs = writer.files.packs
+        let files = DirectoryReader(path: executor.path)
         _ = packs.names.allSatisfy {
             packs.read([$0]).perform(on: files).blocks.allSatisfy(consume)
         }
@@ -297,7 +301,7 @@ public final class Storage {
     func release(_ pin: BackupPin) { if failure == nil { perform(writer.release(pin)) } }
 
     /// A backup of what the node has applied. The files that it needs stay for as long as it exists.
-    func backup(of node: inout Node, log: Log) -> Backup {
+    func backup(of node: Node, log: Log) -> Backup {
         let files = PinnedFiles(DirectoryReader(path: executor.path))
         backups.append(PinnedFiles.Reference(pin: pin(node), files: files))
         return node.backup(writer.files, in: files) {

@@ -16,11 +16,14 @@ struct CacheTable: Equatable, Sendable {
         let end: ClusterTime?
 
         init(_ key: TextKey, _ value: CachedValue) {
-            (keyBytes, valueBytes, end) = (key.text.utf8.count, value.bytes.count, value.end)
+            keyBytes = key.text.utf8.count
+            valueBytes = value.bytes.count
+            end = value.end
         }
 
         init(_ key: TextKey, _ value: PackedValue) {
-            (keyBytes, end) = (key.text.utf8.count, value.expiry)
+            keyBytes = key.text.utf8.count
+            end = value.expiry
             valueBytes = value.afterVersion.reader.remaining
         }
 
@@ -60,7 +63,6 @@ struct CacheTable: Equatable, Sendable {
     subscript(key: TextKey) -> CachedValue? { small[key].map(CachedValue.init) ?? large[key] }
 
     /// 0 if the key is absent.
-    @inline(__always)
     func version(of key: TextKey) -> UInt64 {
         small[key]?.afterVersion.version ?? large.read(key) { $0.version } ?? 0
     }
@@ -132,7 +134,9 @@ struct CacheTable: Equatable, Sendable {
 
 extension CacheTable {
     func checkInvariants(_ check: inout Invariants, lastVersion: UInt64) {
-        var (sums, items, timers) = (CacheTable(), 0, 0)
+        var sums = CacheTable()
+        var items = 0
+        var timers = 0
         var firstEnd: ClusterTime?
         func add(_ shape: Shape, version: UInt64) {
             check("versions are not reused", version > 0 && version <= lastVersion)

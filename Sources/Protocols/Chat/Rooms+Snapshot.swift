@@ -1,3 +1,5 @@
+// The snapshot format of rooms, their histories and their memberships, and the shift of sequence
+// numbers after a restore. Reading throws `malformed` for items that are out of order or inconsistent.
 extension Rooms {
     /// Reads the next room.
     mutating func readRoom(
@@ -35,8 +37,8 @@ extension Chat {
                 room.keys.shiftSequences(by: step)
             }
         }
-        for (clientMessageID, _) in clusters.table {
-            clusters.table.update(clientMessageID) { $0.outbox.shiftSequences(by: step) }
+        for (cluster, _) in clusters.table {
+            clusters.table.update(cluster) { $0.outbox.shiftSequences(by: step) }
         }
     }
 }
@@ -146,14 +148,16 @@ extension History {
         var next = try reader.stream.number()
         guard next > 0, next <= .max >> 1 else { throw .malformed }
         self.init(after: next - 1)
-        var (first, last) = (ClusterTime.zero, ClusterTime.zero)
+        var first = ClusterTime.zero
+        var last = ClusterTime.zero
         for _ in 0..<total {
             let block = try HistoryBlock(firstSequence: next, reading: &reader)
             // The halves of a split block begin at the same time.
             guard last <= block.firstStamp || first == block.firstStamp, last <= block.lastStamp,
                 block.lastStamp <= stamp
             else { throw .malformed }
-            (first, last) = (block.firstStamp, block.lastStamp)
+            first = block.firstStamp
+            last = block.lastStamp
             try append(block)
             next = block.endSequence
         }

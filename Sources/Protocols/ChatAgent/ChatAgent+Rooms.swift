@@ -3,13 +3,14 @@ extension ChatAgent {
     /// A request that waits for a linearizable read.
     struct RoomRequest: Equatable, Sendable {
         let connection: ConnectionID
-        let request: ChatRequest
+        let request: ChatAction
         /// For a watch: how many `unwatchRoom`s followed it. They are answered after it.
         var unwatchCount = 0
     }
 
     func fail(_ pending: RoomRequest, _ error: RequestError, _ node: inout AgentContext) {
         guard node.clients.isOpen(pending.connection) else { return }
+        node.explain(error, of: RoomUse(pending.request), to: pending.connection)
         node.emit(.reply(pending.connection, pending.request.failure(error)))
     }
 
@@ -17,7 +18,7 @@ extension ChatAgent {
 
     /// Continues with the request once everything committed before it is applied.
     mutating func catchUp(
-        before request: ChatRequest, for connection: ConnectionID, _ node: inout AgentContext
+        before request: ChatAction, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         // The query tells the node which blocks to load first.
         var query: ServiceMessage?
@@ -142,7 +143,6 @@ extension ChatAgent {
 
 extension RoomAuthorizer {
     /// For a request that has been admitted. If that took catching up, the node has done so.
-    @inline(__always)  // A call would copy the node.
     init(of connection: ConnectionID, _ node: AgentContext) {
         let access = node.clients.access(of: connection)
         self.init(access, mode: node.configuration.access, isCaughtUp: true)
@@ -159,7 +159,8 @@ extension RoomCommand {
         var resolved = self
         resolved.requester = authorizer.decide(self, for: key, in: node.state.rooms).requester
         resolved.origin = Origin()
-        (resolved.origin.at, resolved.origin.node) = (node.wallTime, node.configuration.id)
+        resolved.origin.at = node.wallTime
+        resolved.origin.node = node.configuration.id
         switch action {
         case .create, .publish: resolved.origin.id = UniqueID(drawing: &node.prng)
         case .deleteRoom:

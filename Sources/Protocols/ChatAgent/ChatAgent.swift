@@ -37,6 +37,7 @@ public struct ChatAgent: Equatable, Sendable {
     var idleCheckedAt: Instant
     /// When the node last proposed new history limits.
     private var limitsProposedAt: Instant?
+    private let layout = PassedByAddress()
 
     private static let lateLeaveLimit = 1_024
 
@@ -82,7 +83,7 @@ public struct ChatAgent: Equatable, Sendable {
     }
 
     mutating func readList(
-        _ request: ChatRequest, for connection: ConnectionID, _ node: inout AgentContext
+        _ request: ChatAction, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         // The legacy client leaves a room, immediately requests a list, and expects the answers in
         // that order.

@@ -29,8 +29,8 @@ package struct PendingCommands: Sequence, Equatable, Sendable {
 
     /// Accesses a command in place.
     subscript(existing number: UInt64) -> PendingCommand {
-        @inline(__always) _read { yield values[existingSlot(of: number)] }
-        @inline(__always) _modify { yield &values[existingSlot(of: number)] }
+        _read { yield values[existingSlot(of: number)] }
+        _modify { yield &values[existingSlot(of: number)] }
     }
 
     /// The lowest number above this one.
@@ -47,10 +47,12 @@ package struct PendingCommands: Sequence, Equatable, Sendable {
     }
 
     mutating func remove(existing number: UInt64) -> PendingCommand {
-        let (slot, last) = (existingSlot(of: number), values.count - 1)
+        let slot = existingSlot(of: number)
+        let last = values.count - 1
         let moved = numbers.removeLast()
         if slot != last {
-            (numbers[slot], links[position(of: moved)].slot) = (moved, slot)
+            numbers[slot] = moved
+            links[position(of: moved)].slot = slot
         }
         links[position(of: number)].slot = nil
         let command = values.swapRemove(at: slot)
@@ -81,7 +83,6 @@ package struct PendingCommands: Sequence, Equatable, Sendable {
     }
 
     /// The first link whose number is at least this one.
-    @inline(__always)
     private func position(of number: UInt64) -> Int {
         guard head < links.count, number > links[head].number else { return head }
         let newest = links[links.count - 1].number
@@ -118,7 +119,8 @@ package struct PendingCommands: Sequence, Equatable, Sendable {
 
 extension PendingCommands {
     func checkInvariants(_ check: inout Invariants) {
-        var (previous, linked) = (0 as UInt64, 0)
+        var previous = 0 as UInt64
+        var linked = 0
         for (position, link) in links.enumerated() {
             check("commands are in the order of their numbers", previous < link.number)
             previous = link.number

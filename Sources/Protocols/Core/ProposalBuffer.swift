@@ -41,7 +41,6 @@ package struct ProposalBuffer: Equatable, Sendable {
     }
 
     /// Nil if the command needs an entry to itself.
-    @inline(__always)
     static func claims(of command: PendingCommand) -> EntryClaims? {
         command.operation.estimatedSize <= maxCommandBytes ? command.claims : nil
     }
@@ -67,7 +66,9 @@ package struct ProposalBuffer: Equatable, Sendable {
 
     mutating func removeAll() {
         writer.bytes.removeAll(keepingCapacity: true)
-        (claims, count, since) = (EntryClaims(), 0, nil)
+        claims = EntryClaims()
+        count = 0
+        since = nil
     }
 }
 
@@ -90,7 +91,7 @@ extension NodeCore {
             return stepRaft(.propose(.command, payload: command.encoded()))
         }
         if !proposals.hasRoom(for: claims) { flushProposals() }
-        requests.withCommand(number) {
+        requests.withCommand(number) { [now] in
             proposals.add(
                 $0.operation, header, by: namesCaller ? $0.caller?.text : nil,
                 isJobWork: $0.isJobWork, claims, at: now)

@@ -218,7 +218,6 @@ public struct ImageAgent: Equatable, Sendable {
     }
 
     /// True for a voter, once the cluster version supports images.
-    @inline(__always)
     func isActive(_ node: AgentContext) -> Bool {
         node.state.effectiveVersion.supports(.images) && node.isVoter
     }
@@ -331,7 +330,8 @@ public struct ImageAgent: Equatable, Sendable {
             // The disk has recovered, so reads that arrived meanwhile need not wait for other
             // members.
             for var reader in exchange(&readers, with: []) {
-                (reader.since, reader.asked) = (node.now, [])
+                reader.since = node.now
+                reader.asked = []
                 read(reader, &node)
             }
         }

@@ -71,7 +71,6 @@ public struct FileIndex: Equatable, Sendable {
     // MARK: Changes
 
     /// Records an entry, which replaces any at or after its index.
-    @inline(__always)
     mutating func add(_ index: LogIndex, segment: UInt64, record: Range<Int>, seed: UInt32) {
         let current = extents.count - 1
         if current >= 0, index == last.next, extents[current].segment == segment,
@@ -149,7 +148,8 @@ public struct FileIndex: Equatable, Sendable {
 
 extension FileIndex {
     func checkInvariants(_ check: inout Invariants, firstSegment: UInt64, end: LogPosition) {
-        var (index, position) = (LogIndex.zero, LogPosition(segment: firstSegment, offset: 0))
+        var index = LogIndex.zero
+        var position = LogPosition(segment: firstSegment, offset: 0)
         for extent in extents {
             check(
                 "extents are in the order of their entries",

@@ -1,3 +1,5 @@
+// Rewrites a client's commands before they are proposed, to fit the cluster version and the node's
+// image quota.
 extension ClientRequest {
     /// Turns the request into what this node writes to the log. Adapting is idempotent.
     ///
@@ -5,7 +7,7 @@ extension ClientRequest {
     /// `remove`. On a closed node, the command for a new image carries the node's quota, so that
     /// uploads started at several nodes at once cannot exceed it together. So it does on any node if
     /// the disks allow less than the quota.
-    mutating func adapt(to node: inout AgentContext) {
+    mutating func adapt(to node: AgentContext) {
         if node.clusterLacks(.retirement), case .service(let message, let numbering) = self,
             message.command(to: Members.self) == .removeAcceptingLoss
         {

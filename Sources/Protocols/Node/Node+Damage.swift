@@ -2,7 +2,7 @@
 extension Node {
     /// The state of this node's image files.
     package func imageReport(limit: Int) -> ImageReport {
-        agents.images.report(limit: limit, AgentContext(core))
+        core.inspect { agents.images.report(limit: limit, $0) }
     }
 
     package func isDamaged(image id: String) -> Bool { agents.images.isDamaged(id) }
@@ -36,7 +36,8 @@ extension Node {
 
     /// Names the first few items of the data that depends on an absent member; nil if there are none.
     package func summary(ofDataDependingOn absent: NodeID, for access: Access?) -> String? {
-        let (data, limit) = (data(dependingOn: absent), 5)
+        let data = data(dependingOn: absent)
+        let limit = 5
         guard !data.isEmpty else { return nil }
         let blocks = data.blocks.prefix(limit).compactMap { core.storage.damagedBlock($0, state) }
         let named =
@@ -46,19 +47,6 @@ extension Node {
         return (named + (rest > 0 ? ["and \(rest) more"] : [])).joined(separator: "; ")
     }
 
-    /// Why a removal has reached `Limit.lastCopy`.
-    package func cause(ofRefusedRemoval request: ClientRequest?, from connection: ConnectionID)
-        -> FailureCause
-    {
-        guard case .service(let message, _)? = request, let leaver = message.removedMember,
-            let data = summary(ofDataDependingOn: leaver, for: core.clients.access(of: connection))
-        else { return FailureCause(.lastCopy) }
-        return FailureCause(
-            .lastCopy,
-            text: "\(leaver) is down, and may have the only good copy of: \(data). Start it, and "
-                + "remove it then. If it is lost for good, accept the loss with parley cluster "
-                + "remove \(leaver) --accept-loss\(HTTPAdvice.acceptLoss.rawValue).")
-    }
 }
 
 /// An image without a good copy, as an operator sees it.

@@ -5,7 +5,8 @@ extension Node {
         guard !core.state.learners.isEmpty || !core.maintenance.retirements.leavers.isEmpty else {
             return
         }
-        let (own, leavers) = (core.configuration.id, retiringMembers)
+        let own = core.configuration.id
+        let leavers = retiringMembers
         if leavers.contains(own), !core.maintenance.retirements.leavers.contains(own) {
             core.emit(.note(.retiring))
             for connection in core.clients.connections { drop(connection, .serviceRestart) }
@@ -27,7 +28,8 @@ extension Node {
 
     /// Nil unless blocks or images are being verified.
     private var verifiedCount: Int? {
-        let (blocks, pieces) = (core.storage.scrub.verifiedCount, agents.images.scrub.verifiedCount)
+        let blocks = core.storage.scrub.verifiedCount
+        let pieces = agents.images.scrub.verifiedCount
         return blocks == nil && pieces == nil ? nil : (blocks ?? 0) + (pieces ?? 0)
     }
 
@@ -56,10 +58,18 @@ extension Node {
     }
 
     /// A replacement is never refused: the old member retires instead, if data depends on it.
-    mutating func refusal(ofRemoval info: RequestInfo) -> Rejection? {
+    func refusal(ofRemoval info: RequestInfo, from connection: ConnectionID) -> Rejection? {
         for message in info.messages where message.service == Members.number {
-            guard let leaver = message.removedMember else { continue }
-            if !data(dependingOn: leaver).isEmpty { return .limit(.lastCopy) }
+            let access = core.clients.access(of: connection)
+            guard let leaver = message.removedMember,
+                let data = summary(ofDataDependingOn: leaver, for: access)
+            else { continue }
+            return Rejection(
+                .lastCopy,
+                because:
+                    "\(leaver) is down, and may have the only good copy of: \(data). Start it, "
+                    + "and remove it then. If it is lost for good, accept the loss with parley "
+                    + "cluster remove \(leaver) --accept-loss\(HTTPAdvice.acceptLoss.rawValue).")
         }
         return nil
     }
@@ -71,8 +81,9 @@ extension Node {
         else { return DependentData() }
         return DependentData(
             blocks: core.storage.blocks(dependingOn: absent, state),
-            images: agents.images.images(
-                dependingOn: absent, searchesLog: searchesLog, AgentContext(core)))
+            images: core.inspect {
+                agents.images.images(dependingOn: absent, searchesLog: searchesLog, $0)
+            })
     }
 }
 

@@ -1,3 +1,5 @@
+// Derives what a node must know to admit a request to a service, such as its validity, size and longest
+// wait. All of it follows from the message, without the replicated state.
 extension RequestInfo {
     init(_ message: ServiceMessage, numbering: RequestNumbering? = nil) {
         self.init()
@@ -18,7 +20,8 @@ extension RequestInfo {
     }
 
     private mutating func describe(_ batch: Batch, bytes: Int, numbering: RequestNumbering?) {
-        (messages, idempotencyKey) = (batch.commands, batch.key)
+        messages = batch.commands
+        idempotencyKey = batch.key
         since = max(Services.empty.since(batch), ClusterFeature.services.version)
         growth = idempotencyKey == nil ? .none : .transient
         size = bytes + messages.count * NodeCore.commandOverhead

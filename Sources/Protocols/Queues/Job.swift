@@ -29,7 +29,8 @@ public struct JobOptions: Wire {
 
     /// The delay after a failed attempt, which is counted from 1.
     func delay(afterAttempt attempt: Int) -> Interval {
-        var (delay, doublings) = (backoff, attempt - 1)
+        var delay = backoff
+        var doublings = attempt - 1
         while doublings > 0, delay > .zero, delay < Queues.maxBackoff {
             delay = min(delay * 2, Queues.maxBackoff)
             doublings -= 1
@@ -88,7 +89,8 @@ extension DeliveryDetails {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        let (attempts, options): (Int, JobOptions) = try (reader.read(), reader.read())
+        let attempts: Int = try reader.read()
+        let options: JobOptions = try reader.read()
         let name = reader.hasAddedFields() ? try reader.string() : ""
         self.init(attempts: attempts, options: options, origin: try reader.read(), name: name)
     }

@@ -58,8 +58,8 @@ public enum QueueCommand: Wire {
     /// Like `complete`, but a node that has no room for the result refuses the request instead of
     /// dropping the result. Nodes log it as `complete`.
     case completeIfRoom(QueueReceipt, result: [UInt8])
-    /// Like `extend`, for a worker that waits for room. The job's time limit does not shorten this
-    /// lease, and counts from now for later ones.
+    /// Like `extend`, for a worker that waits for free capacity in a full cluster. The job's time limit
+    /// does not shorten this lease, and counts from now for later leases.
     case extendBlocked(QueueReceipt, Interval)
     /// Moves payloads from a block to a new one. Only the leader proposes this.
     case repack(block: UInt64, [MovedPayload])
@@ -272,9 +272,14 @@ extension NewMessage {
     public init(from reader: inout ByteReader) throws(DecodeError) {
         let body = try reader.byteString()
         var priority: Int = try reader.read()
-        var (jobKey, replaces, at, options) = ("", false, nil as WallTime?, JobOptions())
+        var jobKey = ""
+        var replaces = false
+        var at: WallTime?
+        var options = JobOptions()
         if priority == Self.jobKeyMarker {
-            (jobKey, replaces, at) = try (reader.string(), reader.flag(), WallTime?(from: &reader))
+            jobKey = try reader.string()
+            replaces = try reader.flag()
+            at = try WallTime?(from: &reader)
             guard !jobKey.isEmpty || replaces || at != nil else { throw .malformed }
             priority = try reader.read()
         }

@@ -51,7 +51,6 @@ public struct RaftLog: Equatable, Sendable {
     }
 
     /// The entry at a zero-based position from `firstIndex`.
-    @inline(__always)
     private func storedEntry(_ position: Int) -> Entry {
         let offset = skipped + position
         return blocks[offset &>> blockBits][offset & (blockLength &- 1)]
@@ -138,7 +137,8 @@ public struct RaftLog: Equatable, Sendable {
         skipped += drop
         start = SnapshotPoint(index: index, term: term)
         if count == 0 {
-            (blocks, skipped) = ([], 0)
+            blocks = []
+            skipped = 0
         } else if skipped >= blockLength {
             blocks.removeFirst(skipped / blockLength)
             skipped %= blockLength
@@ -163,7 +163,6 @@ public struct RaftLog: Equatable, Sendable {
         }
     }
 
-    @inline(__always)
     private mutating func replace(_ old: Entry, with new: Entry) {
         residentBytes += new.residentSize - old.residentSize
         let offset = skipped + (old.index - firstIndex)
@@ -217,7 +216,9 @@ public struct RaftLog: Equatable, Sendable {
 
 extension RaftLog {
     func checkInvariants(_ check: inout Invariants) {
-        var (previous, bytes, resident) = (start, 0, 0)
+        var previous = start
+        var bytes = 0
+        var resident = 0
         for (number, block) in blocks.enumerated() {
             let compacted = number == 0 ? skipped : 0
             check("every block has a live entry", block.count > compacted)

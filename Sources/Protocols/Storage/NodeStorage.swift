@@ -49,11 +49,13 @@ public struct NodeStorage: Equatable, Sendable {
     var entryStall: Stall?
     package internal(set) var scrub: Scrub
     private var survey = BlockSurvey()
+    private let layout = PassedByAddress()
 
     /// `state` is that of the node's snapshot, which has this size.
     package init(_ configuration: StorageConfiguration, state: some StoredState, snapshotBytes: Int)
     {
-        (self.configuration, summary) = (configuration, state.summary)
+        self.configuration = configuration
+        summary = state.summary
         snapshots = LocalSnapshots(lastBytes: snapshotBytes)
         scrub = Scrub(idleTime: configuration.blockIdleTime)
         condition.isIncomplete = summary.blocks.stored > 0
@@ -64,7 +66,8 @@ public struct NodeStorage: Equatable, Sendable {
         _ event: Event, _ state: inout some StoredState, at now: Instant,
         into out: inout Outbox<Effect>
     ) {
-        (summary, self.now) = (state.summary, now)
+        summary = state.summary
+        self.now = now
         swap(&self.out, &out)
         switch event {
         case .run(let duty): run(duty, &state)
@@ -81,7 +84,9 @@ public struct NodeStorage: Equatable, Sendable {
         case .snapshotReceived: willSaveReceivedSnapshot()
         case .restoreBegan: abandonSnapshot()
         case .restorePaused: nextPartAt = now + Self.snapshotPause
-        case .restored(let bytes): (snapshots.lastBytes, snapshots.logBytes) = (bytes, 0)
+        case .restored(let bytes):
+            snapshots.lastBytes = bytes
+            snapshots.logBytes = 0
         case .prepare(let entry): mayApply = prepare(entry, state)
         case .load(let needed, let waiter): load(needed, for: waiter)
         case .memberCaughtUp: if let usage = disk.usage { updateDiskBudget(usage, state) }
@@ -94,8 +99,7 @@ public struct NodeStorage: Equatable, Sendable {
         self.now = .zero
     }
 
-    /// Like `hasSpace`, this is `mutating` only because a call would otherwise copy the machine.
-    package mutating func isDue(_ duty: Duty, applied: LogIndex, at now: Instant) -> Bool {
+    package func isDue(_ duty: Duty, applied: LogIndex, at now: Instant) -> Bool {
         switch duty {
         case .purge: purge.checkAt <= now
         case .snapshotPart: nextPartAt ?? .distantFuture <= now
@@ -107,9 +111,7 @@ public struct NodeStorage: Equatable, Sendable {
     }
 
     /// True if the `blocks` duty has no work that the passing of time could continue between ticks.
-    package var isIdle: Bool {
-        mutating get { !damage.hasWork && eviction.laps == nil && !loads.hasQueue }
-    }
+    package var isIdle: Bool { !damage.hasWork && eviction.laps == nil && !loads.hasQueue }
 
     private mutating func run(_ duty: Duty, _ state: inout some StoredState) {
         switch duty {

@@ -78,12 +78,11 @@ package struct AccessChecker: Checker {
     package mutating func crashed(_ id: NodeID) { nodes[id] = NodeView() }
 
     /// `now` is the time on the node's clock.
-    @inline(__always)
     package mutating func stepped(
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
         at now: Instant
     ) throws(Violation) {
-        guard node.pointee.configuration.access != .open, node.pointee.halted == nil else { return }
+        guard node.configuration.access != .open, node.halted == nil else { return }
         swapView(of: id)
         defer { swapView(of: id) }
         try check(makeStep(id, node, event, now), event, effects)
@@ -103,17 +102,19 @@ package struct AccessChecker: Checker {
             let offset = time.milliseconds - (now - Instant.zero).milliseconds
             let hasJumped = abs(time.milliseconds - wall) > 1_000
             view.lowestOffset = hasJumped ? offset : min(view.lowestOffset, offset)
-            (wall, view.reading) = (time.milliseconds, (time.milliseconds, now))
+            wall = time.milliseconds
+            view.reading = (time.milliseconds, now)
         }
-        let applied = node.pointee.state.applied.index
-        let (before, count) = (view.revocations, applied - view.applied)
+        let applied = node.state.applied.index
+        let before = view.revocations
+        let count = applied - view.applied
         if count != 0 {
             view.applied = applied
-            view.revocations = node.pointee.state.revocations
+            view.revocations = node.state.revocations
         }
         return Step(
             id: id, node: node, now: now, wall: wall,
-            isClosed: node.pointee.configuration.access == .closed, appliedCount: count,
+            isClosed: node.configuration.access == .closed, appliedCount: count,
             before: before, after: view.revocations)
     }
 
@@ -168,7 +169,8 @@ package struct AccessChecker: Checker {
                         $0, kind: other.kind, name: other.name, isPrefix: other.isPrefix)
                 }
             }
-            let (write, read) = (token?.write ?? [], (token?.write ?? []) + (token?.read ?? []))
+            let write = token?.write ?? []
+            let read = (token?.write ?? []) + (token?.read ?? [])
             mustClose =
                 mustClose || token == nil || !PermissionModel.isSame(token?.user, old.user)
                 || !old.write.allSatisfy { covers(write, $0) }
@@ -249,7 +251,9 @@ package struct AccessChecker: Checker {
         let isEarly = isCommand && !isRequestDelayed && step.node.pointee.core.session == nil
         let isWaiting = request.maxWait > .zero
         view.connections.update(connection) {
-            ($0.isWaiting, $0.isEarly, $0.mustFail) = (isWaiting, isEarly, false)
+            $0.isWaiting = isWaiting
+            $0.isEarly = isEarly
+            $0.mustFail = false
             $0.request = if case .service(let message, _) = request { message } else { nil }
         }
         // The node judges the request later, or has used a state that no longer exists. That leaves
@@ -275,7 +279,8 @@ package struct AccessChecker: Checker {
             expected = needs.refusal(of: token, step.after)
             if expected != nil, needs.isUncertain { return }
         }
-        var (refusal, note): (RequestError?, (caller: String?, isRefused: Bool)?) = (nil, nil)
+        var refusal: RequestError?
+        var note: (caller: String?, isRefused: Bool)?
         for effect in effects {
             if case .reply(connection, let message) = effect, let error = message.accessError {
                 refusal = error
@@ -307,7 +312,7 @@ package struct AccessChecker: Checker {
                     step.node)
             }?.isUncertain == true
         }
-        guard step.isClosed, step.node.pointee.state.clusterVersion >= RequestRules.bulkVersion,
+        guard step.isClosed, step.node.state.clusterVersion >= RequestRules.bulkVersion,
             !isUncertain,
             let errors = step.node.refusals(
                 ofBulkFrom: connection, count: bulk.items.count,
@@ -322,7 +327,7 @@ package struct AccessChecker: Checker {
                         by: PermissionModel.caller(of: token), step.node)
                 else { continue }
                 expected = needs.refusal(of: token, step.after)
-                let isOld = !step.node.pointee.state.clusterVersion.supports(.actingUsers)
+                let isOld = !step.node.state.clusterVersion.supports(.actingUsers)
                 if expected == .userRevoked, isOld { expected = .forbidden }
             }
             exercised += 1
@@ -364,7 +369,9 @@ package struct AccessChecker: Checker {
         guard step.isClosed, let known = view.connections[connection] else { return }
         if known.isWaiting || known.isEarly {
             view.connections.update(connection) {
-                ($0.isWaiting, $0.isEarly, $0.mustFail) = (false, false, false)
+                $0.isWaiting = false
+                $0.isEarly = false
+                $0.mustFail = false
             }
         }
         try Self.require(
@@ -396,10 +403,10 @@ package struct AccessChecker: Checker {
         case .chat(.joined(let reply)), .chat(.watching(let reply)):
             try require(room: reply.room.name, isPrivate: reply.room.details?.isPrivate)
         case .chat(.history(let id, _)):
-            let room = step.node.pointee.state.room(id)
+            let room = step.node.state.room(id)
             try require(room: room?.name, isPrivate: room?.isPrivate)
         case .chat(.messageSent(let id, _, _, _, _)), .chat(.changeDone(let id, _)):
-            let room = step.node.pointee.state.room(id)
+            let room = step.node.state.room(id)
             try require(room: room?.name, isPrivate: room?.isPrivate, isWrite: true)
         default:
             for room in message.listedRooms ?? [] {

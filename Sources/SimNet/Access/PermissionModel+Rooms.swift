@@ -2,7 +2,8 @@
 extension PermissionModel {
     /// What a request does in a room.
     private enum Use {
-        case read, write
+        case read
+        case write
         /// Changes the list of a private room, or closes or reopens a room.
         case moderate
         /// Reads the subscribers or the restrictions.
@@ -22,10 +23,11 @@ extension PermissionModel {
             return needs(.write, room, as: user, mayBeForeign: true, node).creatingOrDeletingRoom
         case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
             guard let message = request.message else { preconditionFailure("it has no message") }
-            let (id, user) = (message.room, message.user)
+            let id = message.room
+            let user = message.user
             var needs = needs(.write, id, as: user, mayBeForeign: true, node)
             // A moderator who may only read can join a private room, but not write to it.
-            if let room = node.pointee.state.room(id), room.isPrivate, !room.lists(user) {
+            if let room = node.state.room(id), room.isPrivate, !room.lists(user) {
                 needs.writeIfReadable = Right("moderate", room.name, isWrite: false, subject: user)
             }
             return needs.writing(as: user, isMessage: true)
@@ -69,7 +71,8 @@ extension PermissionModel {
     private static func needs(
         of command: RoomCommand, _ key: String, _ node: UnsafePointer<Node>
     ) -> Needs {
-        let (user, id) = (command.requester.user, UniqueID(key))
+        let user = command.requester.user
+        let id = UniqueID(key)
         switch command.action {
         case .create(_, let users):
             var needs = needs(toActAs: user)
@@ -87,7 +90,7 @@ extension PermissionModel {
         case .deleteRoom: return needs(.write, id, as: user, node).creatingOrDeletingRoom
         case .deleteMessage: return needs(.write, id, as: user, node)
         case .subscribe(let name), .unsubscribe(let name):
-            let room = id.flatMap { node.pointee.state.room($0) }
+            let room = id.flatMap { node.state.room($0) }
             var own = needs(.read, id, as: name, node).writing(as: name)
             if case .unsubscribe = command.action { own = needs(toActAs: name) }
             if room == nil { own.add(needs(.read, id, as: user, node)) }
@@ -114,7 +117,7 @@ extension PermissionModel {
         _ node: UnsafePointer<Node>
     ) -> Needs {
         var needs = needs(toActAs: user)
-        let room = id.flatMap { node.pointee.state.room($0) }
+        let room = id.flatMap { node.state.room($0) }
         let moderation = Right("moderate", room?.name, isWrite: use != .read, subject: user)
         needs.isUncertain = room == nil
         guard room != nil || mayBeForeign else { return needs }

@@ -23,7 +23,10 @@ package enum PermissionModel {
 
         package init(_ kind: String, _ name: String?, isWrite: Bool = true, subject: String? = nil)
         {
-            (self.kind, self.name, self.isWrite, self.subject) = (kind, name, isWrite, subject)
+            self.kind = kind
+            self.name = name
+            self.isWrite = isWrite
+            self.subject = subject
         }
 
         /// The narrowest entry of a token that grants it.
@@ -60,7 +63,8 @@ package enum PermissionModel {
 
         func writing(as user: String?, isMessage: Bool = false) -> Needs {
             var needs = self
-            (needs.writers, needs.hasMessage) = ([user], isMessage)
+            needs.writers = [user]
+            needs.hasMessage = isMessage
             return needs
         }
 
@@ -190,7 +194,7 @@ package enum PermissionModel {
             let kind = message.service == Registers.number ? "register" : "*"
             needs.alternatives.append([Right(kind, nil)])
         case .images(.append(let id, _, _)):
-            let own = ownership(of: node.pointee.state.images[id], by: caller)
+            let own = ownership(of: node.state.images[id], by: caller)
             needs.alternatives = [[Right("image", id)] + (own.map { [$0] } ?? [])]
         case .images: break
         case .chat(let request): return self.needs(of: request, node)

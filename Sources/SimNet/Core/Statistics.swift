@@ -1,6 +1,6 @@
 /// How a run ended.
 public enum Verdict: Equatable, Sendable {
-    /// No checker fired, and the core served its clients and converged.
+    /// No checker fired, and the healthy majority served its clients and converged.
     case held
     /// A checker found a violation.
     case violated(Violation)
@@ -53,7 +53,10 @@ public struct Statistics: Equatable, Sendable {
         package var applies, on, acted: Int
 
         package init(name: String, applies: Int, on: Int, acted: Int) {
-            (self.name, self.applies, self.on, self.acted) = (name, applies, on, acted)
+            self.name = name
+            self.applies = applies
+            self.on = on
+            self.acted = acted
         }
     }
 

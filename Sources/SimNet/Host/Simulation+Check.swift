@@ -1,5 +1,6 @@
 import SimCore
 
+// Runs the seeds of a simulation without I/O, and shrinks the first failure to a small scenario.
 extension Simulation {
     /// Runs the seeds in order, and throws the first failure after shrinking it.
     ///
@@ -197,7 +198,8 @@ private struct HostShrinker<M: HostMachine>: PlanShrinker {
     /// Fixes the time and host of each request, so that removing one does not move the others. The
     /// faults stay as they are, so that their script fails without this list too.
     mutating func shrinkRequests() {
-        (runs, steps) = (0, 0)
+        runs = 0
+        steps = 0
         var run = HostRun(simulation, best)
         run.run()
         var candidate = best
@@ -219,7 +221,8 @@ private struct HostShrinker<M: HostMachine>: PlanShrinker {
         runs += 1
         steps += run.environment.statistics.events
         guard run.violation?.checker == property else { return false }
-        (best, failsAt) = (candidate, Interval(nanoseconds: run.environment.now))
+        best = candidate
+        failsAt = Interval(nanoseconds: run.environment.now)
         return true
     }
 }

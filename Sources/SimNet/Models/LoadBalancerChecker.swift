@@ -53,13 +53,13 @@ package struct LoadBalancerChecker: Checker {
         if let arrival = record.oldestRequest, now - arrival >= timeout, record.failure == nil {
             record.failure = record.commits.last { $0.at <= arrival }.map { (now, $0.index) }
         }
-        record.oldestRequest = Node.waitingSince(node)
+        record.oldestRequest = node.withNode { $0.waitingSince }
         if record.commits.last.map({ now - $0.at >= .milliseconds(40) }) ?? true {
             record.commits.removeAll { now - $0.at > timeout + Self.maxGap }
             record.commits.append((now, committed))
         }
         if let (at, needed) = record.failure {
-            if node.pointee.state.applied.index >= needed {
+            if node.state.applied.index >= needed {
                 record.failure = nil
             } else if now - at > Self.gracePeriod, !isLeader {
                 exercised += 1

@@ -23,12 +23,10 @@ package struct RestoreChecker: Checker {
 
     package init() {}
 
-    @inline(__always)
     package func isDue(_ applied: LogIndex) -> Bool { applied.rawValue >= nextCheck }
 
     /// True once per run, when several commands wait. Most states have none, and the indexes of waiters would
     /// otherwise rarely be compared.
-    @inline(__always)
     package mutating func isDueForWaiters(_ node: UnsafePointer<Node>, _ applied: LogIndex) -> Bool
     {
         guard !hasSeenWaiters, applied.rawValue % 8 == 0 else { return false }
@@ -48,9 +46,9 @@ package struct RestoreChecker: Checker {
         of model: inout ModelChecker, _ id: NodeID, _ node: UnsafePointer<Node>
     ) throws(Violation) {
         let applied = model.witness.state.applied.index
-        guard node.pointee.state.applied.index == applied else { return }
+        guard node.state.applied.index == applied else { return }
         try Self.require(
-            node.pointee.state.rollingDigest == model.witness.state.rollingDigest,
+            node.state.rollingDigest == model.witness.state.rollingDigest,
             "the first \(applied.rawValue) entries have other effects on \(id) than on a replica that "
                 + "was restored from snapshots")
         guard applied.rawValue >= nextTwin else { return }

@@ -1,3 +1,4 @@
+// Adds checkers to an ablation by name, and applies an ablation to the options of a run.
 extension Ablation {
     /// Disables one checker; false if there is none of that name.
     public mutating func leaveOut(checker name: String) -> Bool {
@@ -23,7 +24,9 @@ extension Options {
             case .clientGarbage: garbageChance = 0
             case .clockDrift: clockDrift = 0
             case .stepFailed: failingSteps = []
-            case .segmented: (bytes, load.speaksHTTP) = (false, false)
+            case .segmented:
+                bytes = false
+                load.speaksHTTP = false
             default: break
             }
         }

@@ -17,7 +17,7 @@ extension World {
         push(.checkConverged, after: lifetime + .seconds(2))
     }
 
-    /// What the core has held at every poll. Upkeep holds things too, but only briefly.
+    /// What the healthy majority has held at every poll. Upkeep holds things too, but only briefly.
     mutating func pollLeftovers() -> [RemainingWork] {
         let found = coreHosts.flatMap { host in
             holdings(host).map {
@@ -32,7 +32,8 @@ extension World {
 
     mutating func endLeaving() {
         leftoverChecks += 1
-        (phase, verdict) = (.finished, .held)
+        phase = .finished
+        verdict = .held
     }
 
     /// Everything that a node still holds in memory or on disk although nothing needs it.
@@ -42,9 +43,9 @@ extension World {
         found += nodes[host].resourceCounts.filter { $0.count > 0 }.map {
             ("\($0.name)", $0.count)
         }
-        // Each renewal of a node's session discards the outcome of the previous one. A node outside
-        // the core may never receive that outcome.
-        let state = nodes[host].state
+        // Each renewal of a node's session discards the outcome of the previous one. A node outside the
+        // healthy majority may never receive that outcome.
+        let state = nodes[host].core.state
         let disturbed = hosts.indices.filter { !environment.hosts[$0].isCore }
             .compactMap { state.nodeSession(of: hosts[$0].id) }
         for (id, session) in state.sessions.table
@@ -60,7 +61,7 @@ extension World {
         if hasUnfinishedUpload || !environment.hosts.allSatisfy(\.isCore)
             || hosts.contains(where: { !$0.images.lost.isEmpty })
         {
-            found.removeAll { $0.name == "copies" || $0.name.hasPrefix("node.agents.rest.first.") }
+            found.removeAll { $0.name == "copies" || $0.name.hasPrefix("node.agents.images.") }
         }
         let connected = hosts[host].connected.count { $0 != 0 }
         if connected > 0 { found.append(("connections of the world", connected)) }
@@ -73,7 +74,8 @@ extension World {
     private func leftoverFiles(_ host: Int) -> [(name: String, count: Int)] {
         var temporary = 0
         var snapshots = 0
-        var (logBytes, snapshotBytes) = (0, options.limits.snapshotLogBytes)
+        var logBytes = 0
+        var snapshotBytes = options.limits.snapshotLogBytes
         for name in environment.hosts[host].disk.listing {
             switch DataFile(name: name) {
             case .temporary: temporary += 1
@@ -93,7 +95,7 @@ extension World {
         var limit = 4 * snapshotBytes + 2 * options.segmentBytes + 256 << 10
         if options.limits.logTailBytes > 0 {
             // The entries before the snapshot that a follower may need are on disk too.
-            let raft = nodes[host].raft
+            let raft = nodes[host].core.raft
             let start = raft.snapshot?.point.index ?? .zero
             limit +=
                 2

@@ -1,6 +1,7 @@
 // The end of a run: the faults stop for a majority, which must then finish its remaining work.
 extension World {
-    /// Begins the liveness phase: the faults stop for the core and continue for the other hosts.
+    /// Begins the final phase: the faults stop for the healthy majority and continue for the other
+    /// hosts.
     mutating func beginSettling() {
         phase = .settling
         chooseCore()
@@ -30,12 +31,13 @@ extension World {
         push(.checkConverged, after: .milliseconds(100))
     }
 
-    /// The nodes for which the faults stop.
+    /// The nodes of the healthy majority ("core"), for which the faults stop.
     var coreIDs: [NodeID] { coreHosts.map { hosts[$0].id } }
 
-    /// Chooses the core: the undamaged hosts that the plan names, extended to at least a majority.
+    /// Chooses the healthy majority ("core"): the undamaged hosts that the plan names, extended to at
+    /// least a majority.
     ///
-    /// Until every node has the first membership on disk, the core is all undamaged hosts, because
+    /// Until every node has the first membership on disk, it consists of all undamaged hosts, because
     /// the first start needs all members.
     private mutating func chooseCore() {
         let undamaged = undamagedHosts
@@ -44,7 +46,7 @@ extension World {
         // A log with a damaged tail is soon repaired if all other members are available.
         let repairing = hosts.indices.filter {
             hosts[$0].isTailDamaged && environment.hosts[$0].status == .up
-                && nodes[$0].raft.isInRepair
+                && nodes[$0].core.raft.isInRepair
         }
         if !repairing.isEmpty, undamaged.count + repairing.count == hosts.count {
             for host in hosts.indices { environment.hosts[host].isCore = true }
@@ -58,19 +60,21 @@ extension World {
         }
         // During a membership change, a majority may need other voters.
         let isChanging = undamaged.contains {
-            nodes[$0].raft.role == .leader
+            nodes[$0].core.raft.role == .leader
                 && (nodes[$0].core.maintenance.membership.voterChange != nil
-                    || !isMajority(core, of: nodes[$0].raft.quorum.voters))
+                    || !isMajority(core, of: nodes[$0].core.raft.quorum.voters))
         }
-        if isChanging || !core.allSatisfy({ isMajority(core, of: nodes[$0].raft.quorum.voters) }) {
+        if isChanging
+            || !core.allSatisfy({ isMajority(core, of: nodes[$0].core.raft.quorum.voters) })
+        {
             core = undamaged
         }
-        // The only good copy of a block may be outside the core.
+        // The only good copy of a block may be outside the healthy majority.
         if core.contains(where: { !hosts[$0].packs.unreadable.isEmpty }) { core = undamaged }
-        // An upload resumes only from its safe bytes. If a host of the core has lost its copy, the
-        // only other one may be outside the core.
+        // An upload resumes only from its safe bytes. If a host of the healthy majority has lost its
+        // copy, the only other one may be on a host outside it.
         for id in core.flatMap({ hosts[$0].images.lost })
-        where undamaged.contains(where: { nodes[$0].state.images[id]?.isComplete == false }) {
+        where undamaged.contains(where: { nodes[$0].core.state.images[id]?.isComplete == false }) {
             core = undamaged
         }
         for host in hosts.indices { environment.hosts[host].isCore = core.contains(host) }
@@ -80,11 +84,11 @@ extension World {
     var hasLostQuorum: Bool {
         let core = coreHosts
         return core.isEmpty
-            || !core.allSatisfy { isMajority(core, of: nodes[$0].raft.quorum.voters) }
+            || !core.allSatisfy { isMajority(core, of: nodes[$0].core.raft.quorum.voters) }
     }
 
-    /// A change of the voters may rely on a member outside the core that still responds. The faults
-    /// then stop for that one too.
+    /// A change of the voters may rely on a member that is outside the healthy majority ("core") but
+    /// still responds. The faults then stop for that one too.
     private mutating func extendCoreIfNeeded() {
         guard !environment.hosts.allSatisfy(\.isCore), hasLostQuorum else { return }
         for host in undamagedHosts
@@ -132,7 +136,8 @@ extension World {
         environment.clearFaults(host)
         hosts[host].nextWriteFault = nil
         hosts[host].images.capacity = .max
-        let waitsForOthers = nodes[host].raft.isInRepair && !environment.hosts.allSatisfy(\.isCore)
+        let waitsForOthers =
+            nodes[host].core.raft.isInRepair && !environment.hosts.allSatisfy(\.isCore)
         let isOld = hosts[host].version < NodeConfiguration.newestVersion
         if hosts[host].isUndersized || waitsForOthers || isOld {
             // The operator restarts the node with higher limits, with `--accept-loss`, or with the
@@ -143,7 +148,7 @@ extension World {
         environment.resume(host)
     }
 
-    /// Ends the run when the core has no work left, or makes no progress with it.
+    /// Ends the run when the healthy majority has no work left, or makes no progress with it.
     mutating func checkConverged() {
         guard phase == .settling || phase == .leaving else { return }
         if phase == .settling { extendCoreIfNeeded() }
@@ -163,14 +168,15 @@ extension World {
         verdict = verdict(onStalled: work)
     }
 
+    /// The indexes of the hosts in the healthy majority ("core").
     var coreHosts: [Int] { hosts.indices.filter { environment.hosts[$0].isCore } }
 
-    /// The hosts of the core if they have no work left; otherwise nil.
+    /// The hosts of the healthy majority ("core") if they have no work left; otherwise nil.
     package var convergedCore: [Int]? {
         phase == .settling && remainingWork.isEmpty ? coreHosts : nil
     }
 
-    /// Compares the states of the core and ends the run.
+    /// Compares the states of `core`, the healthy majority, and ends the run.
     package mutating func finish(_ core: [Int]) {
         phase = .finished
         // A muted checker sets no verdict, and without one the run would never end.
@@ -213,14 +219,14 @@ extension World {
         let amounts = work.map { "\($0.subject): \($0.amount)" }
         var lines = ["no progress for \(options.stallPeriod.text)"] + amounts
         for host in hosts.indices {
-            let raft = nodes[host].raft
+            let raft = nodes[host].core.raft
             let leader = raft.leader.map(\.description) ?? "nobody"
             lines.append(
                 "\(hosts[host].id)\(environment.hosts[host].isCore ? "" : " (not core)") is"
                     + " \(environment.hosts[host].status) and \(raft.role) in term \(raft.term.rawValue) under"
                     + " \(leader), log to \(raft.log.lastIndex.rawValue), durable to"
                     + " \(raft.durableIndex.rawValue), commit \(raft.commitIndex.rawValue), applied"
-                    + " \(nodes[host].state.applied.index.rawValue)")
+                    + " \(nodes[host].core.state.applied.index.rawValue)")
         }
         if options.disks.areSmall { lines += coreHosts.map(describeDisk) }
         let waiting = clients.indices.filter { takesPart($0) && !clients[$0].isSatisfied }

@@ -1,7 +1,9 @@
 /// A client's connection as the network sees it.
 package struct ClientLink: Sendable {
     enum State: Equatable, Sendable {
-        case closed, opening, open
+        case closed
+        case opening
+        case open
     }
 
     var state = State.closed
@@ -107,7 +109,7 @@ extension World {
             case .request(let client, .watch(let query, WorkloadOptions.currentIndex, let wait)) =
                 event
         else { return stepCheckingQuota(host, event) }
-        let index = nodes[host].state.fingerprint(of: query)
+        let index = nodes[host].core.state.fingerprint(of: query)
         step(host, .request(client, .watch(query, known: index, wait: wait)))
     }
 

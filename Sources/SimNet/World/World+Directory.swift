@@ -31,7 +31,11 @@ extension World {
 
     /// What happens to one file of a copy of the directory.
     private enum FileDamage: CaseIterable {
-        case unreadable, missing, bitFlipped, shortened, extended
+        case unreadable
+        case missing
+        case bitFlipped
+        case shortened
+        case extended
         /// It has the content of another file of the directory.
         case swapped
         /// It has the content of another node's file.
@@ -133,8 +137,8 @@ extension World {
         }
         // An installed snapshot is compacted before the write that starts the next segment.
         if let closed = hosts[host].storage.closed, closed.highest <= index,
-            nodes[host].raft.log.start.index < nodes[host].state.applied.index,
-            nodes[host].raft.snapshot?.point.index ?? .zero > closed.highest,
+            nodes[host].core.raft.log.start.index < nodes[host].core.state.applied.index,
+            nodes[host].core.raft.snapshot?.point.index ?? .zero > closed.highest,
             case let name = DataFile.logName(closed.segment), names.contains(name)
         {
             fail(World.leftovers, "\(hosts[host].id) purges its log and keeps \(name)")

@@ -18,7 +18,8 @@ extension World: Driver {
         hosts[host].boot = recovered.boot
         hosts[host].storage = HostStorage()
         hosts[host].storage.writer = recovered.writer
-        hosts[host].storage.writer?.batchLimit = options.logBatchBytes
+        let batchLimit = options.logBatchBytes
+        hosts[host].storage.writer?.batchLimit = batchLimit
         hosts[host].lastWall = WallTime(milliseconds: .min)
         hosts[host].pauses = PauseDetector()
         hosts[host].nextWriteFault = nil
@@ -48,9 +49,9 @@ extension World: Driver {
         environment.hosts[host].deadline = nodes[host].deadline
         // The node started, so at most the tail of the log was damaged, and recovery has truncated
         // it.
-        hosts[host].isDamaged = hosts[host].isDamaged && nodes[host].raft.isInRepair
+        hosts[host].isDamaged = hosts[host].isDamaged && nodes[host].core.raft.isInRepair
         hosts[host].isTailDamaged = hosts[host].isDamaged
-        if nodes[host].raft.isInRepair {
+        if nodes[host].core.raft.isInRepair {
             note { "\($0.hosts[host].id)'s log may lack what it acknowledged" }
         }
         do throws(Violation) {
@@ -140,10 +141,9 @@ extension World: Driver {
 
     /// The operator's policy for starting a node whose log has a damaged tail.
     ///
-    /// In the liveness phase, the members that could return the lost entries may be gone, so the
-    /// operator accepts the loss. That is safe after a mere crash, which loses nothing
-    /// acknowledged. A host with damaged data asks the members in any phase; it is not part of the
-    /// core.
+    /// In the final phase, the members that could return the lost entries may be gone, so the operator
+    /// accepts the loss. That is safe after a mere crash, which loses nothing acknowledged. A host with
+    /// damaged data asks the members in any phase; it is not part of the healthy majority.
     private func lostTail(_ host: Int) -> LostTailPolicy {
         if hosts.count == 1 { return .refuse }
         let mayWait = phase == .chaos || environment.hosts.allSatisfy(\.isCore)
@@ -304,7 +304,7 @@ extension World: Driver {
         let chance = UInt64(min(options.load.pace, 4))
         guard stepFailures.prng.chance(chance, in: 8), nodes[host].isReady else { return }
         if stepFailures.prng.chance(1, in: 8) { return step(host, .found) }
-        let used = nodes[host].state.services.state(of: Queues.self)?.schedules.all
+        let used = nodes[host].core.state.services.state(of: Queues.self)?.schedules.all
             .map { $0.value.definition.timing.zone?.name }
         for zone in SimTimeZone.all where used?.contains(zone.name) == true {
             // A file that is being replaced may be cut short.

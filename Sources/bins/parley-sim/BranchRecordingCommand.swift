@@ -1,3 +1,8 @@
+import Console
+import Protocols
+import SimCodecs
+import SimNet
+
 @preconcurrency import Glibc
 
 /// `branch --recording`: simulates possible futures of a recorded cluster from one moment on.
@@ -120,7 +125,10 @@ struct BranchRecordingCommand {
         /// The exit code; 2 for bad arguments.
         let code: Int32
 
-        init(_ message: String, code: Int32 = 1) { (self.message, self.code) = (message, code) }
+        init(_ message: String, code: Int32 = 1) {
+            self.message = message
+            self.code = code
+        }
     }
 
     /// One recording of a node, and the time that it covers.

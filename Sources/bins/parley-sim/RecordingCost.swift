@@ -1,3 +1,5 @@
+import Protocols
+
 /// Measures the overhead of recording. The same node steps through the events of a recording with
 /// and without a `RecordingWriter`, in alternating rounds in one process.
 ///
@@ -30,7 +32,8 @@ struct RecordingCost {
             recorded = min(recorded, time { bytes = record(initialNode) })
         }
         let count = Double(events.count)
-        let (plainCost, recordedCost) = (Int(plain * 1e9 / count), Int(recorded * 1e9 / count))
+        let plainCost = Int(plain * 1e9 / count)
+        let recordedCost = Int(recorded * 1e9 / count)
         return
             "  cost:     \(plainCost) ns per step without the recorder, \(recordedCost) ns with it, "
             + "\(bytes / events.count) bytes per step; best of \(rounds) rounds of "

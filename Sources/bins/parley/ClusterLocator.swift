@@ -1,3 +1,8 @@
+import Protocols
+import Console
+import LiveCodecs
+import LiveCore
+import LiveNet
 import Glibc
 import TerminalClient
 

@@ -1,3 +1,5 @@
+import TerminalClient
+import Console
 import Glibc
 
 let parley = Program(

@@ -1,3 +1,8 @@
+import Console
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
 import TerminalClient
 
 /// The WebSocket connection of a chat session: performs its effects and delivers its inputs.
@@ -72,7 +77,10 @@ final class NodeLink: WebSocketClientHandler {
     private func connect(to url: WebSocketURL) {
         let previous = exchange(&client, with: nil)
         previous?.abandon("connecting to another node")
-        (hasOpened, isActive, needsRenewal, sentToken) = (false, true, false, nil)
+        hasOpened = false
+        isActive = true
+        needsRenewal = false
+        sentToken = nil
         do {
             let endpoint = Endpoint(host: url.host, port: url.port)
             let hasScheme = url.isEncrypted || plaintextURLs.contains(url)

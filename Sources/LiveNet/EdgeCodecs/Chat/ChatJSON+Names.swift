@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Resolves field names in WebSocket requests: `roomId` is accepted for `room_id`. An unknown name
 /// is refused if it may be significant, and otherwise listed in the reply (`FieldNames`).
 extension ChatJSON {
@@ -42,7 +45,8 @@ extension ChatJSON {
     /// Checks the names of the request in the reader, and replaces variants with the documented names.
     static func normalize(_ text: [UInt8], _ reader: JSONReader) -> Names {
         var (type, data): (RequestParameter?, RequestParameter?)
-        var (others, names) = ([RequestParameter](), Names())
+        var others = [RequestParameter]()
+        var names = Names()
         for part in RequestParameter.all(in: text) ?? [] where !part.isNull {
             switch FieldNames.spelling(of: part.name, among: ["type", "data"]) {
             case "type" where type == nil: type = part
@@ -165,7 +169,8 @@ private struct NameResolver {
             return fields.append(RequestParameter(name: name, value: part.value))
         }
         guard first != part.value else { return }
-        let (old, new) = (ChatJSON.excerpt(first), ChatJSON.excerpt(part.value))
+        let old = ChatJSON.excerpt(first)
+        let new = ChatJSON.excerpt(part.value)
         names.refuse(part.name, "is \(new), but \(name) is also \(old); send it once")
     }
 

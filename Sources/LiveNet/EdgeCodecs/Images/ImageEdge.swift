@@ -1,3 +1,5 @@
+import LiveCodecs
+import Protocols
 import Glibc
 
 /// Images over HTTP, with tus 1.0 (https://tus.io/protocols/resumable-upload). Every tus client can

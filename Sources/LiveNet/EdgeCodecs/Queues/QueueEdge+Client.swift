@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Encodes commands and queries as HTTP requests, for clients.
 extension QueueEdge {
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Registers over HTTP: `GET` and `PUT /registers/{key}`. The entity tag is the version.
 ///
 /// ```
@@ -115,7 +118,8 @@ extension RegisterEdge {
         MessageType(name, fields + MessageRequest.numberingFields, reply: "register_") {
             encode(failure: $2, $1, $0.echo(keyField)?.unlessEmpty, into: &$3)
         } handler: {
-            let (key, value) = ($0.nonEmpty(keyField), Array($0[value].utf8))
+            let key = $0.nonEmpty(keyField)
+            let value = Array($0[value].utf8)
             return .writeRegister(key: key, operation($0, value), request: $0.numbering)
         }
     }

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// The fields that the routes of several services share.
 enum CommonFields {
     // MARK: Reads

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// What the reader and the OpenAPI description know about a field of a request.
 ///
 /// The modifiers change the field itself, so only its declaration may call them.
@@ -91,7 +94,8 @@ public final class Field<Value: Equatable & Sendable>: AnyField, @unchecked Send
         _ name: String, _ type: FieldType<Wrapped>, _ description: String
     ) where Value == Wrapped? {
         self.init(required: name, type.map { value, _ in value }, description)
-        (isRequired, fallback) = (false, .some(nil))
+        isRequired = false
+        fallback = .some(nil)
     }
 
     /// A field with a default, which is written as a client would send it.
@@ -104,12 +108,14 @@ public final class Field<Value: Equatable & Sendable>: AnyField, @unchecked Send
         value.appendJSON(to: &json)
         fallback = try? type.parse(RawValue(field: self, content: .json(json[...], JSONReader())))
         precondition(fallback != nil, "the default of \(name) is invalid")
-        (isRequired, defaultText) = (false, String(decoding: json, as: UTF8.self))
+        isRequired = false
+        defaultText = String(decoding: json, as: UTF8.self)
     }
 
     /// Both fields have one value, and must agree if both are sent. Either satisfies a requirement.
     func alias(of other: Field<Value>) -> Self {
-        (original, isRequired) = (other, false)
+        original = other
+        isRequired = false
         return self
     }
 }

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// The values that a field accepts: their parser, their schema, and the words of a refusal.
 public struct FieldType<Value: Equatable & Sendable>: Sendable {
     var schema: Schema
@@ -160,7 +163,8 @@ extension FieldType<UInt64> {
 extension FieldType<Interval> {
     /// A number of seconds, possibly fractional.
     static func seconds(_ bounds: ClosedRange<Interval>) -> Self {
-        let (minimum, maximum) = (secondsText(bounds.lowerBound), secondsText(bounds.upperBound))
+        let minimum = secondsText(bounds.lowerBound)
+        let maximum = secondsText(bounds.upperBound)
         var schema = Schema.number
         schema.keywords += ["minimum: \(minimum)", "maximum: \(maximum)"]
         return Self(schema, "a number of seconds from \(minimum) to \(maximum)") {

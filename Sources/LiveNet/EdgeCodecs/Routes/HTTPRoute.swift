@@ -1,3 +1,5 @@
+import Protocols
+
 /// One operation of the HTTP API, with the fields of its request and its responses. `RouteRequest`
 /// reads requests from this declaration, and `OpenAPI` describes it.
 ///
@@ -123,7 +125,8 @@ public final class HTTPRoute: Sendable {
         guard let index = nameIndex, itemIndex == nil, requestSegments.count > segments.count else {
             return nil
         }
-        let (start, end) = (segments[..<index], segments[(index + 1)...])
+        let start = segments[..<index]
+        let end = segments[(index + 1)...]
         guard requestSegments.starts(with: start),
             requestSegments.suffix(end.count).elementsEqual(end)
         else {

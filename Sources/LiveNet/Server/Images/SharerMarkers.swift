@@ -1,3 +1,5 @@
+import LiveCore
+import Protocols
 import Glibc
 
 /// Tells which other nodes really use the same image directory, and not a copy of it.
@@ -14,7 +16,8 @@ struct SharerMarkers {
     private let own: DirectorySharer
 
     init(in directory: String, own: DirectorySharer) {
-        (path, self.own) = (directory + "/.members", own)
+        path = directory + "/.members"
+        self.own = own
         for sharer in read() { unlink(file(of: sharer)) }
         _ = others()
     }

@@ -1,3 +1,5 @@
+import LiveCodecs
+import Protocols
 import Glibc
 
 /// The variables that systemd would pass to a node from an `EnvironmentFile=`, with warnings about
@@ -25,7 +27,8 @@ public struct EnvironmentFile {
                 "systemd refuses a file with NUL bytes, such as UTF-16: save it as UTF-8")
         }
         var parser = EnvironmentParser(bytes, systemdVersion: systemdVersion)
-        var (line, counted) = (1, 0)
+        var line = 1
+        var counted = 0
         while let statement = parser.next() {
             line +=
                 TextFile.lines(of: Array(bytes[counted..<statement.range.lowerBound])).count - 1

@@ -1,3 +1,6 @@
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// The settings for federation with other clusters.

@@ -1,3 +1,6 @@
+import LiveCodecs
+import Protocols
+
 /// Looks up settings in flags, the environment and a file, in that order of precedence.
 struct SettingSource {
     private var flags: [String: String] = [:]
@@ -41,7 +44,9 @@ struct SettingSource {
         }
         if let path = path("CONFIG_FILE") {
             let read = try SettingsFile(path: path)
-            (file, filePeers, ignored) = (read.values, read.peers, read.ignored)
+            file = read.values
+            filePeers = read.peers
+            ignored = read.ignored
         }
         // Other programs use REDIS_PASSWORD_FILE too.
         let redis = self["REDIS_HOST"] == nil ? [] : ["REDIS_PASSWORD"]

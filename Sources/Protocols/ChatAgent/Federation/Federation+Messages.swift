@@ -1,7 +1,6 @@
 // Forwards messages from local clients to rooms that other clusters host.
 extension Federation {
     /// The other cluster that hosts the room; `nil` for a room of this cluster.
-    @inline(__always)  // A call would copy the node.
     func host(of room: UniqueID, _ node: AgentContext) -> ClusterName? {
         guard isActive else { return nil }
         return node.state.rooms.table.read(room) { $0.host } ?? nil
@@ -74,7 +73,8 @@ extension Federation {
                 continue
             }
             forwards[index - 1].isInFlight = true
-            let (name, new) = (node.configuration.federation.name, forward.message)
+            let name = node.configuration.federation.name
+            let new = forward.message
             call(
                 forward.host,
                 .forwardMessage(

@@ -13,6 +13,7 @@ package struct Admission: Equatable, Sendable {
     private var headroom = Headroom()
     var budgets: WorkBudgets
     var disks = DiskLimits.unlimited
+    private let layout = PassedByAddress()
 
     /// More than the memory of a job that a source sends.
     private static let sourceJobBytes = 1_024
@@ -20,11 +21,13 @@ package struct Admission: Equatable, Sendable {
     init(_ limits: NodeLimits, access: AccessMode) {
         isClosed = access == .closed
         maxStateBytes = min(limits.stateBytes, DiskUsage.maxBytes)
-        (maxRequests, maxRequestBytes) = (limits.pendingRequests, limits.pendingBytes)
-        (rates, budgets) = (RateLimits(limits), WorkBudgets(limits, access: access))
+        maxRequests = limits.pendingRequests
+        maxRequestBytes = limits.pendingBytes
+        rates = RateLimits(limits)
+        budgets = WorkBudgets(limits, access: access)
     }
 
-    @inline(__always) var stateLimit: Int { min(maxStateBytes, disks.state) }
+    var stateLimit: Int { min(maxStateBytes, disks.state) }
 
     // MARK: Rates and requests
 
@@ -37,7 +40,8 @@ package struct Admission: Equatable, Sendable {
         func exceeds(_ callerUsed: Int, _ used: Int, _ limit: Int) -> Bool {
             callerUsed > 0 && callerUsed >= limit - used
         }
-        let (own, all) = (load.caller, load.all)
+        let own = load.caller
+        let all = load.all
         if exceeds(own.pending + load.callerLists, all.pending, maxRequests)
             || exceeds(own.pendingBytes, all.pendingBytes, maxRequestBytes)
         {
@@ -52,7 +56,7 @@ package struct Admission: Equatable, Sendable {
         return rates.take(info.cost, from: caller, hourlyRuns: hourlyRuns, now)
     }
 
-    package mutating func admitsWrites(for users: [TextKey], _ now: Instant) -> Bool {
+    package func admitsWrites(for users: [TextKey], _ now: Instant) -> Bool {
         rates.admitsWrites(for: users, now)
     }
     package mutating func chargeWrites(to users: [TextKey], _ now: Instant) {
@@ -66,9 +70,7 @@ package struct Admission: Equatable, Sendable {
     }
 
     /// Waiting requests have their own limit, so that they cannot crowd out immediate ones.
-    ///
-    /// Like the checks of space, this is `mutating` only because a call would otherwise copy the value.
-    package mutating func checkRequests(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    package func checkRequests(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         let all = load.all
         if all.pending >= maxRequests || all.pendingBytes >= maxRequestBytes {
             return .pendingRequests
@@ -87,11 +89,11 @@ package struct Admission: Equatable, Sendable {
 
     // MARK: Space
 
-    package mutating func checkSpace(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    package func checkSpace(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         checkGrowth(info, load) ?? checkDisks(info, load) ?? checkOvershoot(info, load)
     }
 
-    mutating func checkGrowth(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    func checkGrowth(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         guard info.growth != .none else { return nil }
         let used = withoutHeadroom(load.stateBytes)
         // Unlike the configured limit, that of the disks can drop far below the state's size. The
@@ -104,7 +106,8 @@ package struct Admission: Equatable, Sendable {
         guard used < limit || isWait else { return used >= maxStateBytes ? .state : .disk }
         guard isClosed, let caller = info.caller, load.knowsCallers else { return nil }
         // The caller may send as much to each of the other nodes at the same time.
-        let (own, members) = (load.caller, load.members)
+        let own = load.caller
+        let members = load.members
         let pendingSize =
             own.pendingBytes == 0 ? 0 : own.pendingBytes + own.pending * NodeCore.commandOverhead
         let inFlight = (pendingSize + info.precedingSize) * members
@@ -126,7 +129,7 @@ package struct Admission: Equatable, Sendable {
 
     /// Assumes that each member admits as much at this moment. This slows clients down to the pace of
     /// compaction, even if they only overwrite data.
-    private mutating func checkDisks(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    private func checkDisks(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         guard disks.allowance != nil else { return nil }
         var room = disks.log
         if info.growth == .full {
@@ -139,7 +142,7 @@ package struct Admission: Equatable, Sendable {
         return checkLog(info, load, room: room)
     }
 
-    private mutating func checkLog(_ info: RequestInfo, _ load: NodeLoad, room: Int) -> Limit? {
+    private func checkLog(_ info: RequestInfo, _ load: NodeLoad, room: Int) -> Limit? {
         guard let allowance = disks.allowance,
             (load.all.pendingBytes + info.precedingSize) * load.members + info.size > room,
             info.growth != .none || info.messages.contains(where: { !$0.isQuery })
@@ -153,7 +156,7 @@ package struct Admission: Equatable, Sendable {
     ///
     /// Each entry carries all remaining operations, so a bulk can take many times the space in the log
     /// for which it was admitted.
-    mutating func checkRest(of bulk: Bulk, by caller: TextKey?, _ load: NodeLoad, _ now: Instant)
+    func checkRest(of bulk: Bulk, by caller: TextKey?, _ load: NodeLoad, _ now: Instant)
         -> Limit?
     {
         if let caller, budgets.availableWork(of: caller, now) < 0 { return .callerWork }
@@ -198,13 +201,13 @@ package struct Admission: Equatable, Sendable {
     }
 
     /// What workers have added does not count against the reserve.
-    private mutating func withoutHeadroom(_ used: Int) -> Int {
+    private func withoutHeadroom(_ used: Int) -> Int {
         headroom.isEmpty || !isClosed ? used : max(used - headroom.taken(used: used, bounds), 0)
     }
 
     /// Without tokens, the requests that are in flight when the state becomes full would take the
     /// headroom.
-    private mutating func checkOvershoot(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    private func checkOvershoot(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         guard info.growth == .full, load.stateBytes > Reserve.start(limit: maxStateBytes),
             load.hasJobs
         else { return nil }
@@ -223,7 +226,8 @@ package struct Admission: Equatable, Sendable {
             net.size = info.messages.count * NodeCore.commandOverhead
             return checkGrowth(net, load) ?? checkLog(info, load, room: disks.log)
         }
-        let (bounds, caller) = (bounds, isClosed ? info.caller : nil)
+        let bounds = bounds
+        let caller = isClosed ? info.caller : nil
         var available = headroom.available(for: work, by: caller, used: load.stateBytes, bounds)
         if work.total <= 0 {
             // The finished job was in a pack, and its successor needs memory until it moves there too.
@@ -270,7 +274,6 @@ package struct Admission: Equatable, Sendable {
 
     package var largestHolder: String? { ledger.largestHolder }
 
-    @inline(__always)
     func needsLedger(stateBytes: Int, storedBytes: @autoclosure () -> Int) -> Bool {
         guard isClosed else { return stateBytes >= stateLimit }
         // Evicting a block shrinks the state, but the disk stays as full. A byte in a pack takes a
@@ -282,7 +285,8 @@ package struct Admission: Equatable, Sendable {
     package mutating func updateLedger(_ changes: [StateChange], isMetered: Bool) {
         guard isMetered, isClosed else {
             if !ledger.isEmpty || !sourceLedger.isEmpty {
-                (ledger, sourceLedger) = (StateLedger(), StateLedger())
+                ledger = StateLedger()
+                sourceLedger = StateLedger()
             }
             return
         }

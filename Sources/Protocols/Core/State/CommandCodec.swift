@@ -46,7 +46,6 @@ extension Command {
     }
 
     /// Reads the mark of `isJobWork`, if one precedes the operation.
-    @inline(__always)
     static func isJobWork(in reader: inout ByteReader) -> Bool {
         guard !reader.isAtEnd, reader.bytes[reader.offset] == jobWorkTag else { return false }
         try? reader.skip(1)
@@ -101,13 +100,13 @@ extension Command {
     }
 
     /// Visits the commands of a shared entry. Throws at the first that is not a service command.
-    @inline(__always)
     static func forEach(
         sharing payload: [UInt8],
         _ body: (RequestNumbering, _ caller: String?, _ isJobWork: Bool, EncodedCommand) -> Void
     ) throws(DecodeError) {
         var reader = ByteReader(payload, in: 1..<payload.count)
-        var (command, caller) = (EncodedCommand(in: payload), nil as String?)
+        var command = EncodedCommand(in: payload)
+        var caller: String?
         while !reader.isAtEnd {
             let header = try RequestNumbering(ofCommand: &reader)
             caller = try Command.caller(from: &reader, previous: caller)

@@ -64,6 +64,7 @@ public struct ReplicatedState: Equatable, Sendable {
 
     /// Scratch space for `updateRollingDigest`, empty between entries; kept for its storage.
     private var scratch = ByteWriter()
+    private let layout = PassedByAddress()
 
     /// How many checkpoints are remembered.
     public static let checkpointLimit = 64
@@ -137,8 +138,10 @@ public struct ReplicatedState: Equatable, Sendable {
         swap(&entry.effects, &effects)
         report.marks = entry.marks
         report.changed = entry.changedKeys
-        (report.work, report.charges) = (entry.work, entry.charges)
-        (report.unfinished, report.earlyStops) = (entry.unfinished, entry.earlyStops)
+        report.work = entry.work
+        report.charges = entry.charges
+        report.unfinished = entry.unfinished
+        report.earlyStops = entry.earlyStops
         if isMetered { report.stateChanges = entry.stateChanges }
         return report
     }
@@ -146,7 +149,8 @@ public struct ReplicatedState: Equatable, Sendable {
     private mutating func applyMembership(_ payload: [UInt8], _ entry: inout AppliedEntry) {
         guard let membership = try? MembershipPayload(decoding: payload) else { return }
         if effectiveVersion.supports(.retirement) {
-            let (voters, learners) = (members, learners)
+            let voters = members
+            let learners = learners
             services.change(Members.self) {
                 $0.follow(membership, after: voters, learners: learners)
             }
@@ -228,7 +232,7 @@ public struct ReplicatedState: Equatable, Sendable {
         entry.marks.insert(.entryShared)
         try? Command.forEach(sharing: payload) { header, caller, isJobWork, command in
             // Commands other than batches are cheap, and a client may rely on their order.
-            if command.service == 0, entry.stopsIfWorkIsSpent() {
+            if command.service == Batch.service, entry.stopsIfWorkIsSpent() {
                 return entry.unfinished.append(header.ticket)
             }
             entry.ticket = header.ticket
@@ -239,12 +243,13 @@ public struct ReplicatedState: Equatable, Sendable {
     }
 
     /// Runs the command of the entry's ticket, charges for it, and emits its outcome.
-    @inline(__always)
     private mutating func run(
         _ entry: inout AppliedEntry, _ command: (inout Self, inout AppliedEntry) -> PackedOutcome
     ) {
-        let (sessionBytes, position) = (sessions.byteCount, entry.effects.list.count)
-        let (ticket, workBefore) = (entry.ticket, entry.work)
+        let sessionBytes = sessions.byteCount
+        let position = entry.effects.list.count
+        let ticket = entry.ticket
+        let workBefore = entry.work
         // The outcome precedes the events that the command causes, so reserve its position.
         entry.effects.list.append(.outcome(ticket, .plain(.done)))
         let outcome = command(&self, &entry)
@@ -310,7 +315,8 @@ public struct ReplicatedState: Equatable, Sendable {
             return .plain(execute(bulk: ServiceMessage(copying: command), &entry))
         }
         let batch: Batch? =
-            command.service == 0 && command.isCommand ? try? command.decoded() as Batch : nil
+            command.service == Batch.service && command.isCommand
+            ? try? command.decoded() as Batch : nil
         let since = if let batch { services.since(batch) } else { services.since(command.service) }
         // All members must decide alike, including those that do not know the service yet.
         guard since <= effectiveVersion else { return .plain(.refused(.malformed)) }
@@ -441,7 +447,6 @@ public struct ReplicatedState: Equatable, Sendable {
 
 extension SessionVerdict {
     /// The outcome of a request that is not executed now.
-    @inline(__always)
     fileprivate func outcome(marking marks: inout MarkSet) -> Outcome? {
         switch self {
         case .execute: return nil

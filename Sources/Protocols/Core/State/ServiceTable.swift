@@ -58,25 +58,21 @@ public struct ServiceTable: Sendable {
 
     private var all: [any Service] { [chat] + others }
 
-    @inline(__always)
     private func index(of number: UInt8) -> Int? {
         summaries.firstIndex { $0.number == number }
     }
 
-    @inline(__always)
     public func type(of number: UInt8) -> (any Service.Type)? {
         number == Chat.number ? Chat.self : index(of: number).map { summaries[$0].type }
     }
 
     /// The first cluster version that supports the service; `.max` for an unknown one.
-    @inline(__always)
     public func since(_ service: UInt8) -> UInt32 {
         if service == Chat.number { return Chat.since }
         return index(of: service).map { summaries[$0].since }
             ?? (service == Bulk.service ? Bulk.since : .max)
     }
 
-    @inline(__always)
     public func traits(of request: ServiceMessage) -> CommandTraits {
         type(of: request.service)?.traits(ofEncoded: request) ?? CommandTraits(isValid: false)
     }
@@ -101,7 +97,6 @@ public struct ServiceTable: Sendable {
     }
 
     /// See `Service.finalize`.
-    @inline(__always)
     func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         index(of: answer.service).map { others[$0].finalize(answer, at: time) } ?? answer
     }
@@ -260,7 +255,8 @@ public struct ServiceTable: Sendable {
         _ index: Int, _ entry: inout AppliedEntry, key: String? = nil,
         _ change: (inout any Service, inout AppliedEntry) -> Void
     ) {
-        let (before, known) = (summaries[index], entry.changed.count)
+        let before = summaries[index]
+        let known = entry.changed.count
         let metered = entry.stateChanges.count
         change(&others[index], &entry)
         summarize(index)
@@ -272,7 +268,6 @@ public struct ServiceTable: Sendable {
         entry.meter(summaries[index].values.byteCount - expected, of: before.number, keys: keys)
     }
 
-    @inline(__always)
     private mutating func meteringChat(
         _ entry: inout AppliedEntry, _ change: (inout Chat, inout AppliedEntry) -> Void
     ) {
@@ -304,7 +299,9 @@ public struct ServiceTable: Sendable {
 extension ServiceTable {
     /// The cached values agree with the services.
     func checkInvariants(_ check: inout Invariants) {
-        var (bytes, nominalBytes, expiry) = (0, 0, nil as ClusterTime?)
+        var bytes = 0
+        var nominalBytes = 0
+        var expiry: ClusterTime?
         for service in others {
             bytes += service.byteCount
             nominalBytes += service.nominalByteCount
@@ -318,9 +315,13 @@ extension ServiceTable {
     }
 
     private func checkSummaries(_ check: inout Invariants) {
-        var (excess, sizes, owner, follows) = (0, BlockSizes(), nil as Int?, false)
+        var excess = 0
+        var sizes = BlockSizes()
+        var owner: Int?
+        var follows = false
         for (index, service) in others.enumerated() {
-            let (actual, cached) = (service.summary, summaries[index].values)
+            let actual = service.summary
+            let cached = summaries[index].values
             check(
                 "a service is summarized after each change",
                 cached.byteCount == actual.byteCount && cached.nextExpiry == actual.nextExpiry

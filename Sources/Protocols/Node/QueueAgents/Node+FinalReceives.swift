@@ -25,7 +25,6 @@ extension Node {
 
     /// Submits a receive again if its queue has moved on to other blocks. In a bulk, or in a batch
     /// with other commands, the client gets that answer and retries.
-    @inline(__always)
     mutating func retryIfUnread(_ pending: PendingCommand, _ outcome: Outcome) -> Bool {
         guard case .answered(let answer) = outcome, answer.last == Self.unread.last else {
             return false
@@ -50,7 +49,8 @@ extension Node {
         }
         let next = message.mapCommands { .queue($0.key, .receive(options)) }
         var info = RequestInfo(next)
-        (info.caller, info.retries) = (pending.caller, pending.retries + 1)
+        info.caller = pending.caller
+        info.retries = pending.retries + 1
         // Even if its wait is used up, it has waited, and so gets jobs only with a valid token.
         if pending.maxWait > .zero { info.maxWait = max(info.maxWait, Interval(nanoseconds: 1)) }
         info.payloadBlocks = options.readBlocks ?? []

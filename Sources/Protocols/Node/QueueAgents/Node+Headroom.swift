@@ -15,10 +15,12 @@ extension Node {
             return core.admission.checkSpace(forWaitingReceive: info, load, deliverable: jobs)
         }
         guard info.growth == .full else { return limit }
-        let (job, access) = (core.clients.jobs[connection], core.clients.access(of: connection))
+        let job = core.clients.jobs[connection]
+        let access = core.clients.access(of: connection)
         let isHandler = job?.isPlausible(in: queues, for: access, mode: core.configuration.access)
         var queue = isHandler == true ? job?.queue : nil
-        var (work, willFail) = (JobWork(), false)
+        var work = JobWork()
+        var willFail = false
         for message in info.messages {
             let command = message.command(to: Queues.self)
             // A receipt that this node does not know yet is checked when its batch is applied.
@@ -53,15 +55,13 @@ extension Node {
     }
 
     /// Tells a worker that waits for room what holds the shares to which its request adds.
-    package func cause(ofBlockedWork request: ClientRequest?, _ limit: Limit) -> FailureCause {
-        guard case .service(let message, _)? = request,
-            let queues = core.state.services.state(of: Queues.self)
-        else { return FailureCause(limit) }
+    func rejection(ofBlockedWork commands: [ServiceMessage], at limit: Limit) -> Rejection {
+        guard let queues = core.state.services.state(of: Queues.self) else { return .limit(limit) }
         var holders: [String] = []
-        for command in message.operations.flatMap({ $0.batch?.commands ?? [$0] }) {
+        for command in commands {
             let holder: String
             switch command.command(to: Queues.self) {
-            case .send?, .completeIfRoom?:
+            case .send?, .complete?, .completeIfRoom?:
                 holder = queues.contents(of: command.key, at: core.state.stamp)
             case nil where Services.traits(of: command).growsState:
                 let service = Services.scope(of: command.service)
@@ -70,7 +70,7 @@ extension Node {
             }
             if holders.count < 3, !holders.contains(holder) { holders.append(holder) }
         }
-        return FailureCause(limit, text: ([limit.message] + holders).joined(separator: ". "))
+        return Rejection(limit, because: ([limit.message] + holders).joined(separator: ". "))
     }
 }
 

@@ -49,7 +49,6 @@ extension NodeStorage {
     }
 
     /// True if applying must wait for the disk, or the resident blocks would grow without bound.
-    @inline(__always)
     var isEvictionBehind: Bool {
         !writes.isEmpty
             && summary.blocks.resident
@@ -58,7 +57,6 @@ extension NodeStorage {
 
     /// The limit for resident blocks. It shrinks as the rest of the state grows, so that readers
     /// cannot cause writes to be refused.
-    @inline(__always)
     private var residentLimit: Int {
         max(
             min(cacheLimit, Reserve.meteringStart(limit: stateLimit) - bytesOutsideBlocks),
@@ -66,13 +64,11 @@ extension NodeStorage {
     }
 
     /// Resident blocks also count against the limit that the disks set.
-    @inline(__always)
     private var cacheLimit: Int {
         let configured = configuration.blockCacheBytes
         return min(configured, max(stateLimit / 2, configured / 64))
     }
 
-    @inline(__always)
     private var bytesOutsideBlocks: Int { summary.byteCount - summary.blocks.resident }
 
     /// How much one request may load beyond the cache, without causing writes to be refused.
@@ -81,7 +77,6 @@ extension NodeStorage {
         return max(min(cacheLimit / 2, spare / 3), 2 * configuration.historyBlockBytes)
     }
 
-    @inline(__always)
     func exceedsCache(besides bytes: Int) -> Bool {
         summary.blocks.resident - bytes > residentLimit + cacheLimit / 8
     }
@@ -102,7 +97,8 @@ extension NodeStorage {
     }
 
     mutating func evictBlocks(isTick: Bool, _ state: inout some StoredState) {
-        let (resident, limit) = (summary.blocks.resident, residentLimit)
+        let resident = summary.blocks.resident
+        let limit = residentLimit
         let isExceeded = resident > limit && exceedsCache(besides: 0)
         eviction.exceededSince = isExceeded ? eviction.exceededSince ?? eviction.lap.number : nil
         if resident <= limit - limit / 4 { eviction.laps = nil }
@@ -120,7 +116,8 @@ extension NodeStorage {
         eviction.sweepAt = now + Self.period
         // On a full disk, the blocks that have a copy can still be evicted.
         let maxBytes = min(BlockEviction.sliceBytes, roomForBlocks)
-        let (stamp, idleTime) = (summary.stamp, configuration.blockIdleTime)
+        let stamp = summary.stamp
+        let idleTime = configuration.blockIdleTime
         let laps = eviction.laps
         eviction.sweep.tails =
             !hasRoomToRewriteBlocks ? .never : eviction.lap.writesAllTails ? .all : .long
@@ -140,7 +137,8 @@ extension NodeStorage {
         if written > 0 { eviction.lap.hasWritten = true }
         if found.isLast { finishLap(writing: written) }
         guard !found.written.isEmpty else { return }
-        let (references, copies) = (found.written.map(\.reference), found.written.map(\.block))
+        let references = found.written.map(\.reference)
+        let copies = found.written.map(\.block)
         writes.append(Write(names: copies.map(\.name), references: references))
         emit(.disk(.blocks(.write(copies, usedAt: summary.applied.index, damaged: false))))
     }

@@ -19,7 +19,9 @@ public enum BlockLoss: Wire {
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 1:
-            let (room, first, end) = try (reader.uniqueID(), reader.number(), reader.number())
+            let room = try reader.uniqueID()
+            let first = try reader.number()
+            let end = try reader.number()
             guard first < end else { throw .malformed }
             self = .messages(room: room, first..<end)
         case 2: self = .payloads(block: try reader.read())
@@ -39,7 +41,7 @@ package struct DamagedBlock: Equatable, Sendable {
 
 // Reports damage to the operator, and gives up what no member has.
 extension NodeStorage {
-    @inline(__always) public var damagedBlockCount: Int { damage.count }
+    public var damagedBlockCount: Int { damage.count }
 
     /// The committed entry that waits for a block which the connected members could not supply.
     package func stalledEntry(_ state: some StoredState) -> LogIndex? {

@@ -11,7 +11,6 @@ struct DeadBlocks: Equatable, Sendable {
 // Reclaims the space of dead blocks with a snapshot. Unlike a purge, that needs no further entry, so
 // it also works in the middle of a replay, and it leaves followers the log that they need.
 extension NodeStorage {
-    @inline(__always)
     var deadBlockBytes: Int { max(disk.dead.packedBytes - summary.blocks.stored, 0) }
 
     /// The last snapshot may also contain blocks that have been evicted since.
@@ -19,13 +18,12 @@ extension NodeStorage {
         deadBlockBytes + max(snapshots.lastBytes - nextSnapshotBytes, 0)
     }
 
-    @inline(__always)
     var hasEnoughToReclaim: Bool {
         disk.dead.threshold < .max && reclaimableBytes >= disk.dead.threshold
     }
 
     /// Stays true until that snapshot is saved.
-    @inline(__always) var isReclaimDue: Bool { hasEnoughToReclaim && canReclaim }
+    var isReclaimDue: Bool { hasEnoughToReclaim && canReclaim }
 
     /// A transfer keeps its snapshot and the blocks of that, until a purge ends it.
     private var canReclaim: Bool {
@@ -37,7 +35,8 @@ extension NodeStorage {
     mutating func updateDeadBlocks(_ usage: DiskUsage, _ budget: DiskBudget) {
         disk.dead.packedBytes = max(disk.dead.packedBytes, summary.blocks.stored)
         guard disk.dead.packedBytes > 0 else { return disk.dead.threshold = .max }
-        let (snapshot, spare) = (nextSnapshotBytes, budget.logRoom - budget.margin / 2)
+        let snapshot = nextSnapshotBytes
+        let spare = budget.logRoom - budget.margin / 2
         let worthwhile = min(max(usage.logBallast / 4, snapshot / 8), budget.logRoom / 2)
         // If the state has grown, a purge must still fit afterward.
         let shortfall = spaceForSnapshot(usage) + snapshotGrowth - usage.available
@@ -58,6 +57,7 @@ extension NodeStorage {
     /// The driver frees the blocks that none of the `kept` snapshots uses.
     mutating func onCompaction(keeping kept: [LogIndex]) {
         if kept.count == 1 { disk.dead.packedBytes -= exchange(&disk.dead.coveredBytes, with: 0) }
-        (disk.deletingUntil, disk.isSnapshotOptional) = (now + .seconds(1), false)
+        disk.deletingUntil = now + .seconds(1)
+        disk.isSnapshotOptional = false
     }
 }

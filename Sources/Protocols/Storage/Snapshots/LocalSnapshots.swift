@@ -87,7 +87,6 @@ extension NodeStorage {
     package var encoder: StateEncoder? { snapshots.encoder.first }
 
     /// False if no snapshot is due, whatever the status of the log is.
-    @inline(__always)
     var mayNeedSnapshot: Bool {
         snapshots.logBytes >= logBytesPerSnapshot || hasEnoughToReclaim || snapshots.encoded != nil
             || purge.needsSnapshot
@@ -112,9 +111,9 @@ extension NodeStorage {
     }
 
     /// With packs, messages are already written twice, so small snapshots are taken less often.
-    @inline(__always)
     private var logBytesPerSnapshot: Int {
-        let (least, last) = (configuration.snapshotLogBytes, snapshots.lastBytes)
+        let least = configuration.snapshotLogBytes
+        let last = snapshots.lastBytes
         let stored = summary.blocks.stored
         return max(least, last, stored == 0 ? 0 : min(stored, 8 * min(least, last)))
     }
@@ -205,7 +204,8 @@ extension NodeStorage {
             snapshots.draft[0].remaining = chunks.reversed()
         }
         // These chunks need no encoding, so a part can have more of them.
-        var (chunks, bytes) = ([[UInt8]](), 0)
+        var chunks = [[UInt8]]()
+        var bytes = 0
         while bytes < max(work, 4 * configuration.snapshotPartBytes),
             let chunk = snapshots.draft[0].remaining.popLast()
         {

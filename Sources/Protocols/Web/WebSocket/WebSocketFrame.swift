@@ -136,7 +136,7 @@ public enum WebSocketFrame {
     }
 
     /// Appends an unmasked frame with the text that `encode` appends. Returns the text's length.
-    @inlinable @inline(__always)
+    @inlinable
     package static func appendText(to frames: inout [UInt8], _ encode: (inout [UInt8]) -> Void)
         -> Int
     {
@@ -151,8 +151,10 @@ public enum WebSocketFrame {
     static func fillHeader(at start: Int, in frames: inout [UInt8]) -> Int {
         let length = frames.count - start - 4
         if (126...0xFFFF).contains(length) {
-            (frames[start], frames[start + 1]) = (finalText, 126)
-            (frames[start + 2], frames[start + 3]) = (UInt8(length >> 8), UInt8(length & 0xFF))
+            frames[start] = finalText
+            frames[start + 1] = 126
+            frames[start + 2] = UInt8(length >> 8)
+            frames[start + 3] = UInt8(length & 0xFF)
         } else {
             let text = Array(frames.suffix(length))
             frames.removeLast(length + 4)

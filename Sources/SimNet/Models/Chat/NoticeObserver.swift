@@ -44,7 +44,7 @@ struct NoticeObserver: Sendable {
         }
         for (id, reply) in replies { recordEnd(reply, for: id, step) }
         defer { for (id, reply) in replies { recordStart(reply, for: id, step) } }
-        guard step.before != step.after, step.node.pointee.halted == nil else { return 0 }
+        guard step.before != step.after, step.node.halted == nil else { return 0 }
         var count = 0
         for id in followers[step.id] {
             for followed in clients[step.id, id].followed {
@@ -132,7 +132,8 @@ struct NoticeObserver: Sendable {
     private func requireNotices(
         to id: ConnectionID, of followed: Followed, among told: [ChatReply], _ step: ChatStep
     ) throws(Violation) -> Int {
-        let (room, users) = (followed.room, clients[step.id, id].users)
+        let room = followed.room
+        let users = clients[step.id, id].users
         guard users.count == 1,
             let record = step.model.number(of: room).map({ step.model.records[$0] }),
             record.events.last?.index ?? .zero > step.before,

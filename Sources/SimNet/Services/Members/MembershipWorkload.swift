@@ -27,7 +27,8 @@ struct MembershipWorkload: ServiceWorkload {
             rows = []
             return .member(newcomer.id, .add(replacing: old?.id))
         }
-        // The members outside the core have just failed, and the leader has not noticed yet.
+        // The members outside the healthy majority have just failed, and the leader has not noticed
+        // yet.
         if isQuiescing, current.count > 2, prng.chance(1, in: 3) {
             rows = []
             return .member(prng.pick(current).id, .remove)
@@ -94,25 +95,27 @@ package struct MembershipChecker: RequestChecker {
 
     /// A node that has applied its whole log must compute quorums from the members in its state.
     package mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
-        let members = node.pointee.state.members.map(\.id)
-        let applied = node.pointee.state.applied.index
+        let members = node.state.members.map(\.id)
+        let applied = node.state.applied.index
         if applied > membersIndex, !members.isEmpty {
             // A voter that has become a learner may still be told to stay.
-            let all = members + node.pointee.state.learners.map(\.id).filter(self.members.contains)
+            let all = members + node.state.learners.map(\.id).filter(self.members.contains)
             removed.formUnion(self.members.filter { !all.contains($0) })
-            (self.members, membersIndex) = (all, applied)
+            self.members = all
+            membersIndex = applied
             try Self.require(
                 removed.isDisjoint(with: all), "\(all) are members, and \(removed) have left")
         }
         guard !members.isEmpty,
-            node.pointee.raft.log.last.index == node.pointee.state.applied.index
+            node.raft.log.last.index == node.state.applied.index
         else { return }
         exercised += 1
-        let voters = node.pointee.raft.quorum.voters
+        let voters = node.raft.quorum.voters
         try Self.require(
             voters == members.sorted(),
             "\(id) uses the voters \(voters), but \(members) are members")
-        let (others, learners) = (node.pointee.raft.others, node.pointee.state.learners.map(\.id))
+        let others = node.raft.others
+        let learners = node.state.learners.map(\.id)
         try Self.require(
             others == (members + learners).filter { $0 != id }.sorted(),
             "\(id) replicates to \(others), but \(members) are members, \(learners) learn")

@@ -31,7 +31,7 @@ struct QueueChecker: QueueHistoryChecker {
     private var purges: [String: RequestSpan] = [:]
 
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) {
-        deduplicationWindow = node.pointee.configuration.state.deduplicationWindow
+        deduplicationWindow = node.configuration.state.deduplicationWindow
     }
 
     mutating func lost(jobs: [UInt64]) {
@@ -109,7 +109,8 @@ struct QueueChecker: QueueHistoryChecker {
         _ now: Instant
     ) throws(Violation) {
         exercised += 1
-        let (number, queue) = (delivery.receipt.message, request.queue)
+        let number = delivery.receipt.message
+        let queue = request.queue
         guard let body = delivery.body,
             [SourceWorkload.queue, UploadJobWorkload.queue].contains(queue)
                 || bodies.contains(Self.digest(body))

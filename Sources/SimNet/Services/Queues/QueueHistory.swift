@@ -49,7 +49,9 @@ extension QueueHistoryChecker {
     static func covers(_ queue: String) -> Bool { queue != KeyWorkload.queue }
 
     mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> [QueueRequest]? {
-        guard request.service == Queues.number || request.service == 0 else { return nil }
+        guard request.service == Queues.number || request.service == Batch.service else {
+            return nil
+        }
         let batch = request.batch
         var requests: [QueueRequest] = []
         // `ModelChecker` covers the queues of `BatchWorkload`, which may predate the run.
@@ -128,7 +130,9 @@ struct DeliveryLeases<Key: Hashable & Sendable>: Sendable {
             let extensionMayEnd = extensionMayEnd
             update(receipt) { lease in
                 guard let time = command.visibility else {
-                    return (lease.until, lease.limit) = (.zero, .zero)
+                    lease.until = .zero
+                    lease.limit = .zero
+                    return
                 }
                 // An extension may also shorten the lease.
                 let end = QueueChecker.earliestEnd(of: time, from: request.at)

@@ -37,7 +37,9 @@ package struct ErraticPeer: Sendable {
     private static let time = WallTime(milliseconds: 1)
 
     package init(clusters: Int, faultsStopAt: Int64, prng: Prng) {
-        (self.clusters, self.faultsStopAt, self.prng) = (clusters, faultsStopAt, prng)
+        self.clusters = clusters
+        self.faultsStopAt = faultsStopAt
+        self.prng = prng
         isLegacy = self.prng.chance(1, in: 2)
         nextTime = Interval.seconds(1).nanoseconds
     }
@@ -123,7 +125,8 @@ package struct ErraticPeer: Sendable {
         calls += 1
         if lastCall == nil || !prng.chance(1, in: 8) {
             let cluster = prng.int(in: 0..<clusters)
-            let (call, context) = drawCall(worlds[cluster].nodes[0].state.rooms.table.map(\.key))
+            let (call, context) = drawCall(
+                worlds[cluster].nodes[0].core.state.rooms.table.map(\.key))
             lastCall = (cluster, call, context)
         }
         guard let (cluster, call, context) = lastCall else { return nil }

@@ -23,7 +23,7 @@ extension World {
     package mutating func beginRecordingPairs() { pairs = PairRecorder() }
 
     mutating func recordPairs(before event: NodeEvent, _ host: Int) {
-        let applied = Int(nodes[host].state.applied.index.rawValue)
+        let applied = Int(nodes[host].core.state.applied.index.rawValue)
         pairs?.applied = applied
         guard case .request(let connection, let request) = event, var recorder = pairs.take()
         else { return }
@@ -32,7 +32,8 @@ extension World {
         let recent = clients.indices.compactMap { recorder.requests[UInt32($0)] }.filter {
             $0.host == host && now - $0.at < 50_000
         }
-        let (operations, atNode) = (PairOperation.all(in: request), circumstances(at: nodes[host]))
+        let operations = PairOperation.all(in: request)
+        let atNode = circumstances(at: nodes[host])
         for operation in operations {
             let others = recorder.interests.filter { $0.object == operation.object }
             let waiters = others.count { !$0.isWatch }
@@ -41,7 +42,7 @@ extension World {
                 .withWatcher: others.count > waiters,
                 .inBurst: recent.flatMap(\.operations).contains { $0.object == operation.object },
             ])
-            let modes = nodes[host].state.modes(for: operation)
+            let modes = nodes[host].core.state.modes(for: operation)
             recorder.coverage.record(
                 operation, atNode.union(operation.packaging).union(company).union(modes))
         }
@@ -57,10 +58,10 @@ extension World {
 
     mutating func recordPairs(after effects: [NodeEffect], _ host: Int) {
         guard var recorder = pairs.take() else { return }
-        while recorder.log.count < nodes[host].state.applied.index.rawValue {
+        while recorder.log.count < nodes[host].core.state.applied.index.rawValue {
             let index = LogIndex(UInt64(recorder.log.count + 1))
             let entry =
-                nodes[host].raft.log.entry(at: index)
+                nodes[host].core.raft.log.entry(at: index)
                 ?? checkers.writtenLog(of: hosts[host].id).entry(at: index)
             recorder.log.append(entry?.kind == .command ? entry?.payload ?? [] : [])
         }
@@ -82,7 +83,8 @@ extension World {
     }
 
     private func circumstances(at node: Node) -> Set<Circumstance> {
-        let (isLeader, limits) = (node.raft.role == .leader, node.configuration.limits)
+        let isLeader = node.raft.role == .leader
+        let limits = node.configuration.limits
         return Circumstance.all([
             .atLeader: isLeader, .atFollower: !isLeader,
             .atLaggingFollower: !isLeader && node.raft.log.lastIndex < checkers.lastCommitted,

@@ -17,7 +17,7 @@ extension World {
 
     mutating func inspectTexts(_ host: Int, isHealthy: Bool) {
         guard options.load.archiveBytes + options.load.streamBytes > 0 else { return }
-        let rooms = nodes[host].state.rooms
+        let rooms = nodes[host].core.state.rooms
         var samples = hosts[host].storage.inspection.samples
         let new = drawSample(host, rooms)
         let delay = options.limits.erasureDelay
@@ -68,7 +68,8 @@ extension World {
     private func message(_ sequence: UInt64, of room: UniqueID, in rooms: Rooms)
         -> (message: ChatMessage, block: DataBlock?)?
     {
-        var (rooms, block) = (rooms, DataBlock?.none)
+        var rooms = rooms
+        var block = DataBlock?.none
         guard let history = rooms.table[room]?.history, sequence >= history.firstSequence else {
             return nil
         }

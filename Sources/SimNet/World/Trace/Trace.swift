@@ -20,7 +20,8 @@ package enum Trace {
     /// Names an item as `ServiceMessage.description` does.
     static func name(_ service: UInt8, _ key: String) -> String {
         if let type = Services.empty.type(of: service) { return "\(type.name) \(key)" }
-        return service == 0 ? "batch" : service == Bulk.service ? "bulk" : "service \(service)"
+        return service == Batch.service
+            ? "batch" : service == Bulk.service ? "bulk" : "service \(service)"
     }
 
     static func text(_ request: ClientRequest) -> String {
@@ -203,14 +204,15 @@ extension World {
         var index = applied
         for case .note(.snapshotInstalled(let point, _)) in effects { index = point.index }
         var lines: [String] = []
-        while index < nodes[host].state.applied.index {
+        while index < nodes[host].core.state.applied.index {
             index = index.next
             lines += entryTrace.lines(for: index, of: nodes[host])
         }
         entryTrace.recordRequests(of: nodes[host], after: event, connectionNames)
-        for hit in nodes[host].core.limitHits {
-            let client = Trace.name(connectionNames.toWorld(hit.connection, hosts[host].id))
-            lines.append("refuses \(client) at the limit \(hit.limit.rawValue)")
+        for refusal in nodes[host].explanations {
+            guard let limit = refusal.cause.limit else { continue }
+            let client = Trace.name(connectionNames.toWorld(refusal.connection, hosts[host].id))
+            lines.append("refuses \(client) at the limit \(limit.rawValue)")
         }
         for line in lines + effects.map(Trace.text) {
             trace?.append("          -> \(Trace.readable(line))")

@@ -1,3 +1,6 @@
+import Console
+import Protocols
+
 extension ChatLoad {
     /// Lets some receivers leave, then checks that every member and every node has the correct
     /// member list for each room. Mismatches are counted in the report.
@@ -22,7 +25,8 @@ extension ChatLoad {
                     "\(member.name): \(member.roster.faults) inconsistent membership events")
             }
             guard !isConsistent(member) else { continue }
-            let (names, expectedNames) = (member.roster.names, expected[member.roomIndex])
+            let names = member.roster.names
+            let expectedNames = expected[member.roomIndex]
             problems.append(
                 "\(member.name), joined \(member.isJoined): lacks \(expectedNames.subtracting(names).sorted()), "
                     + "has \(names.subtracting(expectedNames).sorted())")

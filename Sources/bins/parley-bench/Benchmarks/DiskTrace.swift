@@ -1,3 +1,5 @@
+import Protocols
+
 /// An event at the boundary between a node and its data directory.
 enum DiskTraceEvent: Equatable, Sendable {
     /// The process started and recovered this state.
@@ -50,7 +52,9 @@ struct DiskPlayer: Sendable {
         snapshotIndex = start.index
         term = max(Term(1), durable.hardState.term, last.term)
         saving = []
-        (sequence, lastDurable, lastWritten) = (0, 0, 0)
+        sequence = 0
+        lastDurable = 0
+        lastWritten = 0
     }
 
     mutating func ended(_ shutdown: DiskShutdown) { trace.append(.ended(shutdown)) }

@@ -1,3 +1,4 @@
+import Protocols
 import Glibc
 
 /// The sequence of requests that one connection of `parley-bench http` sends.
@@ -5,8 +6,10 @@ struct HTTPWorkload {
     enum Kind: String, CaseIterable {
         /// Acquires and releases a lock: two requests.
         case lock
-        /// Writes or reads a cache value.
-        case write, read
+        /// Writes a cache value.
+        case write
+        /// Reads a cache value.
+        case read
         /// Sends, receives and acknowledges a message: three requests.
         case queue
         /// Writes a key to etcd through its HTTP gateway.

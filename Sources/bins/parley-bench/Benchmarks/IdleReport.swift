@@ -1,3 +1,5 @@
+import Console
+
 /// The results of `parley-bench idle`.
 struct IdleReport {
     let options: IdleOptions
@@ -31,8 +33,10 @@ struct IdleReport {
             func perConnection(_ part: KeyPath<ProcessMemory, Int>) -> Int {
                 (memory[keyPath: part] - memoryBefore[keyPath: part]) / count
             }
-            let (pss, rss) = (perConnection(\.proportional), perConnection(\.resident))
-            let (slab, tcp) = (perConnection(\.slab), perConnection(\.tcpBuffers))
+            let pss = perConnection(\.proportional)
+            let rss = perConnection(\.resident)
+            let slab = perConnection(\.slab)
+            let tcp = perConnection(\.tcpBuffers)
             Output.line(
                 """
                 user space     \(pss) B per connection (PSS), \(rss) B (RSS)

@@ -1,3 +1,9 @@
+import Console
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import Protocols
+
 /// The options of `parley-bench state`.
 struct StateOptions: BenchOptions {
     var url: WebSocketURL!
@@ -97,13 +103,17 @@ final class StateLoad: LoadGenerator, WebSocketClientHandler {
         let ticker = Timer(loop: loop)
         ticker.start(milliseconds: 100, repeating: 100) {}
         defer { ticker.close() }
-        var (answers, answeredAt) = (latencies.count, start)
+        var answers = latencies.count
+        var answeredAt = start
         fillWindow()
         while !isPaused || !sentAt.isEmpty {
             loop.runOnce()
             let now = monotonicNanoseconds()
             if isDone(Double(now - start) / 1e9) { isPaused = true }
-            if latencies.count > answers { (answers, answeredAt) = (latencies.count, now) }
+            if latencies.count > answers {
+                answers = latencies.count
+                answeredAt = now
+            }
             guard client != nil, now - answeredAt < 60_000_000_000 else {
                 throw BenchFailure(lastError ?? "no answer")
             }

@@ -1,3 +1,5 @@
+import LiveCodecs
+import Protocols
 import Glibc
 
 /// Writes a backup to a file or pipe, and verifies it as a restore would.
@@ -11,7 +13,10 @@ struct BackupOutput {
     private var heldBack: [[UInt8]] = []
     private var length = 0
 
-    init(to file: Int32, path: String) { (self.file, self.path) = (file, path) }
+    init(to file: Int32, path: String) {
+        self.file = file
+        self.path = path
+    }
 
     mutating func add(_ bytes: [UInt8]) throws {
         try reader.add(bytes)

@@ -1,3 +1,7 @@
+import LiveCodecs
+import LiveCore
+import Protocols
+
 // What `parley doctor` says about addresses, certificates and tokens.
 extension DoctorCommand.Report {
     func diagnoseConnections(_ survey: MemberSurvey) {

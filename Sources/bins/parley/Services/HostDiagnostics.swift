@@ -1,3 +1,8 @@
+import EdgeCodecs
+import LiveCodecs
+import LiveCore
+import LiveNet
+import Protocols
 import Glibc
 
 /// The checks of `parley doctor --here`: whether a node could run on this machine.

@@ -1,3 +1,9 @@
+import Console
+import LiveCodecs
+import LiveCore
+import LiveNet
+import Protocols
+
 /// Asks the known addresses for `GET /cluster`, and then finds the members that are not among them.
 struct MemberSurvey {
     struct Answer {
@@ -15,7 +21,9 @@ struct MemberSurvey {
                 throw HTTPClient.Failure.unavailable(response.notFromNodeMessage)
             }
             let report = try NodeReport(response)
-            (self.server, self.response, self.report) = (server, response, report)
+            self.server = server
+            self.response = response
+            self.report = report
             clockOffset = (report.number("time") ?? middle) - middle
         }
 

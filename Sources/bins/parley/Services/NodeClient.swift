@@ -1,3 +1,7 @@
+import Console
+import LiveCodecs
+import LiveCore
+import Protocols
 import Glibc
 
 /// An HTTP client for a cluster. Tries the nodes in turn until one responds.
@@ -210,7 +214,8 @@ struct NodeClient {
                     within: mayLoseGrant ? limit + Interruption.responseTime : limit)
             }
         } catch let error as AccessRefusal {
-            (response, refusal) = (error.response, error)
+            response = error.response
+            refusal = error
         }
         let hasWaited = method == "POST" && maxWait > .zero && Self.now - start > .seconds(1)
         if let refusal, response.status.code == 401 {

@@ -1,3 +1,6 @@
+import Protocols
+import LiveCore
+import LiveNet
 import COpenSSL
 import Glibc
 

@@ -1,3 +1,4 @@
+import Protocols
 import Glibc
 
 /// A closed cluster of one node, whose disk completes writes at once and whose steps are timed.
@@ -68,7 +69,8 @@ struct TimedNode {
     }
 
     mutating func send(_ request: ClientRequest, from connection: ConnectionID = client) {
-        (record.request, record.reply) = (request, nil)
+        record.request = request
+        record.reply = nil
         step(.request(connection, request))
         run(for: .zero)
     }

@@ -1,3 +1,5 @@
+import Protocols
+
 /// The terminal client as a state machine: keys and connection events go in, requests come out, and
 /// `render` returns the screen.
 ///
@@ -54,7 +56,11 @@ public struct ChatApp: Equatable, Sendable {
         case quit(Int32)
     }
 
-    enum Screen: Equatable, Sendable { case form, rooms, room }
+    enum Screen: Equatable, Sendable {
+        case form
+        case rooms
+        case room
+    }
 
     /// The maximum number of unacknowledged lines. Further lines are refused.
     static let lineLimit = 10_000
