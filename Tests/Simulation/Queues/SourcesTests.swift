@@ -257,6 +257,20 @@ struct SourcesTests {
         #expect(log.service.source?.jobs == jobs && log.service.source?.skipped == 20 - jobs)
     }
 
+    @Test("the first source gets an allowance at once, because a burst may follow it")
+    func firstAllowance() {
+        var net = NodeNet.newest()
+        let client = net.connectClient(1)
+        // The rounds begin at different points between two periodic reviews.
+        for _ in 0..<3 {
+            net.ask(put("s", ""), client)
+            net.run(5)
+            #expect(net.queues.sources.allowance != nil)
+            net.ask(.deleteSource("s"), client)
+            net.run(30)
+        }
+    }
+
     @Test("defining, replacing and deleting need a moderator's permission for the whole prefix")
     func permissions() {
         var net = NodeNet.closed()

@@ -34,6 +34,9 @@ struct QueueReviewAgent: ServiceAgent {
     }
 
     mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout AgentContext) {
+        if node.isLeader, node.state.services.followsRooms, lacksAllowance(node) {
+            wakeAt = node.now
+        }
         guard searchAtSize != .max, node.state.byteCount >= searchAtSize else { return }
         isSearchDue = true
         wakeAt = node.now
@@ -75,6 +78,13 @@ struct QueueReviewAgent: ServiceAgent {
         for (due, _) in queues.byWallTime.prefix(Self.maxPending) where due.first <= now {
             submit(.releaseJobs(through: now), for: Pair(due.second, TextKey("")), &node)
         }
+    }
+
+    /// Until the first source has an allowance, nothing limits its jobs, so that cannot wait for the
+    /// periodic review.
+    private func lacksAllowance(_ node: AgentContext) -> Bool {
+        node.state.effectiveVersion.supports(.sourceAllowance)
+            && node.state.services.state(of: Queues.self)?.sources.allowance == nil
     }
 
     private mutating func renewAllowance(_ queues: Queues, _ node: inout AgentContext) {
