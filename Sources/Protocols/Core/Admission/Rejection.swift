@@ -6,7 +6,7 @@ public enum Rejection: Equatable, Sendable {
     /// The client is told more than the general explanation of the error or limit.
     indirect case explained(RequestError, FailureCause)
 
-    /// Without a text, the error's general explanation applies.
+    /// If `text` is nil, the error's general explanation applies.
     package init(_ error: RequestError, because text: String?) {
         self = text.map { .explained(error, FailureCause($0)) } ?? .error(error)
     }
