@@ -38,7 +38,7 @@ extension LiveNode {
         guard let answer else { return HTTPProblem(.unavailable).response }
         let context = withNode {
             ResponseContext(
-                request: request.message, isLocalRead: false, leader: $0.raft.leader,
+                request: request.message, isLocalRead: true, leader: $0.raft.leader,
                 live: $0.liveMembers,
                 index: answer.indexedQuery.map($0.state.fingerprint) ?? 0)
         }

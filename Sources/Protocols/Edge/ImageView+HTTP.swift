@@ -32,7 +32,10 @@ extension ImageView {
             let parts = text.dropFirst(6).split(separator: "-", omittingEmptySubsequences: false)
             let first = parts.first.flatMap { UInt64($0) }
             let last = parts.last.flatMap { UInt64($0) }
-            guard parts.count == 2, first != nil || parts[0].isEmpty && last != nil else {
+            // A last position that is too large for a number means the end.
+            guard parts.count == 2, parts[1].utf8.allSatisfy({ (0x30...0x39).contains($0) }),
+                first != nil || parts[0].isEmpty && last != nil
+            else {
                 head.length = Int(length)
                 return (head, range)
             }

@@ -23,6 +23,8 @@ extension Live {
                 let read = try sendRequest("GET", node, "/cache/item:999")
                 #expect(read.json["data"] as? String == "New cached value")
                 #expect(read.json["version"] as? Int == version)
+                let local = try sendRequest("GET", node, "/cache/item:999?consistency=stale")
+                #expect(local.json["source"] as? String == "cache (LRU)")
             }
             let stale = "If-Match: \"\(version - 1)\"\r\n"
             #expect(
