@@ -93,9 +93,7 @@ struct FanOutTests {
     @Test("when many clients join at once, their histories are spread over several steps")
     func crowd() {
         var net = NodeNet.ready(1)
-        let ann = net.connectClient(1)
-        let tea = net.createRoom(1, ann, "tea")
-        _ = net.send(1, ann, .joinRoom(room: tea, user: "ann", since: nil))
+        let (ann, tea) = net.connectToNewRoom(1)
         for number in 1...128 {
             net.step(1, .request(ann, .chat(sendMessage(tea, "ann", "\(number)"))))
         }

@@ -79,9 +79,7 @@ struct HistoryLimitTests {
         var net = Self.net()
         let first = net.leader
         #expect(net.nodes.allSatisfy { $0.state.historyLimits.count == Int(first) * 10 })
-        let client = net.connectClient(first)
-        let room = net.createRoom(first, client, "tea")
-        _ = net.send(first, client, .joinRoom(room: room, user: "ann", since: nil))
+        let (client, room) = net.connectToNewRoom(first)
         for number in 0..<60 {
             _ = net.send(first, client, sendMessage(room, "ann", "\(number)"), for: 5)
         }
@@ -101,9 +99,7 @@ struct HistoryLimitTests {
     @Test("messages expire on all nodes by cluster time, and a late joiner sees the gap")
     func ageInCluster() {
         var net = Self.net(.seconds(20))
-        let client = net.connectClient(1)
-        let room = net.createRoom(1, client, "tea")
-        _ = net.send(1, client, .joinRoom(room: room, user: "ann", since: nil))
+        let (client, room) = net.connectToNewRoom(1)
         for number in 0..<5 { _ = net.send(1, client, sendMessage(room, "ann", "\(number)")) }
         net.run(10_000)
         #expect(net[1].state.room(room)?.history.count == 5)

@@ -64,9 +64,7 @@ struct PresenceTests {
     func activity() {
         var net = Self.net()
         let id = net.followers[0]
-        let client = net.connectClient(id)
-        let room = net.createRoom(id, client, "tea")
-        _ = net.send(id, client, .joinRoom(room: room, user: "ann", since: nil))
+        let (client, room) = net.connectToNewRoom(id)
         for _ in 0..<4 { _ = net.send(id, client, .listRooms, for: 1_500) }
         #expect(net[id].state.members(of: room) == ["ann"])
         // The isolated node waits for the message's outcome longer than the inactivity timeout.
@@ -79,9 +77,7 @@ struct PresenceTests {
     @Test("a timeout of zero removes nobody")
     func never() {
         var net = NodeNet.ready { $0.limits.cleanupInterval = .milliseconds(250) }
-        let client = net.connectClient(1)
-        let room = net.createRoom(1, client, "tea")
-        _ = net.send(1, client, .joinRoom(room: room, user: "ann", since: nil))
+        let (_, room) = net.connectToNewRoom(1)
         net.run(20_000)
         #expect(net[1].state.members(of: room) == ["ann"])
     }
@@ -90,9 +86,7 @@ struct PresenceTests {
     func requestsDuringRemoval() {
         var net = Self.net()
         let id = net.followers[0]
-        let client = net.connectClient(id)
-        let room = net.createRoom(id, client, "tea")
-        _ = net.send(id, client, .joinRoom(room: room, user: "ann", since: nil))
+        let (client, room) = net.connectToNewRoom(id)
         net.cuts.append((id, net.leader))
         net.run(3_400)
         #expect(net.marks.contains(.idleMemberRemoved))

@@ -158,9 +158,7 @@ struct RoomPageTests {
     @Test("a join whose limit skips messages after `since` reports the gap")
     func sinceWithLimit() {
         var net = NodeNet.ready(1)
-        let ann = net.connectClient(1)
-        let room = net.createRoom(1, ann, "tea")
-        _ = net.send(1, ann, .joinRoom(room: room, user: "ann", since: nil))
+        let (ann, room) = net.connectToNewRoom(1)
         for number in 1...6 { _ = net.send(1, ann, sendMessage(room, "ann", "\(number)")) }
         for (since, isComplete) in [(1 as UInt64?, false), (4, true), (nil, true)] {
             let join = ChatRequest.joinRoom(room: room, user: "ben", since: since, limit: 2)

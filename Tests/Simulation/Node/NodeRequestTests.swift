@@ -173,9 +173,7 @@ struct NodeRequestTests {
     @Test("a room list requested right after a leave is answered after the leave")
     func listAfterLeave() {
         var net = NodeNet.ready(1)
-        let client = net.connectClient(1)
-        let room = net.createRoom(1, client, "tea")
-        _ = net.send(1, client, .joinRoom(room: room, user: "ann", since: nil))
+        let (client, room) = net.connectToNewRoom(1)
         let before = net.received(1, client).count
         // A leave waits for the disk, a read does not.
         net.slowDisk = 1
@@ -447,9 +445,7 @@ struct NodeRequestTests {
     func transfer() {
         var net = NodeNet.ready()
         let (old, new) = (net.leader, net.followers[1])
-        let ann = net.connectClient(old)
-        let room = net.createRoom(old, ann, "tea")
-        _ = net.send(old, ann, .joinRoom(room: room, user: "ann", since: nil))
+        let (ann, room) = net.connectToNewRoom(old)
         net.step(old, .transfer(node(new)))
         let answers = net.send(old, ann, sendMessage(room, "ann", "still here"), for: 2_000)
         #expect(net.leaders == [new])

@@ -104,9 +104,7 @@ struct NodeStartTests {
     func restart() {
         var net = NodeNet.ready()
         let id = net.followers[0]
-        let client = net.connectClient(id)
-        let room = net.createRoom(id, client, "tea")
-        _ = net.send(id, client, .joinRoom(room: room, user: "ann", since: nil))
+        let (client, room) = net.connectToNewRoom(id)
         _ = net.send(id, client, sendMessage(room, "ann", "hello"))
         let before = net.received(id, client).count
         let session = net[id].core.session
@@ -327,9 +325,7 @@ struct NodeChatTests {
     func resend() {
         var net = NodeNet.ready()
         let (a, b) = (net.followers[0], net.followers[1])
-        let ann = net.connectClient(a)
-        let room = net.createRoom(a, ann, "tea")
-        _ = net.send(a, ann, .joinRoom(room: room, user: "ann", since: nil))
+        let (ann, room) = net.connectToNewRoom(a)
         let first = net.send(a, ann, sendMessage(room, "ann", "hello", key: "m1"))[0]
         let again = net.connectClient(b)
         _ = net.send(b, again, .joinRoom(room: room, user: "ann", since: 1))
@@ -398,9 +394,7 @@ struct NodeChatTests {
     func longHistory() {
         var net = NodeNet.ready()
         let id = net.followers[0]
-        let client = net.connectClient(id)
-        let room = net.createRoom(id, client, "tea")
-        _ = net.send(id, client, .joinRoom(room: room, user: "ann", since: nil))
+        let (client, room) = net.connectToNewRoom(id)
         for _ in 0..<1_000 { net.step(id, .request(client, .chat(sendMessage(room, "ann", "x")))) }
         net.run(200)
         let late = net.connectClient(id)
@@ -413,9 +407,7 @@ struct NodeChatTests {
     func backlogHoldsHistory() {
         var net = NodeNet.ready()
         let id = net.followers[0]
-        let client = net.connectClient(id)
-        let room = net.createRoom(id, client, "tea")
-        _ = net.send(id, client, .joinRoom(room: room, user: "ann", since: nil))
+        let (client, room) = net.connectToNewRoom(id)
         for _ in 0..<300 { net.step(id, .request(client, .chat(sendMessage(room, "ann", "x")))) }
         net.run(200)
         let late = net.connectClient(id)
@@ -434,9 +426,7 @@ struct NodeChatTests {
     @Test("after a restore, a client that saw lost messages receives the whole history")
     func restored() {
         var net = NodeNet.ready(1)
-        let client = net.connectClient(1)
-        let room = net.createRoom(1, client, "tea")
-        _ = net.send(1, client, .joinRoom(room: room, user: "ann", since: nil))
+        let (client, room) = net.connectToNewRoom(1)
         for text in ["one", "two"] {
             _ = net.send(1, client, sendMessage(room, "ann", text, key: text))
         }

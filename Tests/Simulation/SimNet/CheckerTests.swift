@@ -65,6 +65,15 @@ private func persist(_ entries: [Entry]) -> NodeEffect {
     .persist(LogWrite(entries: entries), PersistToken(boot: Boot(1), sequence: 1))
 }
 
+extension Checkers {
+    /// Nodes one and two write a log of three entries in term 1, and node one commits it.
+    fileprivate mutating func commitOnTwoNodes(_ log: FakeReplica) throws {
+        try checkStep(of: log, one, [persist(log.entries)])
+        try checkStep(of: log, two, [persist(log.entries), matched(3, to: one, in: 1)])
+        try checkStep(of: log.leading(durable: 3, commit: 3), one, [])
+    }
+}
+
 /// The name of the checker that fires in `body`; nil if none does.
 private func failedChecker(_ body: (inout Checkers) throws -> Void) -> String? {
     var checkers = Checkers()
@@ -366,9 +375,7 @@ struct CheckerTests {
         let log = FakeReplica.with([1, 1, 1])
         #expect(
             failedChecker {
-                try $0.checkStep(of: log, one, [persist(log.entries)])
-                try $0.checkStep(of: log, two, [persist(log.entries), matched(3, to: one, in: 1)])
-                try $0.checkStep(of: log.leading(durable: 3, commit: 3), one, [])
+                try $0.commitOnTwoNodes(log)
                 try $0.checkStep(of: FakeReplica.with([1, 1]), two, [])
             } == "committed-durable")
     }
@@ -425,9 +432,7 @@ struct CheckerTests {
         let log = FakeReplica.with([1, 1, 1])
         #expect(
             failedChecker {
-                try $0.checkStep(of: log, one, [persist(log.entries)])
-                try $0.checkStep(of: log, two, [persist(log.entries), matched(3, to: one, in: 1)])
-                try $0.checkStep(of: log.leading(durable: 3, commit: 3), one, [])
+                try $0.commitOnTwoNodes(log)
                 try $0.checkStep(of: FakeReplica.with([1, 1]), two, [persist([log.entries[1]])])
             } == "committed-durable")
     }

@@ -355,6 +355,14 @@ struct NodeNet {
         return room.id
     }
 
+    /// Connects a client that creates the room "tea", and joins it as "ann".
+    mutating func connectToNewRoom(_ id: UInt32) -> (client: ConnectionID, room: UniqueID) {
+        let client = connectClient(id)
+        let room = createRoom(id, client, "tea")
+        _ = send(id, client, .joinRoom(room: room, user: "ann", since: nil))
+        return (client, room)
+    }
+
     /// Opens a session in which the client numbers its requests.
     mutating func openSession(_ id: UInt32, _ connection: ConnectionID) -> SessionID {
         guard case .reply(.sessionOpened(let session))? = send(id, connection, .openSession).first
