@@ -77,7 +77,7 @@ private final class ParserContext {
             })
         XML_SetCharacterDataHandler(parser) { data, text, count in
             let text = UnsafeRawBufferPointer(start: text, count: Int(count))
-            ParserContext.of(data).attempt { builder in builder.characters(text) }
+            ParserContext.of(data).attempt { builder in text.withSpan { builder.characters($0) } }
         }
         XML_SetStartDoctypeDeclHandler(parser) { data, _, _, _, _ in
             ParserContext.of(data).fail(.documentType)

@@ -589,7 +589,7 @@ extension ClientConnection: HTTPHost {
         guard let cachedToken,
             fields.withValue(
                 of: "authorization",
-                { sent in cachedToken.field.withBytes { TextKey.compare($0, sent) } }) == 0,
+                { sent in cachedToken.field.withSpan { $0.compare(to: sent) } }) == 0,
             !cachedToken.access.isExpired(at: server.loop.wallTime)
         else {
             return nil

@@ -10,7 +10,7 @@ final class DeferredSends {
 extension LiveNode {
     /// Sends a message, after reading what it lacks. Appends keep their order.
     func send(_ message: PeerMessage, to peer: NodeID) {
-        if case .blocks(let blocks) = message { blocksSent += blocks.count }
+        if case .storage(.blocks(let blocks)) = message { blocksSent += blocks.count }
         if case .images(.store(let piece)) = message {
             return links.send(to: peer, followedBy: piece.bytes, piece.writeHeadOfMessage)
         }

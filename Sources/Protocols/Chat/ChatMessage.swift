@@ -37,18 +37,17 @@ public struct ChatMessage: Equatable, Sendable {
     @inline(__always)
     init(id: UniqueID, sequence: UInt64, user: TextSlice, content: TextSlice, at: WallTime) {
         self.sequence = sequence
-        user.withBytes { user in content.withBytes { setRecord(id, at, user, $0) } }
+        user.withSpan { user in content.withSpan { setRecord(id, at, user, $0) } }
     }
 
     private mutating func setRecord(
         _ id: UniqueID, _ at: WallTime, _ user: String, _ content: String
     ) {
-        user.withBytes { user in content.withBytes { setRecord(id, at, user, $0) } }
+        user.withSpan { user in content.withSpan { setRecord(id, at, user, $0) } }
     }
 
     private mutating func setRecord(
-        _ id: UniqueID, _ at: WallTime, _ user: UnsafeRawBufferPointer,
-        _ content: UnsafeRawBufferPointer
+        _ id: UniqueID, _ at: WallTime, _ user: Span<UInt8>, _ content: Span<UInt8>
     ) {
         userLength = UInt32(user.count)
         contentLength = UInt32(content.count)

@@ -49,16 +49,14 @@ struct FingerprintIndex: Sequence, Sendable {
     /// Where the item is or would be inserted.
     private func position(of item: Item) -> (bucket: Int, offset: Int) {
         let bucket = Int(item.fingerprint >> (64 - bits))
-        let offset = buckets[bucket].withUnsafeBufferPointer { items in
-            guard items.count <= 2 * maxLoad else {
-                return items.indices.partitioningIndex { items[$0] >= item }
-            }
-            // The next bits predict the offset, so the search rarely leaves one cache line.
-            var offset = Int((item.fingerprint &<< bits) >> 48) * items.count / 65_536
-            while offset > 0, items[offset - 1] >= item { offset -= 1 }
-            while offset < items.count, items[offset] < item { offset += 1 }
-            return offset
+        let items = buckets[bucket]
+        guard items.count <= 2 * maxLoad else {
+            return (bucket, items.indices.partitioningIndex { items[$0] >= item })
         }
+        // The next bits predict the offset, so the search rarely leaves one cache line.
+        var offset = Int((item.fingerprint &<< bits) >> 48) * items.count / 65_536
+        while offset > 0, items[offset - 1] >= item { offset -= 1 }
+        while offset < items.count, items[offset] < item { offset += 1 }
         return (bucket, offset)
     }
 

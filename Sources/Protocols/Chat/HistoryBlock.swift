@@ -104,8 +104,8 @@ struct HistoryBlock: Equatable, Sendable {
     /// Frees the unused capacity of a full block.
     mutating func close() {
         guard bytes.capacity > bytes.count * 9 / 8 else { return }
-        bytes = bytes.withUnsafeBufferPointer { Array($0) }
-        offsets = offsets.withUnsafeBufferPointer { Array($0) }
+        bytes.shrinkToFit()
+        offsets.shrinkToFit()
     }
 
     /// Replaces the message with the same number. The bytes are copied, because shifting them in

@@ -29,8 +29,8 @@ package struct MessageKeys: Sendable {
 
     static func fingerprint(user: TextSlice, clientMessageID: TextSlice) -> UInt64 {
         var digest = Digest()
-        clientMessageID.withBytes { digest.combine($0) }
-        user.withBytes { digest.combine($0) }
+        clientMessageID.withSpan { digest.combine($0) }
+        user.withSpan { digest.combine($0) }
         return digest.value
     }
 

@@ -16,24 +16,24 @@ public struct TextSlice: Wire {
     }
 
     public var count: Int { range.count }
-    var string: String { withBytes { String(decoding: $0, as: UTF8.self) } }
+    var string: String { withSpan { $0.text } }
 
     @inline(__always)
-    public func withBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
-        bytes.withBytes(in: range, body)
+    public func withSpan<Result>(_ body: (Span<UInt8>) -> Result) -> Result {
+        bytes.withSpan(in: range, body)
     }
 
     /// `keys` must be ascending and not empty. A single key takes one comparison.
     func isIn(_ keys: [TextKey]) -> Bool {
-        withBytes { text in
+        withSpan { text in
             let index = (0..<keys.count - 1).partitioningIndex { keys[$0].compare(to: text) >= 0 }
             return keys[index].compare(to: text) == 0
         }
     }
 
-    public func write(to writer: inout ByteWriter) { withBytes { writer.write(prefixed: $0) } }
+    public func write(to writer: inout ByteWriter) { withSpan { writer.write(prefixed: $0) } }
 
     public static func == (a: TextSlice, b: TextSlice) -> Bool {
-        a.withBytes { left in b.withBytes { TextKey.compare(left, $0) == 0 } }
+        a.withSpan { left in b.withSpan { left.compare(to: $0) == 0 } }
     }
 }

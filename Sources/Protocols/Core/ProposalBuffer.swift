@@ -35,9 +35,7 @@ package struct ProposalBuffer: Equatable, Sendable {
 
     /// The payload of the entry. A single command has its ordinary encoding.
     package var payload: [UInt8] {
-        writer.bytes.withUnsafeBufferPointer {
-            Array(UnsafeBufferPointer(rebasing: $0.dropFirst(count == 1 ? 1 : 0)))
-        }
+        writer.bytes.copy((count == 1 ? 1 : 0)..<writer.bytes.count)
     }
 
     /// Nil if the command needs an entry to itself.

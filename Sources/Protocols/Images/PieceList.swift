@@ -30,11 +30,7 @@ package struct PieceList: RandomAccessCollection, Equatable, Sendable {
     /// A digest of the combined length and the hashes.
     var digest: UInt64 {
         var digest = Digest(offset(of: count))
-        hashes.withUnsafeBytes { bytes in
-            for index in indices {
-                digest.combine(UnsafeRawBufferPointer(rebasing: bytes[hashRange(index)]))
-            }
-        }
+        for index in indices { hashes.withSpan(in: hashRange(index)) { digest.combine($0) } }
         return digest.value
     }
 

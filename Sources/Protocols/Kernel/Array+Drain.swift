@@ -1,5 +1,9 @@
-/// Ways to access and remove elements without copying them, for hot paths.
+/// Ways to access and remove elements without copying them, and to free spare capacity.
 extension Array {
+    /// Moves the elements into storage of their size.
+    @inlinable
+    package mutating func shrinkToFit() { self = withUnsafeBufferPointer { Array($0) } }
+
     /// Lends an element. Reading `self[index]` would copy it, and retain each of its references.
     @inlinable @inline(__always)
     package mutating func withElement(at index: Int, _ body: (inout Element) -> Void) {

@@ -43,6 +43,10 @@ public struct ByteWriter: Equatable, Sendable {
     /// Writes length-prefixed UTF-8.
     public mutating func write(_ string: String) { string.withBytes { write(prefixed: $0) } }
 
+    package mutating func write(prefixed span: Span<UInt8>) {
+        span.withUnsafeBytes { write(prefixed: $0) }
+    }
+
     public mutating func write(_ id: UniqueID) { bytes.append(atMost: 16) { $0.put(id) } }
 
     package mutating func write(prefixed string: UnsafeRawBufferPointer) {
@@ -64,6 +68,11 @@ extension ByteCursor {
     public mutating func put(prefixed string: UnsafeRawBufferPointer) {
         put(varint: UInt64(string.count))
         put(string)
+    }
+
+    @inlinable @inline(__always)
+    public mutating func put(prefixed bytes: Span<UInt8>) {
+        bytes.withUnsafeBytes { put(prefixed: $0) }
     }
 
     @inlinable

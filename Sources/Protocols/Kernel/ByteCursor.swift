@@ -11,6 +11,8 @@ public struct ByteCursor: ~Copyable {
 
     @usableFromInline let start: UnsafeMutableRawPointer
     @usableFromInline let limit: Int
+    /// How many bytes have been written.
+    @inlinable public var position: Int { count }
     @usableFromInline var count = 0
 
     @inlinable @inline(__always)
@@ -82,6 +84,9 @@ public struct ByteCursor: ~Copyable {
     }
 
     @inlinable @inline(__always)
+    public mutating func put(_ bytes: Span<UInt8>) { bytes.withUnsafeBytes { put($0) } }
+
+    @inlinable @inline(__always)
     public mutating func put(_ bytes: [UInt8]) { bytes.withUnsafeBytes { put($0) } }
 
     @inlinable @inline(__always)
@@ -96,6 +101,38 @@ public struct ByteCursor: ~Copyable {
 
     @inlinable
     public mutating func put(utf8 text: String) { text.withBytes { put($0) } }
+
+    @inlinable @inline(__always)
+    public mutating func put(slice bytes: ArraySlice<UInt8>) { bytes.withUnsafeBytes { put($0) } }
+
+    /// Writes the exclusive or of the bytes with the little-endian bytes of `mask`, which repeat.
+    public mutating func put(_ bytes: Span<UInt8>, xor mask: UInt64) {
+        let target = advance(by: bytes.count)
+        bytes.withUnsafeBytes { source in
+            // Without overflow checks, the compiler vectorizes this loop.
+            for index in 0..<source.count / 8 {
+                let word = source.loadUnaligned(fromByteOffset: index &* 8, as: UInt64.self)
+                target.storeBytes(
+                    of: word ^ mask.littleEndian, toByteOffset: index &* 8, as: UInt64.self)
+            }
+            var rest = mask
+            for index in source.count & ~7..<source.count {
+                let byte = source[index] ^ UInt8(truncatingIfNeeded: rest)
+                target.storeBytes(of: byte, toByteOffset: index, as: UInt8.self)
+                rest >>= 8
+            }
+        }
+    }
+
+    /// Writes four bytes with the CRC-32C of what `body` writes after them.
+    @inlinable @inline(__always)
+    public mutating func putWithChecksum(seed: UInt32, _ body: (inout ByteCursor) -> Void) {
+        let checksum = advance(by: 4)
+        var rest = ByteCursor(start: start + count, limit: limit &- count)
+        body(&rest)
+        let covered = UnsafeRawBufferPointer(start: advance(by: rest.count), count: rest.count)
+        checksum.storeBytes(of: CRC32C.extend(seed, covered).littleEndian, as: UInt32.self)
+    }
 }
 
 extension [UInt8] {
@@ -125,6 +162,9 @@ extension [UInt8] {
     public mutating func append(bytes: UnsafeRawBufferPointer) {
         append(atMost: bytes.count) { $0.put(bytes) }
     }
+
+    @inlinable
+    public mutating func append(bytes: Span<UInt8>) { bytes.withUnsafeBytes { append(bytes: $0) } }
 
     @inlinable
     public mutating func append(bytes: [UInt8]) { bytes.withUnsafeBytes { append(bytes: $0) } }

@@ -22,6 +22,11 @@ public enum CRC32C {
         withUnsafeBytes(of: number.littleEndian) { extend(crc, $0) }
     }
 
+    /// Extends `crc` with the four little-endian bytes of `number`.
+    public static func extend(_ crc: UInt32, fixed32 number: UInt32) -> UInt32 {
+        withUnsafeBytes(of: number.littleEndian) { extend(crc, $0) }
+    }
+
     private static func run(
         _ crc: UInt32, _ bytes: UnsafeRawPointer, _ count: Int, _ table: UnsafePointer<UInt32>
     ) -> UInt32 {

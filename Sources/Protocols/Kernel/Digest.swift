@@ -32,6 +32,8 @@ public struct Digest: Hashable, Sendable {
         string.withUTF8 { combine(UnsafeRawBufferPointer($0)) }
     }
 
+    package mutating func combine(_ bytes: Span<UInt8>) { bytes.withUnsafeBytes { combine($0) } }
+
     package mutating func combine(_ raw: UnsafeRawBufferPointer) {
         combine(UInt64(raw.count))
         var offset = 0

@@ -52,6 +52,9 @@ public struct TextKey: Comparable, Sendable {
         text.withBytes { TextKey.compare($0, bytes) }
     }
 
+    @inlinable
+    public func compare(to bytes: Span<UInt8>) -> Int { bytes.withUnsafeBytes { compare(to: $0) } }
+
     /// The attribute lets a search compare keys without retaining them.
     @usableFromInline @_effects(readonly)
     static func compare(_ a: String, _ b: String) -> Int {

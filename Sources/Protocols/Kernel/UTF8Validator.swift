@@ -24,6 +24,10 @@ public struct UTF8Validator: Equatable, Sendable {
 
     /// Validates the next bytes. Returns false at the first invalid one; the validator must not be
     /// used after that.
+    public mutating func accept(_ bytes: Span<UInt8>) -> Bool {
+        bytes.withUnsafeBytes { accept($0) }
+    }
+
     public mutating func accept(_ bytes: UnsafeRawBufferPointer) -> Bool {
         var index = 0
         while index < bytes.count {

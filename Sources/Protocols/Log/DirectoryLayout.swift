@@ -116,7 +116,7 @@ enum FileHeader {
         _ magic: StaticString, _ bytes: [UInt8], fieldBytes: Int
     ) throws(Failure) -> ByteReader {
         guard bytes.count >= overhead,
-            magic.withUTF8Buffer({ $0.elementsEqual(bytes[..<8]) })
+            magic.withSpan({ magic in bytes.withSpan(in: 0..<8) { $0.compare(to: magic) } }) == 0
         else { throw .damaged }
         let length = Int(bytes.load32(at: 12))
         guard length >= overhead, length <= min(bytes.count, maximumLength),

@@ -317,19 +317,18 @@ public struct LogWriter: Equatable, Sendable {
         let synced = afterSync ? offset : syncedOffset
         let header = BatchHeader(
             boot: boot, number: tail.nextBatch, synced: synced, length: length, count: count)
-        let bytes = [UInt8](unsafeUninitializedCapacity: size) { memory, written in
-            guard let base = memory.baseAddress else { return }
-            var encoder = BatchEncoder(base: base, fileOffset: offset, segmentSeed: segmentSeed)
-            encoder.write(header)
-            if let pendingStart { encoder.write(pendingStart) }
+        var bytes: [UInt8] = []
+        bytes.append(atMost: size) { cursor in
+            var encoder = BatchEncoder(fileOffset: offset, segmentSeed: segmentSeed)
+            encoder.write(header, to: &cursor)
+            if let pendingStart { encoder.write(pendingStart, to: &cursor) }
             for write in writes {
-                if let hardState = write.hardState { encoder.write(hardState) }
-                if let point = write.startAfter { encoder.write(point) }
-                for entry in write.entries { encoder.write(entry) }
+                if let hardState = write.hardState { encoder.write(hardState, to: &cursor) }
+                if let point = write.startAfter { encoder.write(point, to: &cursor) }
+                for entry in write.entries { encoder.write(entry, to: &cursor) }
             }
-            precondition(encoder.position == size, "the batch differs from its computed size")
-            written = size
         }
+        precondition(bytes.count == size, "the batch differs from its computed size")
         updateTail(writes)
         tail.nextBatch += 1
         recordedOffset = synced

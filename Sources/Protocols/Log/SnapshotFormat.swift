@@ -40,9 +40,7 @@ enum SnapshotFormat {
     static func header(of chunk: [UInt8], number: Int, seed: UInt32) -> [UInt8] {
         precondition(chunk.count <= Snapshot.maximumChunk, "a snapshot chunk exceeds the limit")
         let length = UInt32(chunk.count)
-        let crc = withUnsafeBytes(of: length.littleEndian) {
-            CRC32C.extend(seed ^ UInt32(number), $0)
-        }
+        let crc = CRC32C.extend(seed ^ UInt32(number), fixed32: length)
         var head = ByteWriter(capacity: chunkHeaderSize)
         head.write(fixed32: CRC32C.extend(crc, chunk, in: chunk.indices))
         head.write(fixed32: length)

@@ -103,12 +103,10 @@ public struct Node: Machine {
             if core.peering.accepts(peer) {
                 core.maintenance.retirements.record(report, from: peer)
             }
-        case .peer(let peer, let message):
-            guard core.peering.accepts(peer) else { return }
-            guard let message = NodeStorage.Message(message) else {
-                return core.withContext { agents.onEvent(event, &$0) }
-            }
-            core.stepStorage(.message(peer, message))
+        case .peer(let peer, .storage(let message)):
+            if core.peering.accepts(peer) { core.stepStorage(.message(peer, message)) }
+        case .peer(let peer, _):
+            if core.peering.accepts(peer) { core.withContext { agents.onEvent(event, &$0) } }
         case .persisted(let token): core.stepRaft(.persisted(token))
         case .snapshotSaved(let token): core.stepRaft(.snapshotSaved(token))
         case .storage(let result): onStorage(result)

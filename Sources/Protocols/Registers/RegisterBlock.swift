@@ -88,15 +88,13 @@ package struct RegisterBlock: Equatable, Sendable {
     var lastKey: TextKey { key(of: offsets.count - 1) }
 
     private func key(of index: Int) -> TextKey {
-        TextKey(bytes.withUnsafeBytes { String(decoding: keyBytes(index, $0), as: UTF8.self) })
+        TextKey(bytes.withSpan(in: keyRange(of: index)) { $0.text })
     }
 
-    private func keyBytes(_ index: Int, _ bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+    private func keyRange(of index: Int) -> Range<Int> {
         let start = Int(offsets[index])
-        let length = UInt32(
-            littleEndian: bytes.loadUnaligned(fromByteOffset: start, as: UInt32.self))
         let key = start + RegisterBlock.headerBytes
-        return UnsafeRawBufferPointer(rebasing: bytes[key..<key + Int(length)])
+        return key..<key + Int(bytes.load32(at: start))
     }
 
     private func version(at start: Int) -> UInt64 { bytes.load64(at: start + 8) }
@@ -107,17 +105,15 @@ package struct RegisterBlock: Equatable, Sendable {
 
     /// The index of a register, or the index at which it would be inserted.
     private func position(of key: TextKey) -> (index: Int, isFound: Bool) {
-        bytes.withUnsafeBytes { bytes in
-            var low = 0
-            var high = offsets.count
-            while low < high {
-                let middle = (low + high) >> 1
-                let order = key.compare(to: keyBytes(middle, bytes))
-                if order == 0 { return (middle, true) }
-                if order > 0 { low = middle + 1 } else { high = middle }
-            }
-            return (low, false)
+        var low = 0
+        var high = offsets.count
+        while low < high {
+            let middle = (low + high) >> 1
+            let order = bytes.withSpan(in: keyRange(of: middle)) { key.compare(to: $0) }
+            if order == 0 { return (middle, true) }
+            if order > 0 { low = middle + 1 } else { high = middle }
         }
+        return (low, false)
     }
 }
 

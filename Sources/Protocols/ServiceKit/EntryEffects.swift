@@ -42,7 +42,7 @@ public enum PackedOutcome: Equatable, Sendable {
         case .answer(let range):
             writer.bytes.append(atMost: 1 + ByteCursor.varintLimit + range.count) { cursor in
                 cursor.put(byte: 2)
-                buffer.withBytes(in: range) { cursor.put(prefixed: $0) }
+                buffer.withSpan(in: range) { cursor.put(prefixed: $0) }
             }
         case .plain(let outcome): outcome.write(to: &writer)
         }

@@ -67,27 +67,22 @@ struct PackedBlock: Equatable, Sendable {
     // MARK: - Reading
 
     @usableFromInline
-    func index(of key: UnsafeRawBufferPointer) -> Int? {
+    func index(of key: Span<UInt8>) -> Int? {
         let fingerprint = Self.fingerprint(of: key)
-        return bytes.withUnsafeBytes { bytes in
-            slots.indices.first {
-                slots[$0].fingerprint == fingerprint
-                    && TextKey.compare(key, keyBytes(at: $0, in: bytes)) == 0
-            }
+        return slots.indices.first {
+            slots[$0].fingerprint == fingerprint && compare(key, toKeyAt: $0) == 0
         }
     }
 
     /// The index of the first record whose key is greater than or equal to `key`.
     @usableFromInline
-    func lowerBound(of key: UnsafeRawBufferPointer) -> Int {
-        bytes.withUnsafeBytes { bytes in
-            (0..<count).partitioningIndex { TextKey.compare(key, keyBytes(at: $0, in: bytes)) <= 0 }
-        }
+    func lowerBound(of key: Span<UInt8>) -> Int {
+        (0..<count).partitioningIndex { compare(key, toKeyAt: $0) <= 0 }
     }
 
     @usableFromInline
-    func withKey(at index: Int, _ body: (UnsafeRawBufferPointer) -> Void) {
-        bytes.withUnsafeBytes { body(keyBytes(at: index, in: $0)) }
+    func withKey(at index: Int, _ body: (Span<UInt8>) -> Void) {
+        bytes.withSpan(in: keyRange(of: index), body)
     }
 
     @inlinable
@@ -110,10 +105,13 @@ struct PackedBlock: Equatable, Sendable {
     /// The first of the records that expire next.
     @usableFromInline var indexOfNextExpiry: Int? { expiries.firstIndex { $0 == nextExpiry } }
 
-    private func keyBytes(at index: Int, in bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer
-    {
+    private func compare(_ key: Span<UInt8>, toKeyAt index: Int) -> Int {
+        bytes.withSpan(in: keyRange(of: index)) { key.compare(to: $0) }
+    }
+
+    private func keyRange(of index: Int) -> Range<Int> {
         let start = Int(slots[index].offset) + 1
-        return UnsafeRawBufferPointer(rebasing: bytes[start..<start + Int(bytes[start - 1])])
+        return start..<start + Int(bytes[start - 1])
     }
 
     private func start(of index: Int) -> Int {
@@ -122,16 +120,17 @@ struct PackedBlock: Equatable, Sendable {
 
     private func range(of index: Int) -> Range<Int> { start(of: index)..<start(of: index + 1) }
 
-    private static func fingerprint(of key: UnsafeRawBufferPointer) -> UInt16 {
+    private static func fingerprint(of key: Span<UInt8>) -> UInt16 {
         let multiplier: UInt64 = 0x9E37_79B9_7F4A_7C15
         var hash = UInt64(key.count)
         var offset = 0
         while offset + 8 <= key.count {
-            hash = (hash ^ key.loadUnaligned(fromByteOffset: offset, as: UInt64.self)) &* multiplier
+            hash = (hash ^ key.load64(at: offset)) &* multiplier
             hash ^= hash >> 32
             offset += 8
         }
-        let tail = key[offset...].reduce(0) { $0 << 8 | UInt64($1) }
+        var tail: UInt64 = 0
+        for index in offset..<key.count { tail = tail << 8 | UInt64(key[index]) }
         return UInt16(((hash ^ tail) &* multiplier) >> 48)
     }
 
@@ -139,9 +138,7 @@ struct PackedBlock: Equatable, Sendable {
 
     @usableFromInline
     mutating func insert(_ record: [UInt8], expiry: ClusterTime?, at index: Int) {
-        let fingerprint = record.withUnsafeBytes {
-            Self.fingerprint(of: UnsafeRawBufferPointer(rebasing: $0[1..<1 + Int($0[0])]))
-        }
+        let fingerprint = record.withSpan(in: 1..<1 + Int(record[0])) { Self.fingerprint(of: $0) }
         slots.reserveTightly(count + 1)
         slots.insert(Slot(offset: UInt16(start(of: index)), fingerprint: fingerprint), at: index)
         if !expiries.isEmpty {
@@ -165,31 +162,13 @@ struct PackedBlock: Equatable, Sendable {
     mutating func replace(at index: Int, with record: [UInt8], expiry: ClusterTime?) {
         let old = range(of: index)
         let growth = record.count - old.count
-        let tail = old.upperBound..<bytes.count
-        if growth > 0 {
-            bytes.reserveTightly(bytes.count + growth)
-            // Any bytes would do here: they are overwritten below.
-            bytes.append(contentsOf: record[..<growth])
-        }
-        bytes.withUnsafeMutableBytes { bytes in
-            if growth != 0 {
-                UnsafeMutableRawBufferPointer(rebasing: bytes[(old.upperBound + growth)...])
-                    .copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes[tail]))
-            }
-            record.withUnsafeBytes {
-                UnsafeMutableRawBufferPointer(rebasing: bytes[old.lowerBound...]).copyMemory(
-                    from: $0)
-            }
-        }
-        if growth < 0 {
-            bytes.removeLast(-growth)
-            bytes.releaseSpareCapacity()
-        }
+        if growth > 0 { bytes.reserveTightly(bytes.count + growth) }
+        bytes.replaceSubrange(old, with: record)
+        if growth < 0 { bytes.releaseSpareCapacity() }
         if growth != 0 {
             let shift = UInt16(truncatingIfNeeded: growth)
-            slots.withUnsafeMutableBufferPointer { slots in
-                for later in index + 1..<slots.count { slots[later].offset &+= shift }
-            }
+            var slots = self.slots.mutableSpan
+            for later in index + 1..<slots.count { slots[later].offset &+= shift }
         }
         setExpiry(expiry, at: index)
     }
@@ -269,6 +248,6 @@ extension Array {
     /// Shrinks once more than a fifth of the capacity is unused.
     fileprivate mutating func releaseSpareCapacity() {
         guard capacity > count + count / 4 + 64 / MemoryLayout<Element>.stride else { return }
-        self = withUnsafeBufferPointer { Array($0) }
+        shrinkToFit()
     }
 }

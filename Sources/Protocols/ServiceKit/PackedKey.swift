@@ -2,21 +2,21 @@
 public protocol PackedKey: Comparable, Sendable {
     /// No key is less than this one.
     static var lowest: Self { get }
-    init(packed bytes: UnsafeRawBufferPointer)
-    func withPackedBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result
+    init(packed bytes: Span<UInt8>)
+    func withPackedBytes<Result>(_ body: (Span<UInt8>) -> Result) -> Result
 }
 
 extension UInt64: PackedKey {
     @inlinable public static var lowest: UInt64 { 0 }
 
     @inlinable
-    public init(packed bytes: UnsafeRawBufferPointer) {
-        self.init(bigEndian: bytes.loadUnaligned(as: UInt64.self))
+    public init(packed bytes: Span<UInt8>) {
+        self = bytes.load64(at: 0).byteSwapped
     }
 
     @inlinable
-    public func withPackedBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
-        withUnsafeBytes(of: bigEndian, body)
+    public func withPackedBytes<Result>(_ body: (Span<UInt8>) -> Result) -> Result {
+        withBigEndianSpan(body)
     }
 }
 
@@ -24,14 +24,13 @@ extension TextKey: PackedKey {
     @inlinable public static var lowest: TextKey { TextKey("") }
 
     @inlinable
-    public init(packed bytes: UnsafeRawBufferPointer) {
-        self.init(String(decoding: bytes, as: UTF8.self))
+    public init(packed bytes: Span<UInt8>) {
+        self.init(bytes.text)
     }
 
     @inlinable
-    public func withPackedBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
-        var text = text
-        return text.withUTF8 { body(UnsafeRawBufferPointer($0)) }
+    public func withPackedBytes<Result>(_ body: (Span<UInt8>) -> Result) -> Result {
+        text.withSpan(body)
     }
 }
 

@@ -55,7 +55,7 @@ public struct PackedMap<Key: PackedKey>: Sendable {
         var writer = key.withPackedBytes { bytes in
             var writer = ByteWriter(capacity: 1 + bytes.count + capacity)
             writer.write(byte: UInt8(bytes.count))
-            writer.bytes.append(contentsOf: bytes.assumingMemoryBound(to: UInt8.self))
+            writer.bytes.append(bytes: bytes)
             return writer
         }
         write(&writer)

@@ -112,8 +112,8 @@ public struct PayloadStore: Equatable, Sendable {
     /// Adds bytes under the numbers from `nextBlock` on.
     package mutating func append(_ bytes: [UInt8], at stamp: ClusterTime) {
         for start in stride(from: 0, to: bytes.count, by: maximumSnapshotChunk) {
-            let part = bytes[start...].prefix(maximumSnapshotChunk)
-            set(nextBlock, Block(bytes: part.withUnsafeBufferPointer(Array.init), sealedAt: stamp))
+            let part = bytes.copy(start..<min(start + maximumSnapshotChunk, bytes.count))
+            set(nextBlock, Block(bytes: part, sealedAt: stamp))
             nextBlock += 1
         }
     }

@@ -79,16 +79,22 @@ extension NodeStorage {
         case note(Note)
     }
 
-    /// The cases of `PeerMessage` that concern storage. They are documented there.
-    package enum Message: Equatable, Sendable {
-        case diskBudget(DiskBudget)
+    /// A message from the storage of one member to that of another.
+    public enum Message: Equatable, Sendable {
+        /// How much the sender's disk can hold. Sent from cluster version 14 on.
+        indirect case diskBudget(DiskBudget)
+        /// The sender cannot go on from its state at this index. A receiver that is further answers
+        /// with `applied`, and a leader also sends a later snapshot. Sent from cluster version 19 on.
         case snapshotRequest(after: LogIndex)
         case applied(LogIndex)
+        /// Asks for blocks. The receiver sends the first ones that its packs have, if any. Sent from
+        /// cluster version 15 on.
         case blockRequest([BlockName])
         case blocks([DataBlock])
+        /// The requested blocks that the sender cannot read. Sent from cluster version 19 on.
         case blocksUnavailable([BlockName])
-        case repairRequest(RepairRequest)
-        case repairReply(RepairReply)
+        indirect case repairRequest(RepairRequest)
+        indirect case repairReply(RepairReply)
     }
 
     /// The cases of the node's `Note` that concern storage. They are documented there.

@@ -147,8 +147,8 @@ public struct RPCBuilder: Equatable, Sendable {
     }
 
     /// Handles character data, which may arrive in several pieces.
-    public mutating func characters(_ bytes: UnsafeRawBufferPointer) {
-        text.append(contentsOf: bytes)
+    public mutating func characters(_ bytes: Span<UInt8>) {
+        text.append(bytes: bytes)
     }
 
     /// Handles the end tag of the innermost open element.

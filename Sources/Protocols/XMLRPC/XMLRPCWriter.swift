@@ -97,7 +97,7 @@ public struct RPCWriter: Sendable {
     }
 
     mutating func literal(_ text: StaticString) {
-        text.withUTF8Buffer { bytes.append(contentsOf: $0) }
+        bytes.append(literal: text)
     }
 
     private mutating func element(_ name: StaticString, _ text: String) {
@@ -112,8 +112,7 @@ public struct RPCWriter: Sendable {
 
     /// Appends character data with markup characters escaped (XML 1.0, 2.4).
     private mutating func escaped(_ text: String) {
-        var text = text
-        text.withUTF8 { utf8 in
+        text.withSpan { utf8 in
             var position = 0
             while position < utf8.count {
                 let byte = utf8[position]
@@ -138,7 +137,7 @@ public struct RPCWriter: Sendable {
 
     /// True for U+FFFE and U+FFFF, which are EF BF BE and EF BF BF.
     private static func isNoncharacter(
-        _ utf8: UnsafeBufferPointer<UInt8>, at position: Int
+        _ utf8: Span<UInt8>, at position: Int
     ) -> Bool {
         position + 2 < utf8.count && utf8[position + 1] == 0xBF && utf8[position + 2] >= 0xBE
     }

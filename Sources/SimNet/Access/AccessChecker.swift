@@ -38,13 +38,19 @@ package struct AccessChecker: Checker {
     /// What the rules need to know about one step.
     private struct Step {
         let id: NodeID
-        let node: UnsafePointer<Node>
+        let node: NodeRef
         let now: Instant
         let wall: Int64
         let isClosed: Bool
         let appliedCount: Int
         let before: Revocations
         let after: Revocations
+
+        var clusterVersion: UInt32 { node.withNode { $0.state.clusterVersion } }
+
+        func needs(of request: ClientRequest, by caller: String) -> PermissionModel.Needs? {
+            node.withNode { PermissionModel.needs(of: request, by: caller, $0) }
+        }
 
         func hasEnded(_ token: Access?) -> Bool {
             guard let token else { return true }
@@ -79,13 +85,15 @@ package struct AccessChecker: Checker {
 
     /// `now` is the time on the node's clock.
     package mutating func stepped(
-        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
+        _ id: NodeID, _ node: Node, _ event: NodeEvent, _ effects: [NodeEffect],
         at now: Instant
     ) throws(Violation) {
         guard node.configuration.access != .open, node.halted == nil else { return }
         swapView(of: id)
         defer { swapView(of: id) }
-        try check(makeStep(id, node, event, now), event, effects)
+        try node.withReference { (reference) throws(Violation) in
+            try check(makeStep(id, node, reference, event, now), event, effects)
+        }
     }
 
     private mutating func swapView(of id: NodeID) {
@@ -95,7 +103,7 @@ package struct AccessChecker: Checker {
     }
 
     private mutating func makeStep(
-        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ now: Instant
+        _ id: NodeID, _ node: Node, _ reference: NodeRef, _ event: NodeEvent, _ now: Instant
     ) -> Step {
         var wall = view.reading.wall + (now - view.reading.at).milliseconds
         if case .wallClock(let time) = event {
@@ -113,7 +121,7 @@ package struct AccessChecker: Checker {
             view.revocations = node.state.revocations
         }
         return Step(
-            id: id, node: node, now: now, wall: wall,
+            id: id, node: reference, now: now, wall: wall,
             isClosed: node.configuration.access == .closed, appliedCount: count,
             before: before, after: view.revocations)
     }
@@ -206,7 +214,8 @@ package struct AccessChecker: Checker {
     }
 
     private mutating func checkRevoked(_ step: Step) throws(Violation) {
-        let hadSession = exchange(&view.hasSession, with: step.node.pointee.core.session != nil)
+        let hadSession = exchange(
+            &view.hasSession, with: step.node.withNode { $0.core.session != nil })
         guard step.after.count > 0 else { return }
         for (connection, known) in view.connections {
             guard let token = known.token,
@@ -233,7 +242,7 @@ package struct AccessChecker: Checker {
                 due = step.now + .milliseconds(PermissionModel.lastValid(token) + slack - step.wall)
             }
             try Self.require(
-                step.now < due && step.node.pointee.deadline ?? due <= due,
+                step.now < due && step.node.withNode({ $0.deadline }) ?? due <= due,
                 "\(step.id) keeps a connection beyond its token, at \(step.wall): \(known)")
         }
     }
@@ -248,7 +257,8 @@ package struct AccessChecker: Checker {
         let isCommand =
             if case .service(let message, _) = request { !message.isQuery } else { false }
         // A delayed request is judged when its turn comes, and a revocation may be lifted by then.
-        let isEarly = isCommand && !isRequestDelayed && step.node.pointee.core.session == nil
+        let isEarly =
+            isCommand && !isRequestDelayed && step.node.withNode { $0.core.session == nil }
         let isWaiting = request.maxWait > .zero
         view.connections.update(connection) {
             $0.isWaiting = isWaiting
@@ -273,7 +283,7 @@ package struct AccessChecker: Checker {
         var expected: RequestError? = .unauthenticated
         if let token = known.token, !hasEnded {
             let caller = PermissionModel.caller(of: token)
-            guard let needs = PermissionModel.needs(of: request, by: caller, step.node) else {
+            guard let needs = step.needs(of: request, by: caller) else {
                 return
             }
             expected = needs.refusal(of: token, step.after)
@@ -307,27 +317,28 @@ package struct AccessChecker: Checker {
         // The node may defer a bulk that names an unknown room. Its answer is still checked.
         let isUncertain = bulk.items.contains { item in
             item.message.flatMap {
-                PermissionModel.needs(
-                    of: .service($0, request: nil), by: token.map(PermissionModel.caller) ?? "",
-                    step.node)
+                step.needs(
+                    of: .service($0, request: nil), by: token.map(PermissionModel.caller) ?? "")
             }?.isUncertain == true
         }
-        guard step.isClosed, step.node.state.clusterVersion >= RequestRules.bulkVersion,
+        guard step.isClosed, step.clusterVersion >= RequestRules.bulkVersion,
             !isUncertain,
-            let errors = step.node.refusals(
-                ofBulkFrom: connection, count: bulk.items.count,
-                isQuery: ServiceMessage(bulk).isQuery, effects)
+            let errors = step.node.withNode({
+                $0.refusals(
+                    ofBulkFrom: connection, count: bulk.items.count,
+                    isQuery: ServiceMessage(bulk).isQuery, effects)
+            })
         else { return }
         for case (.message(let operation), let error) in zip(bulk.items, errors) {
             var expected: RequestError? = .unauthenticated
             if let token {
                 guard operation.service != Bulk.service,
-                    let needs = PermissionModel.needs(
+                    let needs = step.needs(
                         of: .service(operation, request: nil),
-                        by: PermissionModel.caller(of: token), step.node)
+                        by: PermissionModel.caller(of: token))
                 else { continue }
                 expected = needs.refusal(of: token, step.after)
-                let isOld = !step.node.state.clusterVersion.supports(.actingUsers)
+                let isOld = !step.clusterVersion.supports(.actingUsers)
                 if expected == .userRevoked, isOld { expected = .forbidden }
             }
             exercised += 1
@@ -353,9 +364,8 @@ package struct AccessChecker: Checker {
             if case .stopped? = result.batchAnswer { continue }
             // The rights to an image depend on its owner, who may have changed.
             guard operation.service != Images.number, operation.service != Bulk.service,
-                let needs = PermissionModel.needs(
-                    of: .service(operation, request: nil), by: PermissionModel.caller(of: token),
-                    step.node),
+                let needs = step.needs(
+                    of: .service(operation, request: nil), by: PermissionModel.caller(of: token)),
                 !needs.isUncertain
             else { continue }
             exercised += 1
@@ -403,10 +413,10 @@ package struct AccessChecker: Checker {
         case .chat(.joined(let reply)), .chat(.watching(let reply)):
             try require(room: reply.room.name, isPrivate: reply.room.details?.isPrivate)
         case .chat(.history(let id, _)):
-            let room = step.node.state.room(id)
+            let room = step.node.withNode { $0.state.room(id) }
             try require(room: room?.name, isPrivate: room?.isPrivate)
         case .chat(.messageSent(let id, _, _, _, _)), .chat(.changeDone(let id, _)):
-            let room = step.node.state.room(id)
+            let room = step.node.withNode { $0.state.room(id) }
             try require(room: room?.name, isPrivate: room?.isPrivate, isWrite: true)
         default:
             for room in message.listedRooms ?? [] {

@@ -9,9 +9,7 @@ extension AccessChecker {
     ) throws(Violation) {
         let user = prng.pick([nil, "uploader", "u"])
         let caller = "web" + (user.map { "/" + $0 } ?? "")
-        let needs = withUnsafePointer(to: original) {
-            PermissionModel.needs(of: request, by: caller, $0)
-        }
+        let needs = PermissionModel.needs(of: request, by: caller, original)
         guard let needs else { return }
         let lifetime: Int64 = prng.pick([0, 0, 0, 0, 0, -60_000, -60_001])
         let token = TokenScopes(for: needs, hasGap: prng.chance(2, in: 3), &prng)

@@ -3,7 +3,7 @@ extension PermissionModel {
     /// Adds the narrower alternatives to the last need, which is about an image, and the need for
     /// the room of a new one.
     static func addImages(
-        _ message: ServiceMessage, _ caller: String, _ node: UnsafePointer<Node>,
+        _ message: ServiceMessage, _ caller: String, _ node: Node,
         to needs: inout Needs
     ) {
         let last = needs.alternatives.count - 1
@@ -61,7 +61,7 @@ extension PermissionModel {
     /// Each of these rights allows what the users with these roles may do in a room, as `user` if
     /// that is not the token's own.
     package static func rights(
-        in id: UniqueID, roles: [UserRole], as user: String? = nil, _ node: UnsafePointer<Node>
+        in id: UniqueID, roles: [UserRole], as user: String? = nil, _ node: Node
     ) -> [Right] {
         let room = node.state.room(id)
         let isWrite = !roles.contains(.reader)

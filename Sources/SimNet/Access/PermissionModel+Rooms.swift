@@ -10,7 +10,7 @@ extension PermissionModel {
         case inspect
     }
 
-    static func needs(of request: ChatRequest, _ node: UnsafePointer<Node>) -> Needs? {
+    static func needs(of request: ChatRequest, _ node: Node) -> Needs? {
         if let (key, command) = request.roomCommand { return needs(of: command, key, node) }
         switch request {
         case .listRooms, .discoverRooms, .findRooms: return needs(toActAs: request.roomQuery?.user)
@@ -45,7 +45,7 @@ extension PermissionModel {
     }
 
     /// Nil unless the message is a client's command or query for chat.
-    static func needs(ofChat message: ServiceMessage, _ node: UnsafePointer<Node>) -> Needs? {
+    static func needs(ofChat message: ServiceMessage, _ node: Node) -> Needs? {
         if let command = message.roomCommand { return needs(of: command, message.key, node) }
         guard let query = message.chatQuery else { return nil }
         switch query.subject {
@@ -69,7 +69,7 @@ extension PermissionModel {
     }
 
     private static func needs(
-        of command: RoomCommand, _ key: String, _ node: UnsafePointer<Node>
+        of command: RoomCommand, _ key: String, _ node: Node
     ) -> Needs {
         let user = command.requester.user
         let id = UniqueID(key)
@@ -100,7 +100,7 @@ extension PermissionModel {
         }
     }
 
-    private static func needs(of signal: Signal, _ node: UnsafePointer<Node>) -> Needs {
+    private static func needs(of signal: Signal, _ node: Node) -> Needs {
         guard case .room(let room) = signal.target else {
             return needs(toActAs: signal.user).writing(as: signal.user)
         }
@@ -114,7 +114,7 @@ extension PermissionModel {
     /// A room that does not exist is reported to anybody, unless another cluster may have it.
     private static func needs(
         _ use: Use, _ id: UniqueID?, as user: String?, mayBeForeign: Bool = false,
-        _ node: UnsafePointer<Node>
+        _ node: Node
     ) -> Needs {
         var needs = needs(toActAs: user)
         let room = id.flatMap { node.state.room($0) }

@@ -153,7 +153,7 @@ package enum PermissionModel {
 
     /// Nil for a malformed request, which a node may refuse for either reason.
     package static func needs(
-        of request: ClientRequest, by caller: String, _ node: UnsafePointer<Node>
+        of request: ClientRequest, by caller: String, _ node: Node
     ) -> Needs? {
         var needs = Needs()
         switch request {

@@ -74,9 +74,7 @@ package struct SingleNode {
         let now = now
         var checker = exchange(&self.checker, with: AccessChecker())
         checker.isRequestDelayed = out.marks.delaysRequest
-        try withUnsafePointer(to: &node) { (node) throws(Violation) in
-            try checker.stepped(id, node, event, effects, at: now)
-        }
+        try checker.stepped(id, node, event, effects, at: now)
         self.checker = checker
         for effect in effects {
             switch effect {

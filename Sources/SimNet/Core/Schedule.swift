@@ -116,36 +116,34 @@ package struct Schedule: Sendable {
         var event = event
         event.sequence = nextSequence
         nextSequence &+= 1
-        heap.append(event)
-        heap.withUnsafeMutableBufferPointer { heap in
-            var position = heap.count - 1
-            while position > 0 {
-                let parent = (position - 1) >> 1
-                guard event.precedes(heap[parent]) else { break }
-                heap[position] = heap[parent]
-                position = parent
-            }
-            heap[position] = event
+        self.heap.append(event)
+        var heap = self.heap.mutableSpan
+        var position = heap.count - 1
+        while position > 0 {
+            let parent = (position - 1) >> 1
+            guard event.precedes(heap[parent]) else { break }
+            heap[position] = heap[parent]
+            position = parent
         }
+        heap[position] = event
     }
 
     mutating func pop() -> Scheduled? {
-        guard let last = heap.popLast() else { return nil }
-        guard !heap.isEmpty else { return last }
-        return heap.withUnsafeMutableBufferPointer { heap in
-            let first = heap[0]
-            let count = heap.count
-            var position = 0
-            while true {
-                var child = 2 * position + 1
-                guard child < count else { break }
-                if child + 1 < count, heap[child + 1].precedes(heap[child]) { child += 1 }
-                guard heap[child].precedes(last) else { break }
-                heap[position] = heap[child]
-                position = child
-            }
-            heap[position] = last
-            return first
+        guard let last = self.heap.popLast() else { return nil }
+        guard !self.heap.isEmpty else { return last }
+        var heap = self.heap.mutableSpan
+        let first = heap[0]
+        let count = heap.count
+        var position = 0
+        while true {
+            var child = 2 * position + 1
+            guard child < count else { break }
+            if child + 1 < count, heap[child + 1].precedes(heap[child]) { child += 1 }
+            guard heap[child].precedes(last) else { break }
+            heap[position] = heap[child]
+            position = child
         }
+        heap[position] = last
+        return first
     }
 }

@@ -2,12 +2,10 @@
 /// linear probing). The table's size is a power of two, and 0 marks an empty slot.
 @inline(__always)
 private func slot(of key: UInt64, in keys: ContiguousArray<UInt64>) -> Int {
-    keys.withUnsafeBufferPointer { keys in
-        let mask = keys.count - 1
-        var slot = Int(truncatingIfNeeded: key) & mask
-        while keys[slot] != key, keys[slot] != 0 { slot = (slot + 1) & mask }
-        return slot
-    }
+    let mask = keys.count - 1
+    var slot = Int(truncatingIfNeeded: key) & mask
+    while keys[slot] != key, keys[slot] != 0 { slot = (slot + 1) & mask }
+    return slot
 }
 
 /// A set of 64-bit fingerprints in one flat array.

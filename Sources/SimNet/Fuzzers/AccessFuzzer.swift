@@ -104,9 +104,7 @@ package struct AccessFuzzer {
         let issuer = prng.pick(Self.issuers)
         let user = prng.pick(Self.users)
         let caller = issuer + (user.map { "/" + $0 } ?? "")
-        let needs = withUnsafePointer(to: host.node) {
-            PermissionModel.needs(of: request, by: caller, $0)
-        }
+        let needs = PermissionModel.needs(of: request, by: caller, host.node)
         let issued = prng.chance(1, in: 3) ? nil : WallTime(milliseconds: Int64(prng.below(4)))
         return TokenScopes(for: needs ?? .init(), hasGap: prng.chance(1, in: 3), &prng)
             .token(
@@ -221,18 +219,16 @@ package struct AccessFuzzer {
 
     func allows(_ token: Access?, _ request: ClientRequest) -> Bool {
         guard let token else { return false }
-        return withUnsafePointer(to: host.node) {
-            PermissionModel.needs(of: request, by: PermissionModel.caller(of: token), $0)
-        }.map { $0.refusal(of: token, host.node.state.revocations) == nil } ?? false
+        return PermissionModel.needs(of: request, by: PermissionModel.caller(of: token), host.node)
+            .map { $0.refusal(of: token, host.node.state.revocations) == nil } ?? false
     }
 
     /// A request about an unknown room may be found invalid while the node defers it, before it counts
     /// toward the caller's limits. That can happen to a batch, and if nobody is the acting user.
     private func isChargedPredictably(_ request: ClientRequest, _ token: Access?) -> Bool {
         guard limits.callerRate > 0 || limits.callerConnections > 0, let token else { return true }
-        let needs = withUnsafePointer(to: host.node) {
-            PermissionModel.needs(of: request, by: PermissionModel.caller(of: token), $0)
-        }
+        let needs = PermissionModel.needs(
+            of: request, by: PermissionModel.caller(of: token), host.node)
         guard needs?.isUncertain == true, needs?.areMet(by: token) == true else { return true }
         if case .service(let message, _) = request, message.batch != nil { return false }
         return token.user != nil

@@ -138,20 +138,19 @@ struct AttachmentFuzzer {
     }
 
     private func allows(_ request: ClientRequest, _ token: Access) -> Bool {
-        withUnsafePointer(to: host.node) { node in
-            var needs = PermissionModel.needs(of: request, by: token.caller, node)
-            // This is checked later than the other rights, when the upload lease is granted.
-            if case .images(.append(let id, _, _)) = request,
-                let room = node.state.images[id]?.room
-            {
-                let user = node.state.images[id]?.namedUser.flatMap {
-                    $0 != token.user && PermissionModel.grants(token, .init("user", $0)) ? $0 : nil
-                }
-                needs?.alternatives.append(
-                    PermissionModel.rights(in: room, roles: [.editor, .poster], as: user, node))
+        let node = host.node
+        var needs = PermissionModel.needs(of: request, by: token.caller, node)
+        // This is checked later than the other rights, when the upload lease is granted.
+        if case .images(.append(let id, _, _)) = request,
+            let room = node.state.images[id]?.room
+        {
+            let user = node.state.images[id]?.namedUser.flatMap {
+                $0 != token.user && PermissionModel.grants(token, .init("user", $0)) ? $0 : nil
             }
-            return needs?.areMet(by: token) ?? false
+            needs?.alternatives.append(
+                PermissionModel.rights(in: room, roles: [.editor, .poster], as: user, node))
         }
+        return needs?.areMet(by: token) ?? false
     }
 
     private mutating func sendRequest(isBehind: Bool) throws(Violation) {

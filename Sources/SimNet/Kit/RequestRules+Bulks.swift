@@ -42,7 +42,7 @@ extension RequestRules {
     }
 }
 
-extension UnsafePointer<Node> {
+extension Node {
     /// The error for each of the `count` operations of a bulk that the node has just received, or
     /// nil for one that it has admitted. Nil if it has not judged them. The node must not have
     /// deferred the bulk. It knows its clients under other IDs, so its newest bulk is taken.
@@ -61,9 +61,9 @@ extension UnsafePointer<Node> {
         }
         var newest: Bulk?
         if isQuery {
-            for (_, read) in pointee.core.requests.reads { newest = read.query?.bulk ?? newest }
+            for (_, read) in core.requests.reads { newest = read.query?.bulk ?? newest }
         } else {
-            for (_, command) in pointee.core.requests.commands {
+            for (_, command) in core.requests.commands {
                 if case .service(let message) = command.operation {
                     newest = message.bulk ?? newest
                 }

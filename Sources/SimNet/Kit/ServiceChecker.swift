@@ -4,9 +4,9 @@ public protocol ServiceChecker: Checker {
     var undecided: Int { get }
     /// Called after a node has applied entries. The node is passed by pointer because copying it
     /// after every step would be too slow.
-    mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation)
+    mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation)
     /// Called when a node answers a client.
-    mutating func answered(_ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>)
+    mutating func answered(_ id: NodeID, _ answer: ServiceMessage, _ node: Node)
         throws(Violation)
     /// Called when a client invokes, completes or abandons an operation.
     mutating func observed(_ client: ClientID, _ observation: Observation, at now: Instant)
@@ -20,9 +20,9 @@ public protocol ServiceChecker: Checker {
 extension ServiceChecker {
     public var undecided: Int { 0 }
     public mutating func lost(jobs: [UInt64]) {}
-    public mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {}
+    public mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation) {}
     public mutating func answered(
-        _ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>
+        _ id: NodeID, _ answer: ServiceMessage, _ node: Node
     ) throws(Violation) {}
     public mutating func observed(
         _ client: ClientID, _ observation: Observation, at now: Instant

@@ -23,12 +23,12 @@ package struct CopyAgeChecker: Checker {
 
     /// `localTime` is the time on the node's clock. Only some steps are checked.
     package mutating func stepped(
-        _ id: NodeID, _ node: UnsafePointer<Node>, localTime: Instant
+        _ id: NodeID, _ node: Node, localTime: Instant
     ) throws(Violation) {
         steps += 1
         // The node may forget the leader's commit index for a single step.
         guard steps % 11 == 0 || nodes[id].behind != nil,
-            let problem = node.withNode({ check(id, $0, localTime) })
+            let problem = check(id, node, localTime)
         else { return }
         throw Violation(Self.name, "\(id) reports that its copy is \(problem)")
     }

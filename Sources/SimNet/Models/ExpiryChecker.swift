@@ -14,30 +14,25 @@ package struct ExpiryChecker: Checker {
     /// Call this after a leader has handled a tick or applied entries. `localTime` is the time on
     /// its clock.
     package mutating func stepped(
-        _ id: NodeID, _ node: UnsafePointer<Node>, localTime: Instant
+        _ id: NodeID, _ node: Node, localTime: Instant
     ) throws(Violation) {
         steps += 1
         if steps % 7 == 0 { try check(id, node, localTime) }
     }
 
     private mutating func check(
-        _ id: NodeID, _ node: UnsafePointer<Node>, _ now: Instant
+        _ id: NodeID, _ node: Node, _ now: Instant
     ) throws(Violation) {
-        let delay = node.withNode { node -> Interval? in
-            guard node.core.session != nil, let deadline = node.deadline,
-                let expiry = node.state.nextExpiry, let time = node.raft.clusterTime(at: now)
-            else { return nil }
-            let delay = deadline - (now + max(.zero, expiry - time))
-            guard delay > .zero else { return .zero }
-            let isProposed = node.core.requests.commands.contains {
-                if case .expireSessions = $0.value.operation { true } else { false }
-            }
-            return isProposed ? .zero : delay
-        }
-        guard let delay else { return }
+        guard node.core.session != nil, let deadline = node.deadline,
+            let expiry = node.state.nextExpiry, let time = node.raft.clusterTime(at: now)
+        else { return }
+        let delay = deadline - (now + max(.zero, expiry - time))
         exercised += 1
         try Self.require(
-            delay == .zero,
+            delay <= .zero
+                || node.core.requests.commands.contains {
+                    if case .expireSessions = $0.value.operation { true } else { false }
+                },
             "\(id) leads and would propose the next expiry \(delay.nanoseconds) ns late")
     }
 }

@@ -33,7 +33,7 @@ package struct FailoverChecker: Checker {
 
     /// `localTime` is the time on the node's clock.
     package mutating func stepped(
-        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, localTime: Instant
+        _ id: NodeID, _ node: Node, _ event: NodeEvent, localTime: Instant
     ) throws(Violation) {
         guard !dead.isEmpty else { return }
         switch event {
@@ -45,14 +45,14 @@ package struct FailoverChecker: Checker {
     }
 
     private mutating func check(
-        _ id: NodeID, _ node: UnsafePointer<Node>, _ now: Instant
+        _ id: NodeID, _ node: Node, _ now: Instant
     ) throws(Violation) {
         guard node.state.clusterVersion >= Operation.withdrawSince,
             node.state.applied.index == node.raft.log.last.index
         else { return }
         let term = node.raft.term
         let raft = node.configuration.raft
-        let waiting = node.withNode { $0.state.waiting }
+        let waiting = node.state.waiting
         for member in node.state.members.map(\.id) where dead.contains(member) {
             let index = suspicions.firstIndex { $0.dead == member && $0.leader == id }
             let known = index.map { suspicions.remove(at: $0) }

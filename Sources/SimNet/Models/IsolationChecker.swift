@@ -69,7 +69,7 @@ package struct IsolationChecker: Checker {
     }
 
     package mutating func stepped(
-        _ id: NodeID, _ node: UnsafePointer<Node>, _ effects: [NodeEffect]
+        _ id: NodeID, _ node: Node, _ effects: [NodeEffect]
     ) throws(Violation) {
         // Runs that continue from a recording use the recorded nodes' settings, which may be open.
         guard isActive, node.configuration.access == .closed else { return }
@@ -80,7 +80,7 @@ package struct IsolationChecker: Checker {
                 mayHaveTakenReserve = true
             }
         }
-        let isFull = node.withNode({ $0.core.reachedLimits }).contains {
+        let isFull = node.core.reachedLimits.contains {
             $0.info.error == .stateFull
         }
         if isFull, isExhausted(node) { exhaustedSteps[id] += 1 }
@@ -108,8 +108,8 @@ package struct IsolationChecker: Checker {
     }
 
     /// True if the state is so full that even the modest caller may be refused.
-    private func isExhausted(_ node: UnsafePointer<Node>) -> Bool {
-        let limit = node.withNode { $0.core.stateLimit }
+    private func isExhausted(_ node: Node) -> Bool {
+        let limit = node.core.stateLimit
         // A disk's limit may also fall below what is already used.
         let mayLackReserve =
             mayHaveTakenReserve || limit < node.configuration.limits.stateBytes

@@ -34,7 +34,7 @@ package struct JobProposalChecker: Checker {
 
     /// `didApply` is true if the step has changed the node's state.
     package mutating func stepped(
-        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, isLeader: Bool,
+        _ id: NodeID, _ node: Node, _ event: NodeEvent, isLeader: Bool,
         didApply: Bool, localTime: Instant
     ) throws(Violation) {
         if case .wallClock(let time) = event { readings[id] = (time, localTime) }
@@ -57,10 +57,10 @@ package struct JobProposalChecker: Checker {
     // MARK: Requests of clients
 
     private mutating func checkRequest(
-        _ message: ServiceMessage, _ id: NodeID, _ node: UnsafePointer<Node>, _ now: Instant
+        _ message: ServiceMessage, _ id: NodeID, _ node: Node, _ now: Instant
     ) throws(Violation) {
         guard var sent = message.command(to: Queues.self),
-            let (number, pending) = node.withNode({ $0.core.requests.commands.last }),
+            let (number, pending) = node.core.requests.commands.last,
             pending.deadline == now + node.configuration.limits.requestTimeout,
             case .service(let proposal) = pending.operation, proposal.key == message.key,
             let logged = proposal.command(to: Queues.self), logged.plain == sent.plain
@@ -70,9 +70,8 @@ package struct JobProposalChecker: Checker {
         lastRequests[id] = (now, number)
         exercised += 1
         // A node that is starting or has no leader may have missed an upgrade, so it drops nothing.
-        let version = node.withNode {
-            $0.core.session != nil && $0.raft.leader != nil ? $0.state.effectiveVersion : .max
-        }
+        let version =
+            node.core.session != nil && node.raft.leader != nil ? node.state.effectiveVersion : .max
         if !version.supports(.provisionalDeliveries) { sent = sent.withoutOptionalFields }
         var allowed = [sent]
         if case .schedule(let name, let definition, _, _) = sent {
@@ -116,28 +115,27 @@ package struct JobProposalChecker: Checker {
     }
 
     /// Whether the state has room for more. Nil if that depends on the caller's share or the size.
-    private static func room(_ node: UnsafePointer<Node>) -> Bool? {
-        let (used, limit) = node.withNode {
-            ($0.state.byteCount, $0.core.stateLimit)
-        }
+    private static func room(_ node: Node) -> Bool? {
+        let used = node.state.byteCount
+        let limit = node.core.stateLimit
         if used >= limit { return false }
         let margin = node.configuration.access == .closed ? 1 << 20 : 4_096
         return used + margin >= limit ? nil : true
     }
 
-    private func roomAtDecision(_ node: UnsafePointer<Node>) -> Bool? {
+    private func roomAtDecision(_ node: Node) -> Bool? {
         let room = Self.room(node)
         return didEvict && room == true ? nil : room
     }
 
-    private static func schedules(_ node: UnsafePointer<Node>) -> ScheduleTable? {
-        node.withNode { $0.state.services.state(of: Queues.self)?.schedules }
+    private static func schedules(_ node: Node) -> ScheduleTable? {
+        node.state.services.state(of: Queues.self)?.schedules
     }
 
     // MARK: Runs of schedules
 
     private mutating func checkLeader(
-        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ didApply: Bool,
+        _ id: NodeID, _ node: Node, _ event: NodeEvent, _ didApply: Bool,
         _ now: Instant
     ) throws(Violation) {
         guard let table = Self.schedules(node), !table.all.isEmpty, let wall = wallTime(id, now)
@@ -149,7 +147,7 @@ package struct JobProposalChecker: Checker {
         leader.hasSchedules = true
         let deadline = now + node.configuration.limits.requestTimeout
         var proposed: [ScheduleKey] = []
-        for (number, pending) in node.withNode({ $0.core.requests.commands })
+        for (number, pending) in node.core.requests.commands
         where pending.client == nil {
             guard case .service(let message) = pending.operation,
                 case .runSchedule(let name, let run)? = message.command(to: Queues.self)
@@ -175,18 +173,17 @@ package struct JobProposalChecker: Checker {
                 + "\((now - since).milliseconds) ms although it is due")
     }
 
-    private static func canPropose(_ node: UnsafePointer<Node>) -> Bool {
+    private static func canPropose(_ node: Node) -> Bool {
         room(node) != nil
-            && node.withNode {
-                $0.state.applied.term == $0.raft.term && $0.core.session != nil && $0.halted == nil
-                    && !$0.core.maintenance.isDraining
-            }
+            && node.state.applied.term == node.raft.term && node.core.session != nil
+            && node.halted == nil
+            && !node.core.maintenance.isDraining
     }
 
     /// `isStateKnown` is false if the state may have changed since the decision.
     private mutating func check(
         _ run: ScheduleRun, of schedule: JobSchedule, at wall: WallTime, isStateKnown: Bool,
-        _ id: NodeID, _ node: UnsafePointer<Node>
+        _ id: NodeID, _ node: Node
     ) throws(Violation) {
         guard let dueTimes = DueTimes(schedule.definition.timing) else { return }
         exercised += 1
@@ -219,9 +216,7 @@ package struct JobProposalChecker: Checker {
         let isRevoked = schedule.creator.map { creator in
             let access = Access(
                 issuer: creator.issuer, user: creator.user, issued: creator.issued, expires: wall)
-            return node.withNode {
-                $0.configuration.access == .closed && $0.state.isRevoked(access)
-            }
+            return node.configuration.access == .closed && node.state.isRevoked(access)
         }
         let mayHaveJob = isMissed || isRevoked == true ? false : roomAtDecision(node)
         let hasJob = (isStateKnown ? mayHaveJob : nil) ?? (run.due != nil)
@@ -229,7 +224,8 @@ package struct JobProposalChecker: Checker {
             revision: run.revision,
             expected: isStateKnown ? schedule.nextRun ?? wall : run.expected,
             due: hasJob ? last : nil, skipped: hasJob ? count - 1 : count, next: next)
-        let suspends = isRevoked == true && node.withNode { $0.state.effectiveVersion } >= 14
+        let suspends =
+            isRevoked == true && node.state.effectiveVersion.supports(.provisionalDeliveries)
         expected.suspension = !isStateKnown ? run.suspension : suspends ? .begins : nil
         try Self.require(
             run == expected && run.expected <= wall,

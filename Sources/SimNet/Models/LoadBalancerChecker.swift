@@ -34,18 +34,16 @@ package struct LoadBalancerChecker: Checker {
     package init() {}
 
     package mutating func ticked(
-        _ id: NodeID, _ node: UnsafePointer<Node>, committed: LogIndex, localTime now: Instant
+        _ id: NodeID, _ node: Node, committed: LogIndex, localTime now: Instant
     ) throws(Violation) {
-        let (reason, term, isLeader, timeout) = node.withNode {
-            (
-                $0.notReady, $0.raft.term, $0.raft.role == .leader,
-                $0.configuration.limits.requestTimeout
-            )
-        }
+        let reason = node.notReady
+        let term = node.raft.term
+        let isLeader = node.raft.role == .leader
+        let timeout = node.configuration.limits.requestTimeout
         var record = records[id]
         defer { records[id] = record }
         let isPaused = record.commits.last.map { now - $0.at > Self.maxGap } == true
-        if term != record.term || node.withNode({ $0.core.session == nil }) {
+        if term != record.term || node.core.session == nil {
             record = Record(term: term)
         } else if isPaused {
             record = Record(term: term, outSince: record.outSince, wasBehind: record.wasBehind)
@@ -53,7 +51,7 @@ package struct LoadBalancerChecker: Checker {
         if let arrival = record.oldestRequest, now - arrival >= timeout, record.failure == nil {
             record.failure = record.commits.last { $0.at <= arrival }.map { (now, $0.index) }
         }
-        record.oldestRequest = node.withNode { $0.waitingSince }
+        record.oldestRequest = node.waitingSince
         if record.commits.last.map({ now - $0.at >= .milliseconds(40) }) ?? true {
             record.commits.removeAll { now - $0.at > timeout + Self.maxGap }
             record.commits.append((now, committed))
@@ -84,7 +82,7 @@ package struct LoadBalancerChecker: Checker {
         record.isDiskFull = reason == .diskFull
         let areAllOut =
             record.isDiskFull
-            && node.withNode { $0.members }.allSatisfy { $0 == id || records[$0].isDiskFull }
+            && node.members.allSatisfy { $0 == id || records[$0].isDiskFull }
         record.allOutSince = areAllOut ? record.allOutSince ?? now : nil
         try Self.require(
             now - (record.allOutSince ?? now) <= Self.gracePeriod,

@@ -45,7 +45,7 @@ package struct MemoryChecker: Checker {
             value <= limit, "\(id) has \(what) of \(value), over the bound of \(limit)")
     }
 
-    package mutating func check(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+    package mutating func check(_ id: NodeID, _ node: Node) throws(Violation) {
         let raft = node.configuration.raft
         let limits = node.configuration.limits
         // A log may reach twice the size that triggers a snapshot, because the previous snapshot
@@ -67,14 +67,14 @@ package struct MemoryChecker: Checker {
         // Other clusters may have as many pending calls as clients have requests.
         let requestSources = node.configuration.federation.peers.isEmpty ? 1 : 2
         try compare(
-            id, "pending requests", node.withNode { $0.pendingCount },
+            id, "pending requests", node.pendingCount,
             limit: requestSources * limits.pendingRequests + MemoryChecker.internalRequests)
         try compare(
-            id, "pending bytes", node.withNode { $0.pendingBytes },
+            id, "pending bytes", node.pendingBytes,
             limit: limits.pendingBytes + overshoot)
         // Requests that were in flight when the limit was reached may also have to wait.
         try compare(
-            id, "waiting bytes", node.withNode { $0.waitingBytes },
+            id, "waiting bytes", node.waitingBytes,
             limit: 2 * limits.pendingBytes + overshoot)
         try checkState(id, node)
     }
@@ -82,7 +82,7 @@ package struct MemoryChecker: Checker {
     /// A node that can read its log from disk keeps no snapshot in memory, and only a tail of the
     /// entries that were applied and durable before the step.
     package mutating func checkTail(
-        _ id: NodeID, _ node: UnsafePointer<Node>, before: ReplicaSummary
+        _ id: NodeID, _ node: Node, before: ReplicaSummary
     ) throws(Violation) {
         let tail = node.configuration.limits.logTailBytes
         guard tail > 0 else { return }
@@ -97,7 +97,7 @@ package struct MemoryChecker: Checker {
         try compare(id, "chunks", node.raft.snapshot?.chunks.count ?? 0, limit: 0)
     }
 
-    private mutating func checkState(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+    private mutating func checkState(_ id: NodeID, _ node: Node) throws(Violation) {
         let limits = node.configuration.state
         let sessions = node.state.sessions
         try compare(id, "client sessions", sessions.clientCount, limit: limits.clientSessions)

@@ -17,14 +17,14 @@ package struct ReadinessChecker: Checker {
 
     /// `localTime` is the time on the node's clock.
     package mutating func stepped(
-        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, localTime: Instant
+        _ id: NodeID, _ node: Node, _ event: NodeEvent, localTime: Instant
     ) throws(Violation) {
         switch event {
         case .tick: lastTick[id] = localTime
         case .request: break
         default: return
         }
-        guard let reason = node.withNode({ $0.notReady }), reason.lasts else {
+        guard let reason = node.notReady, reason.lasts else {
             unreadySince[id] = nil
             return
         }
@@ -34,12 +34,12 @@ package struct ReadinessChecker: Checker {
             return
         }
         guard lastTick[id] - first > ReadinessChecker.gracePeriod,
-            node.withNode({ $0.servedCount }) > 0
+            node.servedCount > 0
         else { return }
         throw Violation(
             ReadinessChecker.name,
             "\(id) has been unable to serve for \((localTime - first).milliseconds) ms (\(reason)), and "
-                + "\(node.withNode { $0.servedCount }) client requests are waiting")
+                + "\(node.servedCount) client requests are waiting")
     }
 
     package mutating func crashed(_ id: NodeID) {

@@ -27,10 +27,9 @@ package struct RestoreChecker: Checker {
 
     /// True once per run, when several commands wait. Most states have none, and the indexes of waiters would
     /// otherwise rarely be compared.
-    package mutating func isDueForWaiters(_ node: UnsafePointer<Node>, _ applied: LogIndex) -> Bool
-    {
+    package mutating func isDueForWaiters(_ node: Node, _ applied: LogIndex) -> Bool {
         guard !hasSeenWaiters, applied.rawValue % 8 == 0 else { return false }
-        hasSeenWaiters = node.withNode { $0.state.sessions.tickets.waitingCount } >= 2
+        hasSeenWaiters = node.state.sessions.tickets.waitingCount >= 2
         return hasSeenWaiters
     }
 
@@ -43,7 +42,7 @@ package struct RestoreChecker: Checker {
     /// The twin is the replica that accompanies the reference model. Call it after the model has
     /// followed a step of the node.
     package mutating func checkTwin(
-        of model: inout ModelChecker, _ id: NodeID, _ node: UnsafePointer<Node>
+        of model: inout ModelChecker, _ id: NodeID, _ node: Node
     ) throws(Violation) {
         let applied = model.witness.state.applied.index
         guard node.state.applied.index == applied else { return }

@@ -23,14 +23,14 @@ package struct WaiterChecker: RequestChecker {
 
     package init() {}
 
-    package mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+    package mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation) {
         steps += 1
         guard steps % Self.checkInterval == 0 else { return }
         clock += 1
-        if let work = node.withNode({ $0.orphanedWork }) {
+        if let work = node.orphanedWork {
             throw Violation(Self.name, "\(id) keeps \(work) for a disconnected client")
         }
-        for waiter in node.withNode({ $0.state.waiting }) {
+        for waiter in node.state.waiting {
             // The waits of an ended session are removed in slices, even if they were served meanwhile.
             guard node.state.session(waiter.ticket.session) != nil else { continue }
             switch waiter.service {
@@ -42,7 +42,7 @@ package struct WaiterChecker: RequestChecker {
     }
 
     private mutating func check(
-        lock name: String, _ ticket: Ticket, _ id: NodeID, _ node: UnsafePointer<Node>
+        lock name: String, _ ticket: Ticket, _ id: NodeID, _ node: Node
     ) throws(Violation) {
         guard let locks = node.state.services.state(of: Locks.self),
             case .state(let lock) = locks.answer(.state, of: name, at: .zero)
@@ -64,7 +64,7 @@ package struct WaiterChecker: RequestChecker {
     }
 
     private mutating func check(
-        queue name: String, _ id: NodeID, _ node: UnsafePointer<Node>
+        queue name: String, _ id: NodeID, _ node: Node
     ) throws(Violation) {
         let queues = node.state.services.state(of: Queues.self)
         guard let queues, case .state(let queue) = queues.answer(.state, of: name, at: .zero) else {

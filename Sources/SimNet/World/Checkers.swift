@@ -154,43 +154,47 @@ public struct Checkers: Sendable {
 
     /// Checks a node after it has handled an event. `localTime` is the time on the node's clock.
     mutating func stepped(
-        _ id: NodeID, _ node: NodeRef, _ event: NodeEvent, _ effects: [NodeEffect],
+        _ id: NodeID, _ node: Node, _ event: NodeEvent, _ effects: [NodeEffect],
         localTime: Instant, at worldTime: Instant
     ) throws(Violation) {
         let before = summaries[id]
-        if node.pointer.configuration.limits.logTailBytes > 0 {
+        if node.configuration.limits.logTailBytes > 0 {
             for case .persist(let write, _) in effects { record(write, of: id) }
             for case .storage(.blocks(let request)) in effects { blocks.record(request, of: id) }
-            try checkStep(of: StoredReplica(node, written: written[id]), id, effects)
+            try node.withReference { (node) throws(Violation) in
+                try checkStep(of: StoredReplica(node, written: written[id]), id, effects)
+            }
         } else {
-            try checkStep(of: node, id, effects)
+            try node.withReference { (node) throws(Violation) in
+                try checkStep(of: node, id, effects)
+            }
         }
         if let now = summaries[id], now.role == .leader, now.last != before?.last,
-            now.last.term == now.term, let entry = node.entry(at: now.last.index)
+            now.last.term == now.term, let entry = node.raft.log.entry(at: now.last.index)
         {
             try muted.filter(clusterTime.appended(id, entry, at: worldTime))
             if entry.kind == .clusterVersion { try checkUpgrade(node, entry, at: worldTime) }
         }
-        let applied = node.pointer.state.applied.index
+        let applied = node.state.applied.index
         if applied != before?.applied { try checkState(id, node, applied, at: worldTime) }
-        let timeout = node.pointer.configuration.limits.inactivityTimeout
+        let timeout = node.configuration.limits.inactivityTimeout
         try muted.filter(presence.stepped(id, effects, timeout: timeout, at: worldTime))
         try checkResponses(id, node, effects, applied)
         // The report of a pause does no other work. Another event follows it at once.
         if !event.isPause {
-            try muted.filter(copyAge.stepped(id, node.pointer, localTime: localTime))
+            try muted.filter(copyAge.stepped(id, node, localTime: localTime))
         }
         if summaries[id]?.role == .leader, applied != before?.applied || event.isTick {
-            try muted.filter(expiry.stepped(id, node.pointer, localTime: localTime))
+            try muted.filter(expiry.stepped(id, node, localTime: localTime))
         }
         try muted.filter(
             jobProposals.stepped(
-                id, node.pointer, event, isLeader: summaries[id]?.role == .leader,
+                id, node, event, isLeader: summaries[id]?.role == .leader,
                 didApply: applied != before?.applied, localTime: localTime))
         try muted.filter(
-            modelChecker?.stepped(id, node.pointer, event, effects, localTime: localTime))
+            modelChecker?.stepped(id, node, event, effects, localTime: localTime))
         if applied != before?.applied, modelChecker != nil {
-            try muted.filter(restore.checkTwin(of: &modelChecker!, id, node.pointer))
+            try muted.filter(restore.checkTwin(of: &modelChecker!, id, node))
         }
         for loss in modelChecker?.takeLosses() ?? [] {
             switch loss {
@@ -198,21 +202,21 @@ public struct Checkers: Sendable {
             case .messages(let room, let range): chat.gaveUp(range, in: room)
             }
         }
-        try muted.filter(modelChecker?.checkChat(id, node.pointer, event, effects))
-        try muted.filter(readiness.stepped(id, node.pointer, event, localTime: localTime))
+        try muted.filter(modelChecker?.checkChat(id, node, event, effects))
+        try muted.filter(readiness.stepped(id, node, event, localTime: localTime))
         if event.isTick {
             try muted.filter(
                 loadBalancer.ticked(
-                    id, node.pointer, committed: committed.last, localTime: localTime))
+                    id, node, committed: committed.last, localTime: localTime))
         }
-        try muted.filter(access.stepped(id, node.pointer, event, effects, at: localTime))
-        try muted.filter(isolation.stepped(id, node.pointer, effects))
-        try muted.filter(failover.stepped(id, node.pointer, event, localTime: localTime))
+        try muted.filter(access.stepped(id, node, event, effects, at: localTime))
+        try muted.filter(isolation.stepped(id, node, effects))
+        try muted.filter(failover.stepped(id, node, event, localTime: localTime))
         guard memory.isDue() else { return }
-        try muted.filter(memory.check(id, node.pointer))
+        try muted.filter(memory.check(id, node))
         // The report of a pause does no other work, so the next step evicts the tail.
         if case .paused = event { return }
-        if let before { try muted.filter(memory.checkTail(id, node.pointer, before: before)) }
+        if let before { try muted.filter(memory.checkTail(id, node, before: before)) }
     }
 
     /// Counts what a node tells its clients in a step that has installed a snapshot.
@@ -241,35 +245,37 @@ public struct Checkers: Sendable {
 
     /// Checks a node that has just applied entries up to `applied`.
     private mutating func checkState(
-        _ id: NodeID, _ node: NodeRef, _ applied: LogIndex, at worldTime: Instant
+        _ id: NodeID, _ node: Node, _ applied: LogIndex, at worldTime: Instant
     ) throws(Violation) {
         for index in services.indices {
-            try muted.filter(services[index].stepped(id, node.pointer))
+            try muted.filter(services[index].stepped(id, node))
         }
-        let digest = node.pointer.state.rollingDigest
+        let digest = node.state.rollingDigest
         try muted.filter(stateAgreement.applied(id, upTo: applied, digest))
-        try muted.filter(clusterTime.applied(id, node.pointer.state.stamp, at: worldTime))
-        if let entry = node.entry(at: applied) { try muted.filter(clusterTime.applied(id, entry)) }
-        if restore.isDue(applied) || restore.isDueForWaiters(node.pointer, applied) {
-            try muted.filter(restore.check(id, blocks.loaded(node.pointer.state)))
+        try muted.filter(clusterTime.applied(id, node.state.stamp, at: worldTime))
+        if let entry = node.raft.log.entry(at: applied) {
+            try muted.filter(clusterTime.applied(id, entry))
+        }
+        if restore.isDue(applied) || restore.isDueForWaiters(node, applied) {
+            try muted.filter(restore.check(id, blocks.loaded(node.state)))
         }
     }
 
     private mutating func checkUpgrade(
-        _ node: NodeRef, _ entry: Entry, at worldTime: Instant
+        _ node: Node, _ entry: Entry, at worldTime: Instant
     ) throws(Violation) {
-        let state = node.pointer.state
+        let state = node.state
         // A member that was added meanwhile does not restart the wait.
         let members = state.founders.map(\.id).filter(state.members.map(\.id).contains)
         try muted.filter(
             rollback.raised(
                 from: state.clusterVersion, stamp: entry.stamp, members: members,
-                delay: node.pointer.configuration.limits.upgradeDelay, at: worldTime))
+                delay: node.configuration.limits.upgradeDelay, at: worldTime))
     }
 
     /// Checks what a node sends to its clients in one step.
     private mutating func checkResponses(
-        _ id: NodeID, _ node: NodeRef, _ effects: [NodeEffect], _ applied: LogIndex
+        _ id: NodeID, _ node: Node, _ effects: [NodeEffect], _ applied: LogIndex
     ) throws(Violation) {
         for position in effects.indices {
             if case .deliver(_, let message) = effects[position] { messages.count(message) }
@@ -279,11 +285,11 @@ public struct Checkers: Sendable {
                 try muted.filter(freshReads.answered(id, connection, message, from: applied))
                 try muted.filter(
                     deletion.answered(id, connection, message) {
-                        node.pointer.state.room($0).map { $0.host == nil } ?? false
+                        node.state.room($0).map { $0.host == nil } ?? false
                     })
                 guard case .answered(let answer) = message else { continue }
                 for index in services.indices {
-                    try muted.filter(services[index].answered(id, answer, node.pointer))
+                    try muted.filter(services[index].answered(id, answer, node))
                 }
             case .deliver(let receivers, let message) where message.isRoomList:
                 for receiver in receivers {
@@ -321,13 +327,15 @@ public struct Checkers: Sendable {
     mutating func diskRolledBack(_ id: NodeID) { committedDurable.diskRolledBack(id) }
 
     /// A node started, either for the first time or from its disk.
-    mutating func restarted(_ id: NodeID, _ node: NodeRef) throws(Violation) {
+    mutating func restarted(_ id: NodeID, _ node: Node) throws(Violation) {
         failover.restarted(id)
-        try checkRestart(id, StoredReplica(node, written: written[id]))
-        let applied = node.pointer.state.applied.index
+        try node.withReference { (node) throws(Violation) in
+            try checkRestart(id, StoredReplica(node, written: written[id]))
+        }
+        let applied = node.state.applied.index
         modelChecker?.restarted(id, applied)
         if applied > .zero {
-            let digest = node.pointer.state.rollingDigest
+            let digest = node.state.rollingDigest
             try muted.filter(stateAgreement.applied(id, upTo: applied, digest))
         }
     }
@@ -345,17 +353,13 @@ public struct Checkers: Sendable {
         modelChecker = nil
         var base = SnapshotPoint.zero
         for (id, node, hardState) in nodes {
-            let now = withUnsafePointer(to: node) { NodeRef(pointer: $0).summary }
+            let now = node.withReference { $0.summary }
             if now.start.index > base.index { base = now.start }
             committedDurable.adopt(id, now)
             termAndVote.adopt(id, hardState, now)
         }
         committed = CommittedLog(after: base)
-        for (id, node, _) in nodes {
-            try withUnsafePointer(to: node) { (node) throws(Violation) in
-                try restarted(id, NodeRef(pointer: node))
-            }
-        }
+        for (id, node, _) in nodes { try restarted(id, node) }
     }
 
     // MARK: Clients and end of run
@@ -433,11 +437,8 @@ public struct Checkers: Sendable {
                 try muted.filter(committedDurable.willWrite(id, write, committed))
                 try muted.filter(logMatching.willWrite(id, write.entries, node))
             case .send(_, .hello), .send(_, .images), .send(_, .assignID), .send(_, .removed),
-                .saveSnapshot, .compactLog, .reply, .deliver, .send(_, .diskBudget),
+                .saveSnapshot, .compactLog, .reply, .deliver, .send(_, .storage),
                 .send(_, .deliveries), .send(_, .clusterStatus), .send(_, .retirementReport),
-                .send(_, .blockRequest), .send(_, .repairRequest), .send(_, .repairReply),
-                .send(_, .blocks), .send(_, .snapshotRequest),
-                .send(_, .applied), .send(_, .blocksUnavailable),
                 .send(_, .signal), .close, .note, .halt, .call, .abandonCall, .imageFile, .storage:
                 break
             }

@@ -191,7 +191,7 @@ extension World {
     /// Sometimes breaks a transfer after a chunk of a snapshot, or a request for blocks, has arrived.
     mutating func interruptTransfer(of message: PeerMessage, _ sender: Int, _ receiver: Int) {
         switch message {
-        case .blockRequest, .repairRequest:
+        case .storage(.blockRequest), .storage(.repairRequest):
             guard failsAfterPause(.blockRequest, chance: 32_768, receiver) else { return }
             return closeLink(sender, receiver, detectedWithin: .zero)
         default: break

@@ -132,16 +132,17 @@ extension Digest {
             combine(message.term.rawValue)
             combine(message.body)
         case .signal(_, let index): combine(index.rawValue << 8 | 96)
-        case .snapshotRequest(let index): combine(index.rawValue << 8 | 94)
-        case .applied(let index): combine(index.rawValue << 8 | 95)
+        case .storage(.snapshotRequest(let index)): combine(index.rawValue << 8 | 94)
+        case .storage(.applied(let index)): combine(index.rawValue << 8 | 95)
         case .deliveries(_, let work): combine(Int(work))
         case .clusterStatus(let isLive): combine(isLive ? 1 : 0)
-        case .diskBudget(let budget): budget.digest(into: &self)
-        case .repairRequest(let request): request.digest(into: &self)
-        case .repairReply(let reply): reply.digest(into: &self)
+        case .storage(.diskBudget(let budget)): budget.digest(into: &self)
+        case .storage(.repairRequest(let request)): request.digest(into: &self)
+        case .storage(.repairReply(let reply)): reply.digest(into: &self)
         case .retirementReport(let report): report.digest(into: &self)
-        case .blockRequest(let names), .blocksUnavailable(let names): names.digest(into: &self)
-        case .blocks(let blocks): blocks.map(\.name).digest(into: &self)
+        case .storage(.blockRequest(let names)), .storage(.blocksUnavailable(let names)):
+            names.digest(into: &self)
+        case .storage(.blocks(let blocks)): blocks.map(\.name).digest(into: &self)
         }
     }
 

@@ -66,7 +66,7 @@ extension World {
         guard case .service(let sender) = clients[client], !sender.usesChat else {
             return drawAccess(client, host)
         }
-        let needs = withUnsafePointer(to: &nodes[host]) {
+        let needs = lend(&nodes[host]) {
             PermissionModel.needs(of: request, by: "web/" + (user ?? ""), $0)
         }
         // What a caller may do with an image depends on who owns it by the time the node decides.

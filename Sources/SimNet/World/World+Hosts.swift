@@ -55,12 +55,10 @@ extension World: Driver {
             note { "\($0.hosts[host].id)'s log may lack what it acknowledged" }
         }
         do throws(Violation) {
-            try withUnsafePointer(to: nodes[host]) { (node) throws(Violation) in
-                checkers.started(hosts[host].id, from: recovered.durable)
-                checkers.rollback.started(
-                    hosts[host].id, supporting: hosts[host].version, at: Instant(nanoseconds: now))
-                try checkers.restarted(hosts[host].id, NodeRef(pointer: node))
-            }
+            checkers.started(hosts[host].id, from: recovered.durable)
+            checkers.rollback.started(
+                hosts[host].id, supporting: hosts[host].version, at: Instant(nanoseconds: now))
+            try checkers.restarted(hosts[host].id, nodes[host])
         } catch {
             fail(error)
         }

@@ -114,10 +114,7 @@ extension World {
         node.step(names.toNode(event, id), at: reading, into: &out)
         names.translateToWorld(&out, id)
         checkers.marked(id, event, out.marks)
-        try withUnsafePointer(to: &node) { (node) throws(Violation) in
-            try checkers.stepped(
-                id, NodeRef(pointer: node), event, out.effects, localTime: reading, at: world)
-        }
+        try checkers.stepped(id, node, event, out.effects, localTime: reading, at: world)
         return node.deadline
     }
 
@@ -339,10 +336,7 @@ extension PeerMessage {
     var isSentOncePerLink: Bool {
         switch self {
         case .hello, .assignID, .removed: true
-        case .raft, .images, .signal, .diskBudget, .deliveries, .blockRequest, .repairRequest,
-            .repairReply,
-            .blocks, .snapshotRequest,
-            .applied, .blocksUnavailable, .clusterStatus, .retirementReport:
+        case .raft, .images, .signal, .deliveries, .storage, .clusterStatus, .retirementReport:
             false
         }
     }

@@ -33,8 +33,38 @@ struct ByteCursorTests {
         }
     }
 
+    @Test("a mask repeats over bytes of any length", arguments: 0..<20)
+    func mask(length: Int) {
+        let plain = (0..<length).map { UInt8($0 * 7) }
+        var masked: [UInt8] = [9]
+        masked.append(atMost: length) { $0.put(plain.span, xor: 0x0807_0605_0403_0201) }
+        #expect(masked == [9] + plain.indices.map { plain[$0] ^ UInt8($0 % 8 + 1) })
+    }
+
+    @Test("a checksum covers exactly the bytes that follow it")
+    func checksum() {
+        var bytes: [UInt8] = []
+        bytes.append(atMost: 20) {
+            $0.put("a")
+            $0.putWithChecksum(seed: 0) { $0.put("123456789") }
+            $0.put("z")
+        }
+        // The check value of CRC-32C is E3069283.
+        #expect(bytes == Array("a".utf8) + [0x83, 0x92, 0x06, 0xE3] + Array("123456789z".utf8))
+    }
+
     @Test("writing or reading out of bounds traps")
     func bounds() async {
+        await #expect(processExitsWith: .failure) {
+            var bytes: [UInt8] = []
+            bytes.append(atMost: 7) { $0.putWithChecksum(seed: 0) { $0.put(fixed: UInt32(0)) } }
+        }
+        await #expect(processExitsWith: .failure) {
+            print([UInt8](repeating: 0, count: 8).load64(at: 1))
+        }
+        await #expect(processExitsWith: .failure) {
+            print("abcdef".withSpan { $0.load32(at: 3) })
+        }
         await #expect(processExitsWith: .failure) {
             var bytes: [UInt8] = []
             bytes.append(atMost: 3) { $0.put(fixed: UInt32(0)) }

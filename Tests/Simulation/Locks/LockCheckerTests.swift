@@ -80,11 +80,11 @@ struct LockCheckerTests {
         net.run(8_000)
         var checker = LockChecker()
         func checkAnswer(_ node: Node) throws {
-            try withUnsafePointer(to: node) { try checker.answered(NodeID(1), answer, $0) }
+            try checker.answered(NodeID(1), answer, node)
         }
         try checkAnswer(old)
         #expect(checker.exercised == 1)
-        try withUnsafePointer(to: net[1]) { try checker.stepped(NodeID(1), $0) }
+        try checker.stepped(NodeID(1), net[1])
         #expect(throws: Violation.self) { try checkAnswer(old) }
     }
 }

@@ -75,7 +75,9 @@ import Testing
             .history(room: UniqueID(high: 1, low: 2)), number: 9, name: block.name)
         let reply = RepairReply(id: 4, copies: [block], lacks: [.init(name: block.name, end: 12)])
         let request = RepairRequest(id: 4, blocks: [reference])
-        for message in [PeerMessage.repairRequest(request), .repairReply(reply)] {
+        for message in [
+            PeerMessage.storage(.repairRequest(request)), .storage(.repairReply(reply)),
+        ] {
             let bytes = message.encoded()
             #expect(try PeerMessage(decoding: bytes) == message)
             for end in bytes.indices {

@@ -58,8 +58,9 @@ struct PeerCodecTests {
         bodies.map {
             .raft(RaftMessage(group: GroupID(.max), term: Term(1 << 61), body: $0))
         } + [
-            .hello(hello), .blockRequest([block.name]), .blocks([block]),
-            .blocksUnavailable([block.name]), .snapshotRequest(after: index(7)), .applied(index(9)),
+            .hello(hello), .storage(.blockRequest([block.name])), .storage(.blocks([block])),
+            .storage(.blocksUnavailable([block.name])), .storage(.snapshotRequest(after: index(7))),
+            .storage(.applied(index(9))),
             .hello(
                 PeerHello(
                     incarnation: Incarnation(1), oldestVersion: 1, newestVersion: 1,

@@ -26,7 +26,7 @@ struct BoundAlarmTests {
         let stepped = net[leader]
         var checker = MemoryChecker()
         func passes() -> Bool {
-            withUnsafePointer(to: stepped) { (try? checker.check(NodeID(leader), $0)) != nil }
+            (try? checker.check(NodeID(leader), stepped)) != nil
         }
         let passesWithoutRequest = passes()
         checker.willStep(event)

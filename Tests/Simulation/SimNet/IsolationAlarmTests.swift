@@ -31,7 +31,7 @@ struct IsolationAlarmTests {
             net.step(1, event)
         }
         func passes(_ checker: inout IsolationChecker, _ effects: [NodeEffect]) -> Bool {
-            withUnsafePointer(to: net[1]) { (try? checker.stepped(NodeID(1), $0, effects)) != nil }
+            (try? checker.stepped(NodeID(1), net[1], effects)) != nil
         }
         // This one misses the step of the refusal, so it knows of no excuse.
         var unaware = checker

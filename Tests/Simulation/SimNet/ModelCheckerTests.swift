@@ -27,10 +27,8 @@ struct ModelHarness {
         var out = Outbox<NodeEffect>()
         node.step(event, at: now, into: &out)
         let effects = out.effects.flatMap(mutation)
-        try withUnsafePointer(to: node) { (node) throws(Violation) in
-            try checker.stepped(ModelHarness.id, node, event, effects, localTime: now)
-            try checker.checkChat(ModelHarness.id, node, event, effects)
-        }
+        try checker.stepped(ModelHarness.id, node, event, effects, localTime: now)
+        try checker.checkChat(ModelHarness.id, node, event, effects)
         for effect in effects {
             switch effect {
             case .persist(_, let token): try step(.persisted(token))

@@ -57,6 +57,23 @@ enum TidyRules {
         }
     }
 
+    /// Functions that lend a pointer, although their names do not say so.
+    private static let pointerLenders: Set = [
+        "withBytes", "withUTF8", "withUTF8Buffer", "withContiguousStorageIfAvailable",
+        "withCString",
+    ]
+
+    /// Finds pointers, and other operations that the compiler does not check.
+    static func unsafeCode(_ source: TidySource) -> [TidyFinding] {
+        source.code.indices.flatMap { line in
+            source.words(line).filter { word in
+                pointerLenders.contains(word.text)
+                    || ["Unsafe", "unsafe", "Unmanaged"].contains(
+                        where: word.text[...].containsBytes)
+            }.map { TidyFinding(path: source.path, line: line + 1, text: "uses \($0.text)") }
+        }
+    }
+
     /// `.now` on a type reads a clock. On a value, as in `context.now`, it does not.
     private static func isClock(_ word: TidyWord) -> Bool {
         guard word.before == "." else { return false }

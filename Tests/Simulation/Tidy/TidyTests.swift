@@ -78,6 +78,24 @@ import Testing
         #expect(lines(TidyRules.purity, of: sample).first == "1 uses \(word)")
     }
 
+    @Test("unsafe code stays in the kernel, and in a few files of the simulator")
+    func unsafeCode() {
+        let allowed = [
+            "Sources/Protocols/Kernel/", "Sources/SimNet/Kit/NodeRef.swift",
+            // Threads write their results into one array.
+            "Sources/SimNet/Host/Simulation+Check.swift",
+            // Compares the memory of values that are not `Equatable`.
+            "Sources/SimNet/Models/StructuralDiff.swift",
+            // A view of one row among millions.
+            "Sources/SimNet/Explore/Explorer.swift", "Sources/SimNet/Explore/RowView.swift",
+        ]
+        let found = sources("Sources/Protocols", "Sources/SimNet").flatMap(TidyRules.unsafeCode)
+        #expect(found.filter { !allowed.contains(where: $0.path.hasPrefix) } == [])
+        let sample = "let a = 1 // Unsafe\ntext.withUTF8 { $0.count }\nlet p: UnsafePointer<Int>"
+        #expect(
+            lines(TidyRules.unsafeCode, of: sample) == ["2 uses withUTF8", "3 uses UnsafePointer"])
+    }
+
     @Test("words that only resemble banned names are allowed")
     func lookalikesPass() {
         let sample = """

@@ -69,7 +69,9 @@ extension RoomShapes {
 
 extension TextSlice: SchemaValue {
     public static var schema: Schema { .string }
-    public func appendJSON(to json: inout [UInt8]) { withBytes { json.appendQuoted($0) } }
+    public func appendJSON(to json: inout [UInt8]) {
+        withSpan { $0.withUnsafeBytes { json.appendQuoted($0) } }
+    }
 }
 
 extension ReplyObject {

@@ -67,8 +67,7 @@ public struct IdempotencyKeys: TableService {
     func lookUp(_ key: TextKey, fingerprint: UInt64, _ entry: borrowing AppliedEntry) -> Lookup {
         var earlier: [TextKey] = []
         if entry.version.supports(.idempotencySlots), let slot = IdempotencySlot(key.text) {
-            var text = key.text
-            let prefix = text.withUTF8 { String(decoding: $0[..<slot.prefixLength], as: UTF8.self) }
+            let prefix = key.text.withSpan { $0.extracting(first: slot.prefixLength).text }
             var isOvertaken = false
             for (other, stored) in table.values.elements(from: TextKey(prefix)) {
                 guard Self.starts(other.text, with: prefix) else { break }
@@ -121,9 +120,7 @@ public struct IdempotencyKeys: TableService {
 
     /// Contiguous bytes compare several times as fast as `utf8` views.
     private static func starts(_ text: String, with prefix: String) -> Bool {
-        var text = text
-        var prefix = prefix
-        return text.withUTF8 { text in prefix.withUTF8 { text.starts(with: $0) } }
+        text.withSpan { text in prefix.withSpan { text.starts(with: $0) } }
     }
 
     /// The caller with the most keys, if keys have owners.

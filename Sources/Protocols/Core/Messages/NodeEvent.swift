@@ -287,22 +287,9 @@ public enum PeerMessage: Equatable, Sendable {
     /// A chat signal for the receiver's clients, who must not get it before the receiver has
     /// applied the log up to `after`. Sent from cluster version 13 on.
     indirect case signal(Signal, after: LogIndex)
-    /// The sender cannot go on from its state at this index. A receiver that is further answers with
-    /// `applied`, and a leader also sends a later snapshot. Sent from cluster version 19 on.
-    case snapshotRequest(after: LogIndex)
-    case applied(LogIndex)
-    /// How much the sender's disk can hold. Sent from cluster version 14 on.
-    indirect case diskBudget(DiskBudget)
+    case storage(NodeStorage.Message)
     /// The `Work` that the sender has had with delivering a caller's messages to its clients.
     indirect case deliveries(caller: String, work: UInt32)
-    /// Asks for blocks. The receiver sends the first ones that its packs have, if any. Sent from
-    /// cluster version 15 on.
-    case blockRequest([BlockName])
-    /// The requested blocks that the sender cannot read. Sent from cluster version 19 on.
-    case blocksUnavailable([BlockName])
-    case blocks([DataBlock])
-    indirect case repairRequest(RepairRequest)
-    indirect case repairReply(RepairReply)
     /// From a voter to its leader, while a member is retiring. Sent from cluster version 24 on.
     indirect case retirementReport(RetirementReport)
 }

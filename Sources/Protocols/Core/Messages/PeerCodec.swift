@@ -25,19 +25,25 @@ extension PeerMessage {
         case .clusterStatus(let isLive): writer.write(kind: Kind.clusterStatus.rawValue, isLive)
         case .removed: writer.write(byte: Kind.removed.rawValue)
         case .signal(let signal, let index): writer.write(kind: Kind.signal.rawValue, signal, index)
-        case .snapshotRequest(let index): writer.write(kind: Kind.snapshotRequest.rawValue, index)
-        case .applied(let index): writer.write(kind: Kind.applied.rawValue, index)
+        case .storage(let message): Self.write(message, to: &writer)
         case .deliveries(let caller, let work):
             writer.write(kind: Kind.deliveries.rawValue, caller, work)
-        case .diskBudget(let budget): writer.write(kind: Kind.diskBudget.rawValue, budget)
-        case .blocksUnavailable(let names):
-            writer.write(kind: Kind.blocksUnavailable.rawValue, names)
-        case .blockRequest(let names): writer.write(kind: Kind.blockRequest.rawValue, names)
-        case .blocks(let blocks): writer.write(kind: Kind.blocks.rawValue, blocks)
-        case .repairRequest(let request): writer.write(kind: Kind.repairRequest.rawValue, request)
-        case .repairReply(let reply): writer.write(kind: Kind.repairReply.rawValue, reply)
         case .retirementReport(let report):
             writer.write(kind: Kind.retirementReport.rawValue, report)
+        }
+    }
+
+    private static func write(_ message: NodeStorage.Message, to writer: inout ByteWriter) {
+        switch message {
+        case .diskBudget(let budget): writer.write(kind: Kind.diskBudget.rawValue, budget)
+        case .snapshotRequest(let index): writer.write(kind: Kind.snapshotRequest.rawValue, index)
+        case .applied(let index): writer.write(kind: Kind.applied.rawValue, index)
+        case .blockRequest(let names): writer.write(kind: Kind.blockRequest.rawValue, names)
+        case .blocks(let blocks): writer.write(kind: Kind.blocks.rawValue, blocks)
+        case .blocksUnavailable(let names):
+            writer.write(kind: Kind.blocksUnavailable.rawValue, names)
+        case .repairRequest(let request): writer.write(kind: Kind.repairRequest.rawValue, request)
+        case .repairReply(let reply): writer.write(kind: Kind.repairReply.rawValue, reply)
         }
     }
 
@@ -57,15 +63,15 @@ extension PeerMessage {
         case .clusterStatus: self = .clusterStatus(isLive: try reader.read())
         case .removed: self = .removed
         case .signal: self = .signal(try reader.read(), after: try reader.read())
-        case .snapshotRequest: self = .snapshotRequest(after: try reader.read())
-        case .applied: self = .applied(try reader.read())
+        case .snapshotRequest: self = .storage(.snapshotRequest(after: try reader.read()))
+        case .applied: self = .storage(.applied(try reader.read()))
         case .deliveries: self = try reader.read(Self.deliveries)
-        case .diskBudget: self = .diskBudget(try reader.read())
-        case .blocksUnavailable: self = .blocksUnavailable(try reader.read())
-        case .blockRequest: self = .blockRequest(try reader.read())
-        case .blocks: self = .blocks(try reader.read())
-        case .repairRequest: self = .repairRequest(try reader.read())
-        case .repairReply: self = .repairReply(try reader.read())
+        case .diskBudget: self = .storage(.diskBudget(try reader.read()))
+        case .blocksUnavailable: self = .storage(.blocksUnavailable(try reader.read()))
+        case .blockRequest: self = .storage(.blockRequest(try reader.read()))
+        case .blocks: self = .storage(.blocks(try reader.read()))
+        case .repairRequest: self = .storage(.repairRequest(try reader.read()))
+        case .repairReply: self = .storage(.repairReply(try reader.read()))
         case .retirementReport: self = .retirementReport(try reader.read())
         default: self = .raft(try RaftMessage(kind, from: &reader))
         }

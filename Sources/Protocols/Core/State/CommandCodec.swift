@@ -60,8 +60,8 @@ extension Command {
         try reader.skip(1)
         let length = try reader.count(limit: .max)
         guard length <= reader.remaining else { throw .truncated }
-        let order = reader.bytes.withBytes(in: reader.offset..<reader.offset + length) { name in
-            previous?.withBytes { TextKey.compare($0, name) }
+        let order = reader.bytes.withSpan(in: reader.offset..<reader.offset + length) { name in
+            previous?.withSpan { $0.compare(to: name) }
         }
         guard order == 0 else { return try reader.string(length: length) }
         try reader.skip(length)

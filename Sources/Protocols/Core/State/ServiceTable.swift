@@ -83,10 +83,7 @@ public struct ServiceTable: Sendable {
     public func state<S: Service>(of _: S.Type) -> S? {
         if S.self == Chat.self { return chat as? S }
         guard let index = index(of: S.number), summaries[index].type == S.self else { return nil }
-        // `as?` would take several times as long.
-        func read<Stored: Service>(_ stored: Stored) -> S {
-            withUnsafePointer(to: stored) { UnsafeRawPointer($0).load(as: S.self) }
-        }
+        func read<Stored: Service>(_ stored: Stored) -> S { identityCast(stored, to: S.self) }
         return read(others[index])
     }
 
@@ -167,9 +164,7 @@ public struct ServiceTable: Sendable {
     ) -> Result? {
         guard let index = index(of: S.number), summaries[index].type == S.self else { return nil }
         func change<Stored: Service>(_ stored: inout Stored) -> Result {
-            withUnsafeMutablePointer(to: &stored) {
-                $0.withMemoryRebound(to: S.self, capacity: 1) { body(&$0.pointee) }
-            }
+            modify(&stored, as: S.self, body)
         }
         defer { summarize(index) }
         return change(&others[index])

@@ -28,7 +28,7 @@ extension NodeCore {
         case .readEntries(let index):
             let bytes = max(configuration.limits.logTailBytes / 8, configuration.raft.appendBytes)
             emit(.storage(.readEntries(raft.log.slice(from: index, maximumBytes: bytes))))
-        case .send(let peer, let message): emit(.send(peer, PeerMessage(message)))
+        case .send(let peer, let message): emit(.send(peer, .storage(message)))
         case .raft(let event): stepRaft(event)
         case .proposeEntry: if session != nil { submit(.keepAlive) }
         case .giveUp(let loss):

@@ -1,36 +1,5 @@
-// `PeerMessage`, `Note` and `NodeConfiguration` are stable interfaces, so they cannot nest the types
-// of `NodeStorage`.
-
-extension NodeStorage.Message {
-    package init?(_ message: PeerMessage) {
-        switch message {
-        case .diskBudget(let budget): self = .diskBudget(budget)
-        case .snapshotRequest(let index): self = .snapshotRequest(after: index)
-        case .applied(let index): self = .applied(index)
-        case .blockRequest(let names): self = .blockRequest(names)
-        case .blocks(let blocks): self = .blocks(blocks)
-        case .blocksUnavailable(let names): self = .blocksUnavailable(names)
-        case .repairRequest(let request): self = .repairRequest(request)
-        case .repairReply(let reply): self = .repairReply(reply)
-        default: return nil
-        }
-    }
-}
-
-extension PeerMessage {
-    init(_ message: NodeStorage.Message) {
-        switch message {
-        case .diskBudget(let budget): self = .diskBudget(budget)
-        case .snapshotRequest(let index): self = .snapshotRequest(after: index)
-        case .applied(let index): self = .applied(index)
-        case .blockRequest(let names): self = .blockRequest(names)
-        case .blocks(let blocks): self = .blocks(blocks)
-        case .blocksUnavailable(let names): self = .blocksUnavailable(names)
-        case .repairRequest(let request): self = .repairRequest(request)
-        case .repairReply(let reply): self = .repairReply(reply)
-        }
-    }
-}
+// `Note` and `NodeConfiguration` are stable interfaces, so they cannot nest the types of
+// `NodeStorage`.
 
 extension Note {
     init(_ note: NodeStorage.Note) {

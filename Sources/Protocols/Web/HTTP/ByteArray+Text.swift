@@ -8,16 +8,16 @@ extension [UInt8] {
 
     @inline(__always)
     func equals(_ literal: StaticString, in range: Range<Int>) -> Bool {
-        literal.withUTF8Buffer { equals(UnsafeRawBufferPointer($0), in: range, by: ==) }
+        literal.withSpan { equals($0, in: range, by: ==) }
     }
 
-    func equalsIgnoringCase(_ text: UnsafeRawBufferPointer, in range: Range<Int>) -> Bool {
+    func equalsIgnoringCase(_ text: Span<UInt8>, in range: Range<Int>) -> Bool {
         equals(text, in: range) { $0 == $1 || $0 ^ $1 == 0x20 && HTTP1Parser.isLetter($0) }
     }
 
     @inline(__always)
     private func equals(
-        _ text: UnsafeRawBufferPointer, in range: Range<Int>, by isSame: (UInt8, UInt8) -> Bool
+        _ text: Span<UInt8>, in range: Range<Int>, by isSame: (UInt8, UInt8) -> Bool
     ) -> Bool {
         guard text.count == range.count else { return false }
         for index in text.indices where !isSame(text[index], self[range.lowerBound &+ index]) {
@@ -28,6 +28,6 @@ extension [UInt8] {
 
     /// Invalid UTF-8 is replaced with U+FFFD.
     func text(in range: Range<Int>) -> String {
-        withBytes(in: range) { String(decoding: $0, as: UTF8.self) }
+        withSpan(in: range) { $0.text }
     }
 }

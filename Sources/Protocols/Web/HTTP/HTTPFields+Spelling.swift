@@ -11,13 +11,13 @@ extension HTTPFields {
     package func values(spelled name: Spelling) -> [String] {
         guard mayContain(initial: name.letters[0]) else { return [] }
         var values: [String] = []
-        forEachSpan { span in
-            guard span.name.count >= name.letters.count,
-                Self.folded(bytes[span.name.lowerBound]) == name.letters[0],
-                bytes[span.name].lazy.filter(Self.isLetter).map(Self.folded).elementsEqual(
+        forEachLocation { location in
+            guard location.name.count >= name.letters.count,
+                Self.folded(bytes[location.name.lowerBound]) == name.letters[0],
+                bytes[location.name].lazy.filter(Self.isLetter).map(Self.folded).elementsEqual(
                     name.letters)
             else { return }
-            values.append(text(in: span.value))
+            values.append(text(in: location.value))
         }
         return values
     }

@@ -4,7 +4,7 @@
 /// has. Names are compared case-insensitively (ASCII only).
 public struct HTTPFields: Equatable, Sendable {
     /// Where a field is in `bytes`.
-    struct Span {
+    struct Location {
         let name: Range<Int>
         let value: Range<Int>
     }
@@ -30,7 +30,7 @@ public struct HTTPFields: Equatable, Sendable {
     var textBytes: Int { bytes.count - 8 * count }
 
     public mutating func append(_ name: String, _ value: String) {
-        name.withBytes { name in value.withBytes { append(name, $0, expecting: 128) } }
+        name.withSpan { name in value.withSpan { append(name, $0, expecting: 128) } }
         if !bytes.hasNoControls(in: bytes.count - value.utf8.count..<bytes.count) {
             hasControls = true
         }
@@ -40,14 +40,14 @@ public struct HTTPFields: Equatable, Sendable {
     @inline(__always)
     mutating func append(name: Range<Int>, value: Range<Int>, in input: [UInt8]) {
         let expected = min(input.count - name.lowerBound + 48, 960)
-        input.withBytes(in: name) { name in
-            input.withBytes(in: value) { append(name, $0, expecting: expected) }
+        input.withSpan(in: name) { name in
+            input.withSpan(in: value) { append(name, $0, expecting: expected) }
         }
     }
 
     /// The first field reserves `totalBytes`.
     private mutating func append(
-        _ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, expecting totalBytes: Int
+        _ name: Span<UInt8>, _ value: Span<UInt8>, expecting totalBytes: Int
     ) {
         bytes.append(atMost: max(8 + name.count + value.count, count == 0 ? totalBytes : 0)) {
             $0.put(fixed: UInt32(name.count))
@@ -56,7 +56,7 @@ public struct HTTPFields: Equatable, Sendable {
             $0.put(value)
         }
         lengths |= 1 &<< name.count
-        initials |= 1 &<< (name.first ?? 0)
+        initials |= 1 &<< (name.isEmpty ? 0 : name[0])
         fieldCount += 1
     }
 
@@ -73,15 +73,15 @@ public struct HTTPFields: Equatable, Sendable {
     /// Lends the value of the first field with this name.
     @inlinable
     package func withValue<Result>(
-        of name: String, _ body: (UnsafeRawBufferPointer) -> Result
+        of name: String, _ body: (Span<UInt8>) -> Result
     ) -> Result? {
-        firstValueRange(of: name).map { bytes.withBytes(in: $0, body) }
+        firstValueRange(of: name).map { bytes.withSpan(in: $0, body) }
     }
 
     /// The names with their values in order, for encoders and traces.
     public var pairs: [(name: String, value: String)] {
         var pairs: [(name: String, value: String)] = []
-        forEachSpan { pairs.append((text(in: $0.name), text(in: $0.value))) }
+        forEachLocation { pairs.append((text(in: $0.name), text(in: $0.value))) }
         return pairs
     }
 
@@ -91,7 +91,7 @@ public struct HTTPFields: Equatable, Sendable {
     public func contains(token: String, in name: String) -> Bool {
         var isFound = false
         forEachToken(of: name) { range in
-            if token.withBytes({ bytes.equalsIgnoringCase($0, in: range) }) { isFound = true }
+            if token.withSpan({ bytes.equalsIgnoringCase($0, in: range) }) { isFound = true }
         }
         return isFound
     }
@@ -137,11 +137,10 @@ public struct HTTPFields: Equatable, Sendable {
 
     @usableFromInline
     func search(_ name: String, from offset: Int) -> Range<Int>? {
-        var name = name
         var offset = offset
-        return name.withUTF8 { name in
-            while let span = nextSpan(at: &offset) {
-                if bytes.equalsIgnoringCase(.init(name), in: span.name) { return span.value }
+        return name.withSpan { name in
+            while let location = nextLocation(at: &offset) {
+                if bytes.equalsIgnoringCase(name, in: location.name) { return location.value }
             }
             return nil
         }
@@ -150,17 +149,17 @@ public struct HTTPFields: Equatable, Sendable {
     /// The shift uses only the low five bits, which are the same in both cases of a letter.
     @inlinable func mayContain(initial: UInt8) -> Bool { initials & 1 &<< initial != 0 }
 
-    func forEachSpan(_ body: (Span) -> Void) {
+    func forEachLocation(_ body: (Location) -> Void) {
         var offset = 0
-        while let span = nextSpan(at: &offset) { body(span) }
+        while let location = nextLocation(at: &offset) { body(location) }
     }
 
-    private func nextSpan(at offset: inout Int) -> Span? {
+    private func nextLocation(at offset: inout Int) -> Location? {
         let start = offset + 8
         guard start <= bytes.count else { return nil }
         let middle = start + Int(bytes.load32(at: offset))
         offset = middle + Int(bytes.load32(at: offset + 4))
-        return Span(name: start..<middle, value: middle..<offset)
+        return Location(name: start..<middle, value: middle..<offset)
     }
 
     @usableFromInline

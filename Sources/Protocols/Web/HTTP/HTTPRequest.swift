@@ -97,10 +97,12 @@ public struct HTTPRequest: Equatable, Sendable {
 
     /// True if the query has the parameter `access_token` (RFC 6750, 2.3).
     package var hasTokenInQuery: Bool {
-        target.withBytes { target in
+        target.withSpan { target in
             var separator = UInt8(ascii: "?")
-            for (index, byte) in target.enumerated() where byte == separator {
-                if target.dropFirst(index + 1).starts(with: "access_token=".utf8) { return true }
+            for index in target.indices where target[index] == separator {
+                if "access_token=".withSpan({ target.starts(with: $0, at: index + 1) }) {
+                    return true
+                }
                 separator = UInt8(ascii: "&")
             }
             return false
@@ -141,31 +143,30 @@ public struct HTTPTarget: Equatable, Sendable {
 
     /// Replaces the target, and reuses its arrays.
     package mutating func parse(_ target: String) throws(HTTP1Error) {
-        var target = target
         while !segments.isEmpty { segments.removeLast() }
         while !query.isEmpty { query.removeLast() }
-        guard target.withUTF8({ read($0) }) else { throw .badTarget }
+        guard target.withSpan({ read($0) }) else { throw .badTarget }
     }
 
-    private typealias Bytes = Slice<UnsafeBufferPointer<UInt8>>
-
-    private mutating func read(_ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
-        let pathEnd = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.count
-        var start = bytes.first == UInt8(ascii: "/") ? 1 : 0
+    private mutating func read(_ bytes: Span<UInt8>) -> Bool {
+        let count = bytes.count
+        let pathEnd = bytes.firstIndex(of: UInt8(ascii: "?"), in: 0..<count) ?? count
+        var start = count > 0 && bytes[0] == UInt8(ascii: "/") ? 1 : 0
         if start < pathEnd { segments.reserveCapacity(3) } else { start = pathEnd + 1 }
         while start <= pathEnd {
-            let end = bytes[start..<pathEnd].firstIndex(of: UInt8(ascii: "/")) ?? pathEnd
-            guard let name = Self.decoded(bytes[start..<end], plusIsSpace: false) else {
+            let end = bytes.firstIndex(of: UInt8(ascii: "/"), in: start..<pathEnd) ?? pathEnd
+            guard let name = Self.decoded(bytes.extracting(start..<end), plusIsSpace: false) else {
                 return false
             }
             segments.append(name)
             start = end + 1
         }
-        while start < bytes.count {
-            let end = bytes[start...].firstIndex(of: UInt8(ascii: "&")) ?? bytes.count
-            let equals = bytes[start..<end].firstIndex(of: UInt8(ascii: "=")) ?? end
-            guard let name = Self.decoded(bytes[start..<equals], plusIsSpace: true),
-                let value = Self.decoded(bytes[min(equals + 1, end)..<end], plusIsSpace: true)
+        while start < count {
+            let end = bytes.firstIndex(of: UInt8(ascii: "&"), in: start..<count) ?? count
+            let equals = bytes.firstIndex(of: UInt8(ascii: "="), in: start..<end) ?? end
+            let valueStart = min(equals + 1, end)
+            guard let name = Self.decoded(bytes.extracting(start..<equals), plusIsSpace: true),
+                let value = Self.decoded(bytes.extracting(valueStart..<end), plusIsSpace: true)
             else { return false }
             if start < end { query.append(HTTPParameter(name: name, value: value)) }
             start = end + 1
@@ -180,18 +181,19 @@ public struct HTTPTarget: Equatable, Sendable {
     }
 
     /// Percent-decodes. Returns nil if an escape is invalid or the result is not UTF-8.
-    private static func decoded(_ bytes: Bytes, plusIsSpace: Bool) -> String? {
-        guard bytes.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) else {
-            // Always valid UTF-8, because the string was split at ASCII characters.
-            return String(decoding: UnsafeBufferPointer(rebasing: bytes), as: UTF8.self)
+    private static func decoded(_ bytes: Span<UInt8>, plusIsSpace: Bool) -> String? {
+        let isEncoded = bytes.indices.contains {
+            bytes[$0] == UInt8(ascii: "%") || bytes[$0] == UInt8(ascii: "+")
         }
+        // Always valid UTF-8, because the string was split at ASCII characters.
+        guard isEncoded else { return bytes.text }
         var plain: [UInt8] = []
         plain.reserveCapacity(bytes.count)
-        var index = bytes.startIndex
-        while index < bytes.endIndex {
+        var index = 0
+        while index < bytes.count {
             let byte = bytes[index]
             if byte == UInt8(ascii: "%") {
-                guard index + 2 < bytes.endIndex, let high = bytes[index + 1].hexadecimalValue,
+                guard index + 2 < bytes.count, let high = bytes[index + 1].hexadecimalValue,
                     let low = bytes[index + 2].hexadecimalValue
                 else { return nil }
                 plain.append(high << 4 | low)

@@ -167,14 +167,15 @@ public struct HTTPResponse: Equatable, Sendable {
 extension HTTPFields {
     /// Writes at most `bytes.count` bytes.
     fileprivate func putLines(_ out: inout ByteCursor) {
-        forEachSpan { span in
-            guard !isSetByEncoder(span.name) else { return }
-            out.put(bytes, in: span.name)
+        forEachLocation { location in
+            guard !isSetByEncoder(location.name) else { return }
+            out.put(bytes, in: location.name)
             out.put(": ")
             if hasControls {
-                out.put(bytes[span.value].map { $0 < 0x20 && $0 != 0x09 || $0 == 0x7F ? 0x20 : $0 })
+                out.put(
+                    bytes[location.value].map { $0 < 0x20 && $0 != 0x09 || $0 == 0x7F ? 0x20 : $0 })
             } else {
-                out.put(bytes, in: span.value)
+                out.put(bytes, in: location.value)
             }
             out.put("\r\n")
         }
@@ -188,6 +189,6 @@ extension HTTPFields {
         case 17: candidate = "transfer-encoding"
         default: return false
         }
-        return candidate.withUTF8Buffer { bytes.equalsIgnoringCase(.init($0), in: name) }
+        return candidate.withSpan { bytes.equalsIgnoringCase($0, in: name) }
     }
 }

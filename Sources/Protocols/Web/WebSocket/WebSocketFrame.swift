@@ -23,37 +23,11 @@ public struct WebSocketMask: Equatable, Sendable {
 
     public init(_ key: UInt32) { self.key = key }
 
-    /// Masks or unmasks bytes in place. They start at offset `position` in the payload.
-    static func apply(_ key: UInt32, at position: Int, to bytes: UnsafeMutableRawBufferPointer) {
-        guard key != 0 else { return }
-        copy(UnsafeRawBufferPointer(bytes), at: position, to: bytes, key: key)
-    }
-
-    /// Copies and masks in one pass. The buffers must have the same size, and may be the same
-    /// buffer.
-    static func copy(
-        _ source: UnsafeRawBufferPointer, at position: Int = 0,
-        to bytes: UnsafeMutableRawBufferPointer, key: UInt32
-    ) {
-        let word = repeated(key, at: position)
-        precondition(source.count == bytes.count)
-        // Without overflow checks, the compiler vectorizes this loop.
-        for index in 0..<source.count / 8 {
-            let masked = source.loadUnaligned(fromByteOffset: index &* 8, as: UInt64.self) ^ word
-            bytes.storeBytes(of: masked, toByteOffset: index &* 8, as: UInt64.self)
-        }
-        var rest = word.littleEndian
-        for index in source.count & ~7..<source.count {
-            bytes[index] = source[index] ^ UInt8(truncatingIfNeeded: rest)
-            rest >>= 8
-        }
-    }
-
-    /// The key repeated twice in memory order, rotated to align with payload offset `position`.
-    private static func repeated(_ key: UInt32, at position: Int) -> UInt64 {
+    /// The mask for `ByteCursor.put(_:xor:)`, for bytes that start at `position` in the payload.
+    static func word(of key: UInt32, at position: Int = 0) -> UInt64 {
         let shift = UInt32(position & 3) * 8
         let rotated = shift == 0 ? key : key << shift | key >> (32 - shift)
-        return (UInt64(rotated) << 32 | UInt64(rotated)).bigEndian
+        return (UInt64(rotated) << 32 | UInt64(rotated)).byteSwapped
     }
 }
 
@@ -110,18 +84,12 @@ public enum WebSocketFrame {
             !opcode.isControl || (isFinal && payload.count <= 125),
             "a control frame must be final and at most 125 bytes, not \(payload.count)")
         var frame: [UInt8] = []
-        frame.append(atMost: payload.count + 14) {
-            $0.put(byte: (isFinal ? 0x80 : 0) | (isCompressed ? 0x40 : 0) | opcode.rawValue)
-            put(length: payload.count, maskBit: mask == nil ? 0 : 0x80, &$0)
-            if let mask { $0.put(fixed: mask.key.byteSwapped) }
-            $0.put(payload)
-        }
-        let start = frame.count - payload.count
-        if let mask {
-            frame.withUnsafeMutableBytes {
-                WebSocketMask.apply(
-                    mask.key, at: 0, to: UnsafeMutableRawBufferPointer(rebasing: $0[start...]))
-            }
+        frame.append(atMost: payload.count + 14) { cursor in
+            cursor.put(byte: (isFinal ? 0x80 : 0) | (isCompressed ? 0x40 : 0) | opcode.rawValue)
+            put(length: payload.count, maskBit: mask == nil ? 0 : 0x80, &cursor)
+            guard let mask else { return cursor.put(payload) }
+            cursor.put(fixed: mask.key.byteSwapped)
+            cursor.put(payload.span, xor: WebSocketMask.word(of: mask.key))
         }
         return frame
     }
@@ -131,7 +99,7 @@ public enum WebSocketFrame {
         frames.append(atMost: text.count + 10) { cursor in
             cursor.put(byte: finalText)
             put(length: text.count, maskBit: 0, &cursor)
-            text.withUnsafeBytes { cursor.put($0) }
+            cursor.put(slice: text)
         }
     }
 

@@ -82,8 +82,9 @@ public enum WebSocketHandshake {
     /// Generates a random `Sec-WebSocket-Key`.
     public static func key(drawing prng: inout Prng) -> String {
         var bytes: [UInt8] = []
-        for _ in 0..<2 {
-            withUnsafeBytes(of: prng.next().littleEndian) { bytes.append(contentsOf: $0) }
+        bytes.append(atMost: 16) {
+            $0.put(fixed: prng.next())
+            $0.put(fixed: prng.next())
         }
         return Base64.encode(bytes)
     }

@@ -169,8 +169,7 @@ public struct WebSocketParser: Equatable, Sendable {
         guard available >= 2 + width + (isMasked ? 4 : 0) else { return nil }
         var key: UInt32 = 0
         if isMasked {
-            let at = start + 2 + width
-            key = buffer.withBytes(in: at..<at + 4) { $0.loadUnaligned(as: UInt32.self).bigEndian }
+            key = buffer.load32(at: start + 2 + width).byteSwapped
         }
         start += 2 + width + (isMasked ? 4 : 0)
         return Header(
@@ -222,23 +221,14 @@ public struct WebSocketParser: Equatable, Sendable {
         }
         let isText = messageKind == .text && !isCompressed
         let count = min(header.length - header.position, buffer.count - start)
-        // Fast path: an unfragmented message that is fully buffered takes one pass and one copy.
-        let isComplete = header.isFinal && message.isEmpty && count == header.length
-        var chunk = isComplete ? takeUnmasked(count, key: header.key) : []
-        if isComplete {
-            guard !isText || chunk.withUnsafeBytes({ utf8.accept($0) }) else {
-                throw .invalidUTF8
-            }
-        } else {
-            let end = message.count
-            message.append(bytes: buffer, in: start..<start + count)
-            start += count
-            let isValid = message.withUnsafeMutableBytes { bytes in
-                let part = UnsafeMutableRawBufferPointer(rebasing: bytes[end...])
-                WebSocketMask.apply(header.key, at: header.position, to: part)
-                return !isText || utf8.accept(UnsafeRawBufferPointer(part))
-            }
-            guard isValid else { throw .invalidUTF8 }
+        let mask = WebSocketMask.word(of: header.key, at: header.position)
+        let end = message.count
+        buffer.withSpan(in: start..<start + count) { masked in
+            message.append(atMost: count) { $0.put(masked, xor: mask) }
+        }
+        start += count
+        guard !isText || message.withSpan(in: end..<end + count, { utf8.accept($0) }) else {
+            throw .invalidUTF8
         }
         guard header.position + count == header.length else {
             var rest = header
@@ -249,27 +239,23 @@ public struct WebSocketParser: Equatable, Sendable {
         phase = .header
         guard header.isFinal else { return nil }
         guard utf8.isAtBoundary else { throw .invalidUTF8 }
-        if !isComplete { swap(&chunk, &message) }
+        let payload = exchange(&message, with: [])
         let kind = messageKind ?? header.opcode
         messageKind = nil
         if isCompressed {
             isCompressed = false
-            return .compressed(kind, chunk)
+            return .compressed(kind, payload)
         }
-        return isText ? .text(chunk) : .binary(chunk)
+        return isText ? .text(payload) : .binary(payload)
     }
 
     private mutating func takeUnmasked(_ count: Int, key: UInt32) -> [UInt8] {
-        let from = start
-        start += count
-        guard count > 0 else { return [] }
-        return buffer.withBytes(in: from..<start) { source in
-            [UInt8](unsafeUninitializedCapacity: count) { target, initialized in
-                let bytes = UnsafeMutableRawBufferPointer(start: target.baseAddress, count: count)
-                WebSocketMask.copy(source, to: bytes, key: key)
-                initialized = count
-            }
+        var payload: [UInt8] = []
+        buffer.withSpan(in: start..<start + count) { masked in
+            payload.append(atMost: count) { $0.put(masked, xor: WebSocketMask.word(of: key)) }
         }
+        start += count
+        return payload
     }
 
     // MARK: Buffer

@@ -91,9 +91,9 @@ struct XMLRPCFuzzer {
         _ element: XMLElement, to builder: inout RPCBuilder
     ) throws(RPCParseError) {
         try builder.start(element.name)
-        Array(element.text.utf8).withUnsafeBytes { builder.characters($0) }
+        element.text.withSpan { builder.characters($0) }
         for child in element.children { try feed(child, to: &builder) }
-        Array(element.tail.utf8).withUnsafeBytes { builder.characters($0) }
+        element.tail.withSpan { builder.characters($0) }
         try builder.end()
     }
 

@@ -129,8 +129,8 @@ extension ChatStep {
     private func isRevoked(_ user: String, for token: Access?) -> Bool {
         let future = WallTime(milliseconds: .max)
         guard let issuer = token?.issuer, !isOpen else { return false }
-        return node.state.isRevoked(
-            Access(issuer: issuer, user: user, issued: future, expires: future))
+        let access = Access(issuer: issuer, user: user, issued: future, expires: future)
+        return node.withNode { $0.state.isRevoked(access) }
     }
 
     private func totals(_ prefix: String, of user: String?, _ token: Access?) -> InboxTotals {

@@ -1,7 +1,7 @@
 /// One step of a node, with what the model knows about the entries that it applied.
 struct ChatStep {
     let id: NodeID
-    let node: UnsafePointer<Node>
+    let node: NodeRef
     let model: RoomModel
     /// The nodes with a session, as of each entry that changed the set.
     let liveNodes: [(from: LogIndex, nodes: [NodeID])]
@@ -81,7 +81,7 @@ extension ModelChecker {
     /// Checks the part of a step that concerns chat and federation. Call it after `stepped`, which
     /// advances the model.
     package mutating func checkChat(
-        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect]
+        _ id: NodeID, _ node: Node, _ event: NodeEvent, _ effects: [NodeEffect]
     ) throws(Violation) {
         let before = chat.applied[id]
         let applied = node.state.applied.index
@@ -96,12 +96,14 @@ extension ModelChecker {
         chat.applied[id] = applied
         let isFirst = applied != before && applied == model.index
         let difference = isFirst ? model.rooms.recentDifference(from: node) : nil
-        let step = ChatStep(
-            id: id, node: node, model: model.rooms, liveNodes: model.liveNodes,
-            entries: before...applied, snapshot: effects.installedSnapshot,
-            delaysRequest: marks.delaysRequest)
-        if let difference { throw step.violation(difference) }
-        exercised += try chat.observer.check(step, event, effects)
+        try node.withReference { (node) throws(Violation) in
+            let step = ChatStep(
+                id: id, node: node, model: model.rooms, liveNodes: model.liveNodes,
+                entries: before...applied, snapshot: effects.installedSnapshot,
+                delaysRequest: marks.delaysRequest)
+            if let difference { throw step.violation(difference) }
+            exercised += try chat.observer.check(step, event, effects)
+        }
     }
 
     /// At the end of a run, all rooms must equal the model, whether they changed recently or not.

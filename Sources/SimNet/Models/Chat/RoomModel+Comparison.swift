@@ -2,7 +2,7 @@
 // have applied the same entries.
 extension RoomModel {
     /// The first difference in what has changed since the last call; nil if there is none.
-    mutating func recentDifference(from node: UnsafePointer<Node>) -> String? {
+    mutating func recentDifference(from node: Node) -> String? {
         defer {
             changed.removeAll(keepingCapacity: true)
             comparedExecutions = executions.count

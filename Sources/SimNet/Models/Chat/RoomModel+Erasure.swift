@@ -29,8 +29,6 @@ extension ChatMessage {
 
 extension [UInt8] {
     func contains(subsequence other: [UInt8]) -> Bool {
-        withUnsafeBufferPointer { bytes in
-            bytes.indices.contains { bytes[$0] == other[0] && bytes[$0...].starts(with: other) }
-        }
+        indices.contains { self[$0] == other[0] && self[$0...].starts(with: other) }
     }
 }

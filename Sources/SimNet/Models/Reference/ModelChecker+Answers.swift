@@ -3,7 +3,7 @@ extension ModelChecker {
     /// Checks a message that a node sends to one connection.
     mutating func answer(
         _ message: ServerMessage, to connection: inout Connection, _ step: inout Step,
-        _ node: UnsafePointer<Node>
+        _ node: Node
     ) throws(Violation) {
         exercised += 1
         switch message {
@@ -68,13 +68,12 @@ extension ModelChecker {
     /// True if the error is justified.
     private func isValid(
         _ error: RequestError, _ pending: PendingRequest, _ connection: ConnectionID, _ step: Step,
-        _ node: UnsafePointer<Node>
+        _ node: Node
     ) -> Bool {
         var limits = node.configuration.limits
         // Small disks lower these.
-        (limits.stateBytes, limits.imageQuota) = node.withNode {
-            ($0.core.stateLimit, $0.core.imageQuota)
-        }
+        limits.stateBytes = node.core.stateLimit
+        limits.imageQuota = node.core.imageQuota
         switch (error, pending.request) {
         // A token may expire just before its connection closes. No client exceeds its token's
         // permissions.
@@ -137,12 +136,12 @@ extension ModelChecker {
     /// True if the node had the answer for the request's idempotency key during the whole step.
     private func hasStoredAnswer(
         _ request: ClientRequest, _ connection: ConnectionID, _ step: Step,
-        _ node: UnsafePointer<Node>
+        _ node: Node
     ) -> Bool {
         guard case .service(let message, _) = request, let key = message.batch?.key,
             step.entries.lowerBound == step.entries.upperBound
         else { return false }
-        let caller = node.withNode { $0.core.caller(of: connectionIDs.toNode(connection, step.id)) }
+        let caller = node.core.caller(of: connectionIDs.toNode(connection, step.id))
         let scoped = caller.map { IdempotencyKeys.scope(key, to: $0.text) } ?? key
         let keys = node.state.services.state(of: IdempotencyKeys.self)
         return keys?.table[TextKey(scoped)] != nil

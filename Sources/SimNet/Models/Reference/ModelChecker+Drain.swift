@@ -24,7 +24,7 @@ extension ModelChecker {
 
     /// A draining node stops only after giving up the leadership, unless it is the only voter or
     /// the timeout has passed.
-    func checkStop(_ clients: ClientViews, _ step: Step, _ node: UnsafePointer<Node>)
+    func checkStop(_ clients: ClientViews, _ step: Step, _ node: Node)
         throws(Violation)
     {
         guard let since = clients.drainingSince, !hasTimedOut(since, step) else { return }

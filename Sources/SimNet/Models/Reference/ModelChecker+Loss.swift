@@ -10,11 +10,11 @@ extension ModelChecker {
     package mutating func takeLosses() -> [Loss] { exchange(&model.losses, with: []) }
 
     /// Before a block is given up, a `receive` leaves out its jobs if no member can supply them.
-    mutating func noteUnavailableJobs(at node: UnsafePointer<Node>) {
+    mutating func noteUnavailableJobs(at node: Node) {
         guard node.state.services.payloadSizes.evicted > 0 else { return }
-        for block in node.withNode({ $0.core.damagedBlocks(limit: 100) }) {
+        for block in node.core.damagedBlocks(limit: 100) {
             guard case .payloads(let number) = block.loss,
-                node.pointee.core.storage.isUnavailable(block.name, node.state)
+                node.core.storage.isUnavailable(block.name, node.state)
             else { continue }
             model.lose(node.state.services.jobs(inBlock: number))
         }

@@ -3,7 +3,7 @@ extension ModelChecker {
     /// Checks the outcomes that the state recorded for the commands applied in this step, including
     /// those without a waiting client.
     mutating func compareOutcomes(
-        _ step: Step, _ node: UnsafePointer<Node>
+        _ step: Step, _ node: Node
     ) throws(Violation) {
         defer { model.services.answers.removeAll(keepingCapacity: true) }
         for item in model.services.latestAnswers {
@@ -32,7 +32,7 @@ extension ModelChecker {
 
     /// Queries a node for everything in the model. Both must have applied the same entries.
     mutating func compareServices(
-        _ step: Step, _ node: UnsafePointer<Node>
+        _ step: Step, _ node: Node
     ) throws(Violation) {
         let now = node.state.stamp
         var queries: [ServiceMessage] = [.locks(.list, ""), .queues(.list, "")]
@@ -64,7 +64,7 @@ extension ModelChecker {
         try checkSessionsAndExpiry(step, node)
     }
 
-    private func compareRevocations(_ step: Step, _ node: UnsafePointer<Node>) throws(Violation) {
+    private func compareRevocations(_ step: Step, _ node: Node) throws(Violation) {
         let actual = node.state.revocations.table.values.map {
             ($0.key, $0.value.issuedBefore ?? WallTime(milliseconds: .max))
         }
@@ -76,8 +76,7 @@ extension ModelChecker {
 
     /// No session ends early, and the node has a deadline for whatever expires next.
     /// `ExpiryChecker` requires that a leader acts on it.
-    private func checkSessionsAndExpiry(_ step: Step, _ node: UnsafePointer<Node>) throws(Violation)
-    {
+    private func checkSessionsAndExpiry(_ step: Step, _ node: Node) throws(Violation) {
         var expiry = model.closing.isEmpty ? model.services.nextExpiry : .zero
         for session in model.sessions {
             try step.require(

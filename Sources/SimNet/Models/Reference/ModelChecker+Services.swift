@@ -214,10 +214,10 @@ extension ModelChecker {
     /// A node revokes the locks and messages whose answer no client has received. It keeps such a
     /// command pending until it is applied, so a node without pending commands owes none.
     func checkUndeliveredGrants(
-        _ clients: inout ClientViews, _ step: Step, _ node: UnsafePointer<Node>
+        _ clients: inout ClientViews, _ step: Step, _ node: Node
     ) throws(Violation) {
         guard clients.grantsCheckedAt < model.index, clients.appliedIndex == model.index,
-            let session = clients.session, node.withNode({ $0.pendingCount }) == 0
+            let session = clients.session, node.pendingCount == 0
         else { return }
         clients.grantsCheckedAt = model.index
         for commandID in model.services.unrenewedGrants(of: session) {
@@ -235,7 +235,7 @@ extension ModelChecker.ClientViews {
     /// What the node knows about the time in this step. `didApply` is true if it has applied
     /// entries.
     mutating func beginStep(
-        _ now: Instant, _ node: UnsafePointer<Node>, didApply: Bool
+        _ now: Instant, _ node: Node, didApply: Bool
     ) -> ModelChecker.StepTime {
         var timing = ModelChecker.StepTime(
             now: now, stamp: stamp, timeout: node.configuration.limits.requestTimeout)

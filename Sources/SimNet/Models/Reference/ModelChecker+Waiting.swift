@@ -2,7 +2,7 @@
 extension ModelChecker {
     /// A node has not forgotten any request to a service that it has not answered.
     func checkRequestsAreHeld(
-        _ clients: ClientViews, _ step: Step, _ node: UnsafePointer<Node>
+        _ clients: ClientViews, _ step: Step, _ node: Node
     ) throws(Violation) {
         var requested = 0
         for connection in clients.connections {
@@ -16,9 +16,7 @@ extension ModelChecker {
             }
         }
         guard requested > 0 else { return }
-        let held = node.withNode {
-            $0.pendingCount + $0.core.requests.waiting.count + $0.core.watches.count
-        }
+        let held = node.pendingCount + node.core.requests.waiting.count + node.core.watches.count
         try step.require(
             held >= requested,
             "has \(held) requests in flight, but \(requested) clients wait for an answer")
@@ -27,7 +25,7 @@ extension ModelChecker {
     /// A node may keep a client waiting only if the log has no answer for it yet, or if it is
     /// watching a value that has not changed and its wait is not over. This holds after every step.
     func checkWaiters(
-        _ clients: inout ClientViews, _ step: Step, _ node: UnsafePointer<Node>, _ event: NodeEvent
+        _ clients: inout ClientViews, _ step: Step, _ node: Node, _ event: NodeEvent
     ) throws(Violation) {
         guard node.halted == nil else { return }
         var watches = 0
@@ -44,14 +42,11 @@ extension ModelChecker {
                 }
             }
         }
-        let held = node.withNode {
-            (waits: $0.core.requests.waiting.count, watches: $0.core.watches.count)
-        }
+        let held = (waits: node.core.requests.waiting.count, watches: node.core.watches.count)
         // A step that has used up its work leaves the answers to a tick that follows at once.
         let now = step.timing.now
-        let isContinued = node.withNode {
-            $0.core.watches.overdue(now) != nil && $0.deadline ?? .distantFuture <= now
-        }
+        let isContinued =
+            node.core.watches.overdue(now) != nil && node.deadline ?? .distantFuture <= now
         try step.require(
             held.watches <= watches || isContinued,
             "keeps \(held.watches) watches, but only \(watches) clients have to wait for a change")
@@ -70,7 +65,7 @@ extension ModelChecker {
 
     private func mayKeepWatching(
         _ query: ServiceMessage, _ known: UInt64, _ pending: PendingRequest, _ step: Step,
-        _ node: UnsafePointer<Node>, _ event: NodeEvent
+        _ node: Node, _ event: NodeEvent
     ) -> Bool {
         if case .tick = event, !pending.wasPutOff,
             step.timing.now - pending.arrivedAt > pending.maxWait
@@ -80,8 +75,7 @@ extension ModelChecker {
         // Only single-key watches are compared. Membership rows also depend on the other nodes.
         guard ServiceModel.covers(query.service), !query.isListQuery else { return true }
         // Evicting a job changes its fingerprint, but not the answer.
-        return node.withNode {
-            !$0.state.blocks(readBy: query).isEmpty || $0.state.fingerprint(of: query) == known
-        }
+        return !node.state.blocks(readBy: query).isEmpty
+            || node.state.fingerprint(of: query) == known
     }
 }

@@ -159,10 +159,10 @@ package struct ModelChecker: Checker {
     }
 
     package mutating func stepped(
-        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
+        _ id: NodeID, _ node: Node, _ event: NodeEvent, _ effects: [NodeEffect],
         localTime now: Instant
     ) throws(Violation) {
-        if node.withNode({ $0.core.reachedLimits }).contains(where: {
+        if node.core.reachedLimits.contains(where: {
             $0.info.error == .rateLimited
         }) {
             clientViews.update(id) { $0.hasHitRateLimit = true }
@@ -182,7 +182,7 @@ package struct ModelChecker: Checker {
         var step = Step(
             id: id, entries: before...applied, didInstallSnapshot: didInstallSnapshot,
             timing: clients.beginStep(now, node, didApply: applied != before))
-        let session = node.withNode { $0.core.session }
+        let session = node.core.session
         step.hasHitRateLimit = clients.hasHitRateLimit
         step.hasLostSession =
             exchange(&clients.session, with: session).map { $0 != session } == true
@@ -214,7 +214,7 @@ package struct ModelChecker: Checker {
     }
 
     private mutating func advance(
-        to index: LogIndex, _ id: NodeID, _ node: UnsafePointer<Node>
+        to index: LogIndex, _ id: NodeID, _ node: Node
     ) throws(Violation) {
         while model.index < index {
             guard let entry = node.raft.log.entry(at: model.index.next) else {
@@ -285,7 +285,7 @@ package struct ModelChecker: Checker {
     private mutating func answer(
         _ message: ServerMessage, to requesters: [ConnectionID], _ clients: inout ClientViews,
         _ step: inout Step,
-        _ node: UnsafePointer<Node>
+        _ node: Node
     ) throws(Violation) {
         for receiver in requesters {
             guard let index = clients.index(of: receiver) else {
@@ -308,9 +308,7 @@ package struct ModelChecker: Checker {
             guard model.index == node.state.applied.index else { continue }
             try compareRooms(
                 of: node, withSnapshot: node.configuration.id == nodes[0].configuration.id)
-            try withUnsafePointer(to: node) { (node) throws(Violation) in
-                try compareServices(step, node)
-            }
+            try compareServices(step, node)
         }
     }
 }

@@ -313,8 +313,8 @@ struct BatchAtomicityChecker: ServiceChecker {
     /// How often the pair was checked.
     private(set) var exercised = 0
 
-    mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
-        guard let cache = node.withNode({ $0.state.services.state(of: Cache.self) }) else { return }
+    mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation) {
+        guard let cache = node.state.services.state(of: Cache.self) else { return }
         let values = BatchWorkload.pairKeys.map { cache[$0] }
         guard values[0] != nil || values[1] != nil else { return }
         exercised += 1

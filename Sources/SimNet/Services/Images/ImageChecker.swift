@@ -16,7 +16,7 @@ package struct ImageChecker: ServiceChecker {
     /// How many bytes of each image were added by a valid coordinator.
     private var added: [String: UInt64] = [:]
 
-    package mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+    package mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation) {
         let applied = node.state.applied.index
         var touched: [String] = []
         while index < applied, let entry = node.raft.log.entry(at: index.next) {
@@ -55,7 +55,7 @@ package struct ImageChecker: ServiceChecker {
     }
 
     package mutating func answered(
-        _ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>
+        _ id: NodeID, _ answer: ServiceMessage, _ node: Node
     ) throws(Violation) {
         let rooms: [UniqueID]
         switch answer.answer(of: Images.self) {

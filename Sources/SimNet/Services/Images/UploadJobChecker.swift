@@ -25,9 +25,9 @@ struct UploadJobChecker: QueueHistoryChecker {
 
     static func covers(_ queue: String) -> Bool { queue == UploadJobWorkload.queue }
 
-    mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) {
-        guard node.pointee.core.state.services.followsRooms,
-            node.pointee.core.state.applied.index > index,
+    mutating func stepped(_ id: NodeID, _ node: Node) {
+        guard node.core.state.services.followsRooms,
+            node.core.state.applied.index > index,
             Self.source(in: node.state) != nil
         else { return }
         index = node.state.applied.index

@@ -44,12 +44,12 @@ struct LockChecker: RequestChecker {
     /// How far the cluster time of two idle nodes may differ.
     private static let slack = Interval.milliseconds(500)
 
-    mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+    mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation) {
         latestStamp = max(latestStamp, node.state.stamp)
     }
 
     mutating func answered(
-        _ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>
+        _ id: NodeID, _ answer: ServiceMessage, _ node: Node
     ) throws(Violation) {
         guard case .granted(let grant)? = answer.answer(of: Locks.self),
             let locks = node.state.services.state(of: Locks.self),

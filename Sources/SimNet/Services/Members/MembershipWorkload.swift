@@ -94,7 +94,7 @@ package struct MembershipChecker: RequestChecker {
     private var removed: Set<NodeID> = []
 
     /// A node that has applied its whole log must compute quorums from the members in its state.
-    package mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+    package mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation) {
         let members = node.state.members.map(\.id)
         let applied = node.state.applied.index
         if applied > membersIndex, !members.isEmpty {

@@ -30,7 +30,7 @@ struct QueueChecker: QueueHistoryChecker {
     /// Clients cannot know which messages are dead letters, so both kinds of purges count.
     private var purges: [String: RequestSpan] = [:]
 
-    mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) {
+    mutating func stepped(_ id: NodeID, _ node: Node) {
         deduplicationWindow = node.configuration.state.deduplicationWindow
     }
 

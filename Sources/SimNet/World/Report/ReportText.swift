@@ -4,9 +4,8 @@ enum ReportText {
     /// Describes a peer message, without its term.
     static func text(_ message: PeerMessage) -> String {
         switch message {
-        case .hello, .images, .assignID, .removed, .signal, .diskBudget, .deliveries, .blockRequest,
-            .repairRequest, .repairReply, .blocks,
-            .snapshotRequest, .applied, .blocksUnavailable, .clusterStatus, .retirementReport:
+        case .hello, .images, .assignID, .removed, .signal, .deliveries, .storage, .clusterStatus,
+            .retirementReport:
             Trace.readable(Trace.text(message))
         case .raft(let message): Trace.text(message.body)
         }

@@ -133,15 +133,15 @@ package enum Trace {
         case .signal(let signal, _): "signal \(signal.name)"
         case .deliveries(let caller, let work): "deliveries for \(caller): \(work)"
         case .clusterStatus(let isLive): "its cluster is \(isLive ? "live" : "down")"
-        case .diskBudget: "disk budget"
-        case .snapshotRequest(let index): "wants a snapshot after \(index.rawValue)"
-        case .applied(let index): "has applied \(index.rawValue)"
-        case .blocksUnavailable(let names): "lacks \(names.count) blocks"
-        case .repairRequest(let request): "wants to repair \(request.blocks.map(\.name))"
-        case .repairReply(let reply): "copies of \(reply.copies.map(\.name))"
+        case .storage(.diskBudget): "disk budget"
+        case .storage(.snapshotRequest(let index)): "wants a snapshot after \(index.rawValue)"
+        case .storage(.applied(let index)): "has applied \(index.rawValue)"
+        case .storage(.blocksUnavailable(let names)): "lacks \(names.count) blocks"
+        case .storage(.repairRequest(let request)): "wants to repair \(request.blocks.map(\.name))"
+        case .storage(.repairReply(let reply)): "copies of \(reply.copies.map(\.name))"
         case .retirementReport(let report): "\(report)"
-        case .blockRequest(let names): "wants \(names.count) blocks"
-        case .blocks(let blocks): "\(blocks.count) blocks"
+        case .storage(.blockRequest(let names)): "wants \(names.count) blocks"
+        case .storage(.blocks(let blocks)): "\(blocks.count) blocks"
         }
     }
 
