@@ -1,6 +1,6 @@
 // Written by scripts/generators/clients.py from clients/openapi.yaml. Do not edit.
 
-export const version = "1.2.0";
+export const version = "1.3.0";
 
 /**
  * @typedef {{

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-VERSION = "1.2.0"
+VERSION = "1.3.0"
 
 
 class Route(NamedTuple):

@@ -9,7 +9,7 @@ struct Route: Sendable {
     let takesKey: Bool
     let isShareable: Bool
 
-    static let version = "1.2.0"
+    static let version = "1.3.0"
 
     static let all: [String: Route] = [
         "register.get": Route(
