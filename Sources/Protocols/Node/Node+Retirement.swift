@@ -9,7 +9,10 @@ extension Node {
         let leavers = retiringMembers
         if leavers.contains(own), !core.maintenance.retirements.leavers.contains(own) {
             core.emit(.note(.retiring))
-            for connection in core.clients.connections { drop(connection, .serviceRestart) }
+            // A drain closes them too, but only after it has answered their requests.
+            if !core.maintenance.isDraining {
+                for connection in core.clients.connections { drop(connection, .serviceRestart) }
+            }
         }
         core.maintenance.retirements.update(leavers: leavers)
         guard !leavers.isEmpty, core.raft.isVoter, core.session != nil,

@@ -47,6 +47,19 @@ struct RetirementTests {
         #expect(net.hasIntactImage("a", on: [leader, other]))
     }
 
+    @Test("a member that retires while it drains keeps a connection with a pending request")
+    mutating func draining() {
+        let client = net.connectClient(leaver)
+        // The leaver still hears the leader, but its read gets no answer.
+        net.cuts = [(leaver, leader)]
+        net.step(leaver, .request(client, .service(.locks(.state, "a"), request: nil)))
+        net.step(leaver, .drain)
+        request(.remove)
+        net.run(1_000)
+        #expect(net[leaver].notReady == .draining && !net[leaver].state.learners.isEmpty)
+        #expect(net.received(leaver, client) == [])
+    }
+
     @Test("a retirement survives a snapshot, and the operator can cancel it")
     mutating func canceled() throws {
         beginStalledRemoval()
