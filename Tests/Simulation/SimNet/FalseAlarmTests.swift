@@ -71,6 +71,26 @@ struct FalseAlarmTests {
         #expect(try client.receive(Array(response.utf8), codecs) == .answered(message))
     }
 
+    @Test("a simulated HTTP client accepts a 408 without a request only before its first one")
+    func idleConnection() throws {
+        let codecs = try #require(chatCodecs?.http)
+        func response(_ status: String) -> [UInt8] {
+            Array("HTTP/1.1 \(status)\r\nContent-Length: 0\r\n\r\n".utf8)
+        }
+        var client = HTTPClientEnd()
+        #expect(try client.receive(response("408 Request Timeout"), codecs) == nil)
+        client = HTTPClientEnd()
+        #expect(throws: HTTPClientEnd.UnexpectedResponse.self) {
+            try client.receive(response("200 OK"), codecs)
+        }
+        client = HTTPClientEnd()
+        _ = client.send(.images(.read(id: "a", offset: 0, count: 1)), codecs)
+        #expect(try client.receive(response("404 Not Found"), codecs) == .images(.notFound))
+        #expect(throws: HTTPClientEnd.UnexpectedResponse.self) {
+            try client.receive(response("408 Request Timeout"), codecs)
+        }
+    }
+
     @Test(
         "a batch with a key has an unknown outcome only if it fails after an unanswered attempt",
         arguments: [false, true], [false, true])

@@ -8,6 +8,7 @@ struct HTTPClientEnd: Sendable {
     private var pending: [(request: ClientRequest, isProxied: Bool)] = []
     private var parser = HTTP1ResponseParser(limits: limits)
     private var isForHead = false
+    private var hasSentRequest = false
     /// The client has sent its last request and only reads.
     var isHalfClosed = false
     /// What the client's token allows; nil if the cluster requires no tokens.
@@ -41,6 +42,7 @@ struct HTTPClientEnd: Sendable {
 
     private mutating func begin(_ request: ClientRequest, isForHead: Bool = false) {
         pending.append((request, false))
+        hasSentRequest = true
         guard isForHead != self.isForHead else { return }
         self.isForHead = isForHead
         parser = HTTP1ResponseParser(limits: Self.limits, isForHead: isForHead)
@@ -108,6 +110,8 @@ struct HTTPClientEnd: Sendable {
         var result: ServerMessage?
         while let response = try next() {
             guard !pending.isEmpty else {
+                // The node ends a connection whose first request does not arrive (RFC 9110, 15.5.9).
+                if response.status == .requestTimeout, !hasSentRequest { continue }
                 throw UnexpectedResponse(text: "response \(response.status.code) has no request")
             }
             let (request, isProxied) = pending.removeFirst()
