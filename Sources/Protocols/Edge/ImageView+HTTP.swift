@@ -32,8 +32,8 @@ extension ImageView {
             let parts = text.dropFirst(6).split(separator: "-", omittingEmptySubsequences: false)
             let first = parts.first.flatMap { UInt64($0) }
             let last = parts.last.flatMap { UInt64($0) }
-            // A last position that is too large for a number means the end.
-            guard parts.count == 2, parts[1].utf8.allSatisfy({ (0x30...0x39).contains($0) }),
+            // A malformed range is ignored. Digits that overflow in the last position mean the end.
+            guard parts.count == 2, parts.joined().allSatisfy({ $0.isASCII && $0.isNumber }),
                 first != nil || parts[0].isEmpty && last != nil
             else {
                 head.length = Int(length)

@@ -90,8 +90,10 @@ extension Live {
             let tail = try sendRequest(
                 "GET", nodes[0], location, ["Range": "bytes=10-\(UInt64.max)"])
             #expect(tail.status == 206 && tail.body == Array(content[10...]))
-            let garbled = try sendRequest("GET", nodes[0], location, ["Range": "bytes=10-abc"])
-            #expect(garbled.status == 200 && garbled.body == content)
+            for malformed in ["bytes=10-abc", "bytes=+5-9"] {
+                let whole = try sendRequest("GET", nodes[0], location, ["Range": malformed])
+                #expect(whole.status == 200 && whole.body == content)
+            }
             let id = location.split(separator: "/").last ?? ""
             try eventually("each node has the file under its name") {
                 nodes.allSatisfy {
