@@ -28,6 +28,7 @@ public struct UTF8Validator: Equatable, Sendable {
         bytes.withUnsafeBytes { accept($0) }
     }
 
+    /// The same for bytes that a driver has in its own memory.
     public mutating func accept(_ bytes: UnsafeRawBufferPointer) -> Bool {
         var index = 0
         while index < bytes.count {

@@ -167,7 +167,6 @@ struct PackedBlock: Equatable, Sendable {
         if growth < 0 { bytes.releaseSpareCapacity() }
         if growth != 0 {
             let shift = UInt16(truncatingIfNeeded: growth)
-            var slots = self.slots.mutableSpan
             for later in index + 1..<slots.count { slots[later].offset &+= shift }
         }
         setExpiry(expiry, at: index)

@@ -116,8 +116,7 @@ package struct Schedule: Sendable {
         var event = event
         event.sequence = nextSequence
         nextSequence &+= 1
-        self.heap.append(event)
-        var heap = self.heap.mutableSpan
+        heap.append(event)
         var position = heap.count - 1
         while position > 0 {
             let parent = (position - 1) >> 1
@@ -129,9 +128,8 @@ package struct Schedule: Sendable {
     }
 
     mutating func pop() -> Scheduled? {
-        guard let last = self.heap.popLast() else { return nil }
-        guard !self.heap.isEmpty else { return last }
-        var heap = self.heap.mutableSpan
+        guard let last = heap.popLast() else { return nil }
+        guard !heap.isEmpty else { return last }
         let first = heap[0]
         let count = heap.count
         var position = 0

@@ -33,6 +33,7 @@ package struct NodeRef: Replica {
 }
 
 extension Node {
+    /// `body` must not keep the reference.
     package func withReference<Answer, Failure>(
         _ body: (NodeRef) throws(Failure) -> Answer
     ) throws(Failure) -> Answer {

@@ -2,8 +2,7 @@
 public protocol ServiceChecker: Checker {
     /// How many histories the checker gave up on, because a search exceeded its limit.
     var undecided: Int { get }
-    /// Called after a node has applied entries. The node is passed by pointer because copying it
-    /// after every step would be too slow.
+    /// Called after a node has applied entries.
     mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation)
     /// Called when a node answers a client.
     mutating func answered(_ id: NodeID, _ answer: ServiceMessage, _ node: Node)

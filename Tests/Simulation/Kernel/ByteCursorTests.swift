@@ -37,7 +37,9 @@ struct ByteCursorTests {
     func mask(length: Int) {
         let plain = (0..<length).map { UInt8($0 * 7) }
         var masked: [UInt8] = [9]
-        masked.append(atMost: length) { $0.put(plain.span, xor: 0x0807_0605_0403_0201) }
+        plain.withSpan(in: plain.indices) { plain in
+            masked.append(atMost: length) { $0.put(plain, xor: 0x0807_0605_0403_0201) }
+        }
         #expect(masked == [9] + plain.indices.map { plain[$0] ^ UInt8($0 % 8 + 1) })
     }
 

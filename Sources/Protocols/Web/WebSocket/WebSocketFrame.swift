@@ -89,7 +89,8 @@ public enum WebSocketFrame {
             put(length: payload.count, maskBit: mask == nil ? 0 : 0x80, &cursor)
             guard let mask else { return cursor.put(payload) }
             cursor.put(fixed: mask.key.byteSwapped)
-            cursor.put(payload.span, xor: WebSocketMask.word(of: mask.key))
+            let word = WebSocketMask.word(of: mask.key)
+            payload.withSpan(in: payload.indices) { cursor.put($0, xor: word) }
         }
         return frame
     }
