@@ -19,7 +19,7 @@ extension AccessFuzzer {
                 .setRole("ann", .poster), .setClosed(true), .setClosed(false),
                 .update(RoomEdit(description: "d")), .subscribe("ann"), .unsubscribe("ann"),
                 .restrict("ann", .banned), .restrict("ann", prng.pick([nil, .muted])),
-                .edit(sequence: 1, MessageEdit(content: "ho")),
+                .edit(sequence: 1, MessageEdit(content: "ho")), .deleteRoom,
             ])
             let room = drawRoom()
             // For a missing room, a node may ask for the right to act as either user.
