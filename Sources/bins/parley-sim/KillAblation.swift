@@ -114,8 +114,8 @@ struct KillAblation: Sendable {
         var remaining = budget
         var found: UInt64 = 0
         for start in study.search.results.indices {
-            let first = UInt64(start) * KillMatrixArguments.stride
-            let limit = min(remaining, KillMatrixArguments.stride)
+            let first = UInt64(start) * arguments.stride
+            let limit = min(remaining, arguments.stride)
             let kill = searcher.search(without(faultSet, study), from: first, limit: limit)
             remaining -= min(remaining, kill?.seeds ?? limit)
             if remaining == 0 {
@@ -139,7 +139,7 @@ struct KillAblation: Sendable {
         for start in study.search.results.indices {
             study.fallbacks.append(
                 searcher.search(
-                    settings, from: UInt64(start) * KillMatrixArguments.stride,
+                    settings, from: UInt64(start) * arguments.stride,
                     limit: study.fallbackLimit))
         }
     }

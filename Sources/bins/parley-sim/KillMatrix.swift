@@ -9,7 +9,7 @@ struct KillMatrixArguments {
     var limit: UInt64 = 6_000
     /// The number of searches per bug. Their first seeds are `stride` apart.
     var starts: UInt64 = 7
-    static let stride: UInt64 = 10_000
+    var stride: UInt64 { max(limit, 10_000) }
     var ablates = false
     var settings = RunSettings()
     var jobs = coreCount
@@ -18,7 +18,7 @@ struct KillMatrixArguments {
         while let option = arguments.next() {
             switch option {
             case "--bugs": bugs += try arguments.numbers(of: option, in: 1...9_999)
-            case "--limit": limit = UInt64(try arguments.number(of: option, in: 1...10_000))
+            case "--limit": limit = UInt64(try arguments.number(of: option, in: 1...1_000_000))
             case "--ablate": ablates = true
             case "--starts": starts = UInt64(try arguments.number(of: option, in: 1...101))
             case "--jobs": jobs = try arguments.jobs()
@@ -95,8 +95,7 @@ struct BugSearch: Sendable {
         self.settings = settings
         for start in 0..<arguments.starts {
             results.append(
-                searcher.search(
-                    settings, from: start * KillMatrixArguments.stride, limit: arguments.limit))
+                searcher.search(settings, from: start * arguments.stride, limit: arguments.limit))
             if results.count == 3, kills.isEmpty { break }
         }
     }
