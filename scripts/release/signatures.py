@@ -21,7 +21,7 @@ import griffe
 
 ROOT = Path(__file__).resolve().parents[2]
 #: Move this forward after a release, so that what it has added is protected too.
-RELEASE = "f8a214ae"
+RELEASE = "14c8963c"
 
 
 def run(*words: str | Path) -> str:
