@@ -35,6 +35,7 @@ paths:
     get:
       operationId: register.get
       summary: "Read a register"
+      x-retry: repeat
       x-shareable: true
       parameters:
         - name: key
@@ -76,6 +77,7 @@ paths:
     put:
       operationId: register.set
       summary: "Replace a register"
+      x-retry: key
       x-shareable: true
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [value], properties: {value: {description: "The value. With its key, it has at most 65536 bytes.", type: string}}}, example: {"value": "blue"}}}}
       parameters:
@@ -117,6 +119,7 @@ paths:
     post:
       operationId: lock.acquire
       summary: "Acquire a lock"
+      x-retry: attempt
       parameters:
         - name: name
           in: path
@@ -171,6 +174,7 @@ paths:
     put:
       operationId: lock.renew
       summary: "Renew a lock"
+      x-retry: key
       parameters:
         - name: name
           in: path
@@ -215,6 +219,7 @@ paths:
     delete:
       operationId: lock.release
       summary: "Release a lock"
+      x-retry: key
       x-shareable: true
       parameters:
         - name: name
@@ -255,6 +260,7 @@ paths:
     get:
       operationId: lock.get
       summary: "Who holds a lock"
+      x-retry: repeat
       x-shareable: true
       parameters:
         - name: name
@@ -294,6 +300,7 @@ paths:
     get:
       operationId: lock.list
       summary: "List the locks that are held"
+      x-retry: repeat
       parameters:
         - name: after
           in: query
@@ -322,6 +329,7 @@ paths:
     post:
       operationId: queue.send
       summary: "Send a job, which is any JSON object"
+      x-retry: key
       x-shareable: true
       x-body-is-data: true
       requestBody: {required: true, content: {application/json: {schema: {type: object}, example: {"data": "hello"}}}}
@@ -412,6 +420,7 @@ paths:
     get:
       operationId: queue.take
       summary: "Receive a job"
+      x-retry: attempt
       parameters:
         - name: name
           in: path
@@ -460,6 +469,7 @@ paths:
     head:
       operationId: queue.probe
       summary: "Check that the queue is available, without receiving a job"
+      x-retry: repeat
       parameters:
         - name: name
           in: path
@@ -482,6 +492,7 @@ paths:
     delete:
       operationId: queue.purge
       summary: "Purge all jobs"
+      x-retry: key
       parameters:
         - name: name
           in: path
@@ -510,6 +521,7 @@ paths:
     post:
       operationId: queue.receive
       summary: "Receive a job"
+      x-retry: attempt
       parameters:
         - name: name
           in: path
@@ -564,6 +576,7 @@ paths:
     get:
       operationId: queue.stats
       summary: "How much is in a queue"
+      x-retry: repeat
       x-shareable: true
       parameters:
         - name: name
@@ -593,6 +606,7 @@ paths:
     get:
       operationId: queue.dead
       summary: "List the dead letters"
+      x-retry: repeat
       parameters:
         - name: name
           in: path
@@ -625,6 +639,7 @@ paths:
     delete:
       operationId: queue.purgeDead
       summary: "Purge dead letters, 1000 at a time"
+      x-retry: key
       parameters:
         - name: name
           in: path
@@ -653,6 +668,7 @@ paths:
     post:
       operationId: queue.requeue
       summary: "Retry dead letters, 1000 at a time"
+      x-retry: key
       parameters:
         - name: name
           in: path
@@ -681,6 +697,7 @@ paths:
     get:
       operationId: queue.list
       summary: "List the queues"
+      x-retry: repeat
       parameters:
         - name: after
           in: query
@@ -709,6 +726,7 @@ paths:
     post:
       operationId: queue.ack
       summary: "Acknowledge that a job is done"
+      x-retry: key
       x-shareable: true
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {description: "Identifies one delivery of a job.", type: string, examples: ["8-9"]}, result: {description: "The job's result. It is dropped if it exceeds 64 KiB or is nested too deeply, and the acknowledgment still succeeds."}, result_dropped: {description: "The worker had a result, but could not send it.", type: boolean, default: false}, require_result: {description: "If the cluster has no room for the result, the status is 507 and the job stays leased. Otherwise the result would be dropped.", type: boolean, default: false}}}, example: {"receipt": "8-9", "result": {"width": 640}}}}}
       parameters:
@@ -740,6 +758,7 @@ paths:
     post:
       operationId: queue.ackMany
       summary: "Acknowledge several jobs, each by itself"
+      x-retry: key
       x-shareable: true
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipts], properties: {receipts: {description: "The deliveries whose jobs are done, and have no result.", type: array, minItems: 1, maxItems: 100, items: {type: string, examples: ["8-9"]}}}}, example: {"receipts": ["8-9", "10-11"]}}}}
       parameters:
@@ -770,6 +789,7 @@ paths:
     post:
       operationId: queue.nack
       summary: "Return a job to the queue"
+      x-retry: key
       x-shareable: true
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {description: "Identifies one delivery of a job.", type: string, examples: ["8-9"]}, error: {description: "Why the job failed, cut to 2048 bytes.", type: string, x-converts: true}, final: {description: "Makes the job a dead letter at once.", type: boolean, default: false, x-excludes: ["refund"]}, trace: {description: "The stack trace. Above 8 KiB, its middle is cut out.", type: string, x-converts: true}, worker: {description: "The worker's host and process, cut to 255 bytes.", type: string, x-converts: true}}}, example: {"receipt": "8-9", "error": "no such file"}}}}
       parameters:
@@ -811,6 +831,7 @@ paths:
     post:
       operationId: queue.extend
       summary: "Extend the lease of a job"
+      x-retry: key
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {description: "Identifies one delivery of a job.", type: string, examples: ["8-9"]}, progress: {description: "How far the job has come, for those who look it up.", x-max-bytes: 4096}, blocked: {description: "The worker waits for room. `time_limit` does not shorten this lease, and counts again from now.", type: boolean, default: false, x-excludes: ["progress"]}}}, example: {"receipt": "8-9", "progress": {"done": 3}}}}}
       parameters:
         - name: name
@@ -846,6 +867,7 @@ paths:
     post:
       operationId: queue.ackToken
       summary: "Acknowledge a job, as clients of older systems do"
+      x-retry: key
       x-ignores-body: true
       parameters:
         - name: ack_token
@@ -876,6 +898,7 @@ paths:
     get:
       operationId: queue.jobs
       summary: "List the jobs in one state"
+      x-retry: repeat
       parameters:
         - name: name
           in: path
@@ -919,6 +942,7 @@ paths:
     get:
       operationId: queue.job
       summary: "Look up a job"
+      x-retry: repeat
       x-shareable: true
       parameters:
         - name: name
@@ -958,6 +982,7 @@ paths:
     delete:
       operationId: queue.cancel
       summary: "Cancel a job"
+      x-retry: key
       x-shareable: true
       parameters:
         - name: name
@@ -993,6 +1018,7 @@ paths:
     post:
       operationId: queue.retry
       summary: "Retry a dead letter"
+      x-retry: key
       x-shareable: true
       parameters:
         - name: name
@@ -1029,6 +1055,7 @@ paths:
     get:
       operationId: queue.jobByKey
       summary: "Look up the unfinished job with a key, or its successor if it has one"
+      x-retry: repeat
       x-shareable: true
       parameters:
         - name: name
@@ -1063,6 +1090,7 @@ paths:
     delete:
       operationId: queue.cancelByKey
       summary: "Cancel the unfinished job with a key, and its successor"
+      x-retry: key
       x-shareable: true
       parameters:
         - name: name
@@ -1098,6 +1126,7 @@ paths:
     put:
       operationId: queue.schedule
       summary: "Create or replace a schedule, with either cron or every"
+      x-retry: key
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [data], properties: {data: {description: "The data of each job.", type: object, x-max-bytes: 65536}, cron: {description: "The due times: minute, hour, day of month, month and day of week.", type: string, examples: ["0 3 * * *"]}, timezone: {description: "A name in the nodes' `TZDIR` or `/usr/share/zoneinfo`, or a POSIX rule such as `CET-1CEST,M3.5.0,M10.5.0/3`.", type: string, examples: ["Europe/Berlin"], default: "UTC", x-requires: ["cron"]}, every: {description: "Seconds between due times. They are its multiples since 1970, so 3600 means on the hour.", type: number, minimum: 1, maximum: 31622400, x-excludes: ["cron"]}, missed: {description: "Whether the due times during downtime get one job, or none.", type: string, enum: ["once","skip"], default: "once"}, priority: {description: "Jobs with a higher priority are delivered first.", type: integer, format: int64, minimum: 0, maximum: 9, default: 0}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000, default: 5}, keep: {description: "Seconds for which a job and its result stay after the acknowledgment.", type: number, minimum: 0, maximum: 2592000, default: 0}, time_limit: {description: "Seconds after which a delivery fails, even if its lease is extended.", type: number, minimum: 0.100, maximum: 604800}, backoff: {description: "Seconds to wait after the first failure, doubled after each further one.", type: number, minimum: 0, maximum: 604800, default: 0}, group: {description: "The jobs of a group are delivered one at a time, in order.", type: string, x-converts: true, minLength: 1, maxLength: 255}, start_at: {description: "The earliest due time.", type: string, format: date-time, examples: ["2027-01-31T09:00:00Z"]}, end_at: {description: "The latest due time.", type: string, format: date-time, examples: ["2027-01-31T09:00:00Z"]}, paused: {description: "The schedule sends no jobs. A request without this field leaves it unchanged.", type: boolean}, overlap: {description: "With `skip`, no job is sent while the previous one is unfinished.", type: string, enum: ["allow","skip"], default: "allow"}}}, example: {"data": {"report": "sales"}, "cron": "0 3 * * *"}}}}
       parameters:
         - name: name
@@ -1151,6 +1180,7 @@ paths:
     get:
       operationId: queue.getSchedule
       summary: "Look up a schedule"
+      x-retry: repeat
       parameters:
         - name: name
           in: path
@@ -1184,6 +1214,7 @@ paths:
     delete:
       operationId: queue.unschedule
       summary: "Delete a schedule; its jobs stay"
+      x-retry: key
       parameters:
         - name: name
           in: path
@@ -1218,6 +1249,7 @@ paths:
     get:
       operationId: queue.schedules
       summary: "List the schedules of a queue"
+      x-retry: repeat
       parameters:
         - name: name
           in: path
@@ -1251,6 +1283,7 @@ paths:
     put:
       operationId: queue.configure
       summary: "Pause a queue or limit its rate; missing fields stay as they are"
+      x-retry: key
       requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {paused: {description: "No jobs are delivered. They can still be sent.", type: boolean}, rate: {description: "The most deliveries in one period, to all workers together. Null means no limit.", type: [integer, "null"], format: int64, minimum: 1, maximum: 1000000}, per: {description: "The period of `rate` in seconds. A delivery may wait 1/64 of it longer than necessary.", type: number, minimum: 0.001, maximum: 604800}}}, example: {"rate": 100, "per": 60}}}}
       parameters:
         - name: name
@@ -1279,6 +1312,7 @@ paths:
     get:
       operationId: queue.settings
       summary: "The settings of a queue"
+      x-retry: repeat
       parameters:
         - name: name
           in: path
@@ -1307,6 +1341,7 @@ paths:
     put:
       operationId: queue.source
       summary: "Create or replace a source, which sends a job for each event of some rooms, or for each finished upload"
+      x-retry: key
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [rooms], properties: {rooms: {description: "The beginning of the rooms' names; empty for all rooms. It is not a pattern, and cannot end in `*`.", type: string, minLength: 0, maxLength: 255}, events: {description: "The events that get a job. A job has `kind`, `source`, `room_id`, `room_name`, `username`, `sequence_number` and `revision`, and `changed_by` if another user made the change. A job for skipped events, a gap, also has `skipped` and `room_deleted`; its `sequence_number` is the first message to read again, and its `revision` the one before the gap. The jobs of finished uploads, `attachment` and `image`, also have `image_id`, `name`, `length` and `owner`. `image` is for those without a room, and needs empty `rooms` and the permission `read image*:`.", type: array, minItems: 1, maxItems: 1024, default: ["message","edited","deleted","users","room_created","room_deleted"], items: {type: string, enum: ["message","edited","deleted","users","room_created","room_deleted","room_updated","room_closed","room_reopened","attachment","image","restricted","unrestricted"]}}, priority: {description: "Jobs with a higher priority are delivered first.", type: integer, format: int64, minimum: 0, maximum: 9, default: 0}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000, default: 5}, keep: {description: "Seconds for which a job and its result stay after the acknowledgment.", type: number, minimum: 0, maximum: 2592000, default: 0}, time_limit: {description: "Seconds after which a delivery fails, even if its lease is extended.", type: number, minimum: 0.100, maximum: 604800}, backoff: {description: "Seconds to wait after the first failure, doubled after each further one.", type: number, minimum: 0, maximum: 604800, default: 0}, limit: {description: "No job is added while the queue has this many, counting dead letters.", type: integer, format: int64, minimum: 1, maximum: 100000000, default: 1000000}}}, example: {"rooms": "", "events": ["message", "edited", "deleted"]}}}}
       parameters:
         - name: name
@@ -1340,6 +1375,7 @@ paths:
     get:
       operationId: queue.getSource
       summary: "Look up a source"
+      x-retry: repeat
       parameters:
         - name: name
           in: path
@@ -1373,6 +1409,7 @@ paths:
     delete:
       operationId: queue.deleteSource
       summary: "Delete a source; its jobs stay"
+      x-retry: key
       parameters:
         - name: name
           in: path
@@ -1407,6 +1444,7 @@ paths:
     get:
       operationId: queue.sources
       summary: "List the sources of a queue"
+      x-retry: repeat
       parameters:
         - name: name
           in: path
@@ -1440,6 +1478,7 @@ paths:
     get:
       operationId: cache.get
       summary: "Read a value"
+      x-retry: repeat
       x-shareable: true
       parameters:
         - name: key
@@ -1481,6 +1520,7 @@ paths:
     post:
       operationId: cache.set
       summary: "Write a value"
+      x-retry: key
       x-shareable: true
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [data], properties: {data: {description: "The value."}}}, example: {"data": "any JSON value"}}}}
       parameters:
@@ -1526,6 +1566,7 @@ paths:
     delete:
       operationId: cache.delete
       summary: "Delete a value"
+      x-retry: key
       x-shareable: true
       parameters:
         - name: key
@@ -1567,6 +1608,7 @@ paths:
     post:
       operationId: cache.invalidate
       summary: "For clients of older systems: no copy is ever out of date here, so nothing is dropped"
+      x-retry: key
       x-ignores-body: true
       parameters:
         - name: key
@@ -1596,6 +1638,7 @@ paths:
     post:
       operationId: cache.increment
       summary: "Add to an integer; a missing value counts as 0"
+      x-retry: key
       x-shareable: true
       parameters:
         - name: key
@@ -1636,6 +1679,7 @@ paths:
     get:
       operationId: cache.list
       summary: "List the keys, without their values"
+      x-retry: repeat
       parameters:
         - name: after
           in: query
@@ -1664,6 +1708,7 @@ paths:
     post:
       operationId: batch
       summary: "Do several operations or none"
+      x-retry: key
       x-shareable: true
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [operations], properties: {operations: {description: "The operations, in order. Each may also have its route's parameters as members, such as `if_match`.", type: array, minItems: 1, maxItems: 64, items: {$ref: "#/components/schemas/Operation"}}}}, example: {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}}}}
       parameters:
@@ -1690,6 +1735,7 @@ paths:
     post:
       operationId: bulk
       summary: "Do several independent operations"
+      x-retry: never
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [operations], properties: {operations: {description: "The operations, in order. Each may also have its route's parameters as members, such as `if_match`.", type: array, minItems: 1, maxItems: 256, items: {$ref: "#/components/schemas/Operation"}}}}, example: {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}}}}
       responses:
         "200": {description: "each operation is answered", content: {"application/json": {schema: {type: object, required: [responses], properties: {responses: {description: "The responses, in order.", type: array, items: {type: object, required: [status, body], properties: {status: {description: "The status that a separate request would get.", type: integer, format: int64}, headers: {description: "`retry-after`, if the response has it.", type: object, additionalProperties: {type: string}}, body: {description: "The body of the response, or null."}}}}}}}}}
@@ -1709,6 +1755,7 @@ paths:
     post:
       operationId: image.begin
       summary: "Begin a tus 1.0 upload; the first bytes may come with it"
+      x-retry: key
       requestBody: {required: false, content: {application/offset+octet-stream: {schema: {type: string, format: binary}}}}
       parameters:
         - name: Upload-Length
@@ -1751,6 +1798,7 @@ paths:
     get:
       operationId: image.list
       summary: "List the complete images, or the unfinished uploads"
+      x-retry: repeat
       parameters:
         - name: after
           in: query
@@ -1795,6 +1843,7 @@ paths:
     head:
       operationId: image.progress
       summary: "How far an upload has come"
+      x-retry: repeat
       parameters:
         - name: id
           in: path
@@ -1831,6 +1880,7 @@ paths:
     delete:
       operationId: image.delete
       summary: "Delete an image, or end its upload"
+      x-retry: key
       parameters:
         - name: id
           in: path
@@ -1859,6 +1909,7 @@ paths:
     get:
       operationId: image.get
       summary: "Download an image"
+      x-retry: repeat
       x-ignores-body: true
       parameters:
         - name: id
@@ -1907,6 +1958,7 @@ paths:
     patch:
       operationId: image.append
       summary: "Send the next bytes of an upload"
+      x-retry: never
       requestBody: {required: true, content: {application/offset+octet-stream: {schema: {type: string, format: binary}}}}
       parameters:
         - name: id
@@ -1945,6 +1997,7 @@ paths:
     get:
       operationId: member.list
       summary: "List the known nodes and their desired membership"
+      x-retry: repeat
       parameters:
         - name: consistency
           in: query
@@ -1968,6 +2021,7 @@ paths:
     put:
       operationId: member.add
       summary: "Add a node that asks to join, perhaps in the place of another"
+      x-retry: key
       requestBody: {required: false, content: {application/json: {schema: {type: object, properties: {replaces: {description: "The member that leaves once the new one has caught up.", type: string, examples: ["node3.2"]}}}}}}
       parameters:
         - name: node
@@ -1998,6 +2052,7 @@ paths:
     delete:
       operationId: member.remove
       summary: "Remove a member for good, once no data depends on it"
+      x-retry: key
       parameters:
         - name: node
           in: path
@@ -2033,6 +2088,7 @@ paths:
     post:
       operationId: member.lead
       summary: "Transfer leadership to a member"
+      x-retry: key
       x-ignores-body: true
       parameters:
         - name: node
@@ -2064,6 +2120,7 @@ paths:
     get:
       operationId: access.list
       summary: "List the revoked callers"
+      x-retry: repeat
       parameters:
         - name: consistency
           in: query
@@ -2087,6 +2144,7 @@ paths:
     post:
       operationId: access.revoke
       summary: "Revoke the tokens of a user, as web/ann, or of a whole issuer, as web"
+      x-retry: key
       parameters:
         - name: name
           in: path
@@ -2119,6 +2177,7 @@ paths:
     delete:
       operationId: access.allow
       summary: "Lift a revocation"
+      x-retry: key
       parameters:
         - name: name
           in: path
@@ -2148,6 +2207,7 @@ paths:
     post:
       operationId: room.create
       summary: "Create a room"
+      x-retry: key
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [room_name], properties: {room_name: {description: "The name of the room, which is unique.", type: string, minLength: 1, maxLength: 255}, creator_id: {description: "The user who creates the room. It is required unless the token names one.", type: string, minLength: 1, maxLength: 255}, description: {description: "What the room is for.", type: string, minLength: 0, maxLength: 4096, default: ""}, private: {description: "Only the room's users and moderators may use it.", type: boolean, default: false}, users: {description: "The users of a private room. More can be added later.", type: array, minItems: 0, maxItems: 1000, examples: [["ben"]], default: [], x-requires: ["private"], items: {type: string, minLength: 1, maxLength: 255}}, roles: {description: "The roles of users who are not editors. A name that is not in `users` is added to them.", type: object, additionalProperties: {type: string, enum: ["reader","poster","editor"]}, maxProperties: 1000, examples: [{"ben": "reader"}], default: {}, x-requires: ["private"]}, data: {description: "Any JSON value of up to 24 levels, for the application.", x-max-bytes: 4096}}}, example: {"room_name": "tea", "creator_id": "ann"}}}}
       parameters:
         - name: Idempotency-Key
@@ -2172,6 +2232,7 @@ paths:
     get:
       operationId: room.list
       summary: "List the rooms that the acting user may read"
+      x-retry: repeat
       parameters:
         - name: name
           in: query
@@ -2210,6 +2271,7 @@ paths:
     get:
       operationId: room.get
       summary: "Describe a room"
+      x-retry: repeat
       parameters:
         - name: room
           in: path
@@ -2239,6 +2301,7 @@ paths:
     patch:
       operationId: room.update
       summary: "Change the description of a room, its data, or both"
+      x-retry: key
       requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {username: {description: "The user on whose behalf you act. Without it, the token's user acts.", type: string, minLength: 1, maxLength: 255}, description: {description: "The new description. Null removes it.", type: [string, "null"], minLength: 0, maxLength: 4096}, data: {description: "The new data. Null removes the data.", x-max-bytes: 4096}}}, example: {"data": {"title": "A blue kettle"}}}}}
       parameters:
         - name: room
@@ -2269,6 +2332,7 @@ paths:
     delete:
       operationId: room.delete
       summary: "Delete a room with its history"
+      x-retry: key
       parameters:
         - name: room
           in: path
@@ -2304,6 +2368,7 @@ paths:
     post:
       operationId: room.close
       summary: "Make a room read-only; a moderator can still delete it and its messages"
+      x-retry: key
       parameters:
         - name: room
           in: path
@@ -2339,6 +2404,7 @@ paths:
     post:
       operationId: room.reopen
       summary: "Reopen a closed room"
+      x-retry: key
       parameters:
         - name: room
           in: path
@@ -2374,6 +2440,7 @@ paths:
     post:
       operationId: room.publish
       summary: "Send a message without joining"
+      x-retry: key
       x-shareable: true
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [content], properties: {username: {description: "The user on whose behalf you act. It is required unless the token names one.", type: string, minLength: 1, maxLength: 255}, content: {description: "The text, which must not be all white space.", type: string, minLength: 1, maxLength: 5000, x-unit: "characters"}, data: {description: "Any JSON value of up to 24 levels, for the application.", x-max-bytes: 4096}, client_message_id: {description: "A repetition with the same ID within ten minutes adds no message.", type: string, minLength: 1, maxLength: 255}, mark_read: {description: "Moves the sender's read position to this message.", type: boolean, default: false}}}, example: {"username": "ann", "content": "hello"}}}}
       parameters:
@@ -2405,6 +2472,7 @@ paths:
     get:
       operationId: room.history
       summary: "A page of messages, oldest first"
+      x-retry: repeat
       parameters:
         - name: room
           in: path
@@ -2455,6 +2523,7 @@ paths:
     get:
       operationId: room.message
       summary: "One message as it is now, also if it is deleted"
+      x-retry: repeat
       x-shareable: true
       parameters:
         - name: room
@@ -2495,6 +2564,7 @@ paths:
     patch:
       operationId: room.edit
       summary: "Change the content of a message, its data, or both"
+      x-retry: key
       x-shareable: true
       requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {username: {description: "The user on whose behalf you act. Without it, the token's user acts.", type: string, minLength: 1, maxLength: 255}, content: {description: "The new text.", type: string, minLength: 1, maxLength: 5000, x-unit: "characters"}, data: {description: "The new data. Null removes the data.", x-max-bytes: 4096}}}, example: {"username": "ann", "content": "hello"}}}}
       parameters:
@@ -2536,6 +2606,7 @@ paths:
     delete:
       operationId: room.deleteMessage
       summary: "Erase the content and data of a message"
+      x-retry: key
       x-shareable: true
       parameters:
         - name: room
@@ -2582,6 +2653,7 @@ paths:
     get:
       operationId: room.changes
       summary: "A page of edited and deleted messages, by the revision of their last change"
+      x-retry: repeat
       parameters:
         - name: room
           in: path
@@ -2627,6 +2699,7 @@ paths:
     put:
       operationId: room.markRead
       summary: "Move a user's read position forward"
+      x-retry: key
       x-shareable: true
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [sequence_number], properties: {username: {description: "The user on whose behalf you act. It is required unless the token names one.", type: string, minLength: 1, maxLength: 255}, sequence_number: {description: "The number of a message in its room.", type: integer, format: int64, minimum: 0}}}, example: {"username": "ann", "sequence_number": 1}}}}
       parameters:
@@ -2664,6 +2737,7 @@ paths:
     get:
       operationId: room.members
       summary: "List the users who have joined a room"
+      x-retry: repeat
       parameters:
         - name: room
           in: path
@@ -2704,6 +2778,7 @@ paths:
     get:
       operationId: room.users
       summary: "List the users of a private room"
+      x-retry: repeat
       parameters:
         - name: room
           in: path
@@ -2744,6 +2819,7 @@ paths:
     put:
       operationId: room.addUser
       summary: "Add a user to a private room, or change their role"
+      x-retry: key
       x-shareable: true
       parameters:
         - name: room
@@ -2789,6 +2865,7 @@ paths:
     delete:
       operationId: room.removeUser
       summary: "Remove a user from a private room, and end the delivery to that user"
+      x-retry: key
       x-shareable: true
       parameters:
         - name: room
@@ -2830,6 +2907,7 @@ paths:
     post:
       operationId: room.signal
       summary: "Send a transient event to a room"
+      x-retry: never
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [name], properties: {username: {description: "The user on whose behalf you act. It is required unless the token names one.", type: string, minLength: 1, maxLength: 255}, name: {description: "The kind of event, such as `typing`.", type: string, minLength: 1, maxLength: 64}, data: {description: "Any JSON value of up to 24 levels, for the application.", x-max-bytes: 4096}}}, example: {"username": "ann", "name": "typing"}}}}
       parameters:
         - name: room
@@ -2856,6 +2934,7 @@ paths:
     post:
       operationId: user.signal
       summary: "Send a transient event to all connections of a user"
+      x-retry: never
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [name], properties: {username: {description: "The user on whose behalf you act. It is required unless the token names one.", type: string, minLength: 1, maxLength: 255}, name: {description: "The kind of event, such as `typing`.", type: string, minLength: 1, maxLength: 64}, data: {description: "Any JSON value of up to 24 levels, for the application.", x-max-bytes: 4096}}}, example: {"username": "ann", "name": "typing"}}}}
       parameters:
         - name: user
@@ -2880,6 +2959,7 @@ paths:
     get:
       operationId: user.inbox
       summary: "List the rooms that a user may read, by latest message, each with its last message and its badge"
+      x-retry: repeat
       parameters:
         - name: user
           in: path
@@ -2928,6 +3008,7 @@ paths:
     get:
       operationId: user.badge
       summary: "Count a user's unread messages in all private and subscribed rooms"
+      x-retry: repeat
       x-shareable: true
       parameters:
         - name: user
@@ -2957,6 +3038,7 @@ paths:
     put:
       operationId: room.subscribe
       summary: "Add a public room to a user's live inbox, with a badge that starts at zero"
+      x-retry: key
       x-shareable: true
       parameters:
         - name: room
@@ -2997,6 +3079,7 @@ paths:
     delete:
       operationId: room.unsubscribe
       summary: "Remove a user's subscription and read position from a public room"
+      x-retry: key
       x-shareable: true
       parameters:
         - name: room
@@ -3038,6 +3121,7 @@ paths:
     get:
       operationId: room.subscribers
       summary: "List the subscribers of a public room, or the users of a private one, with their badges"
+      x-retry: repeat
       parameters:
         - name: room
           in: path
@@ -3083,6 +3167,7 @@ paths:
     put:
       operationId: room.restrict
       summary: "Mute or ban a user in a public room"
+      x-retry: key
       x-shareable: true
       requestBody: {required: false, content: {application/json: {schema: {type: object, properties: {reason: {description: "Why it is imposed. The user can see this.", type: string, minLength: 0, maxLength: 500, default: ""}}}}}}
       parameters:
@@ -3134,6 +3219,7 @@ paths:
     delete:
       operationId: room.unrestrict
       summary: "Lift all mutes and bans of a user"
+      x-retry: key
       x-shareable: true
       parameters:
         - name: room
@@ -3175,6 +3261,7 @@ paths:
     get:
       operationId: room.restrictions
       summary: "List the muted and banned users of a room"
+      x-retry: repeat
       parameters:
         - name: room
           in: path
@@ -3215,6 +3302,7 @@ paths:
     get:
       operationId: node.backup
       summary: "The state, for parley restore"
+      x-retry: repeat
       x-ignores-body: true
       responses:
         "200": {description: "all of it", content: {"application/octet-stream": {schema: {type: string, format: binary}}}}
@@ -3233,6 +3321,7 @@ paths:
     post:
       operationId: backup.confirm
       summary: "Record in this node's metrics that a complete backup was stored"
+      x-retry: never
       x-ignores-body: true
       responses:
         "200": {description: "it is recorded", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["confirmed"]}}}}}}
@@ -3251,6 +3340,7 @@ paths:
     get:
       operationId: node.greeting
       summary: "A greeting; for browsers, the console"
+      x-retry: repeat
       security: []
       x-ignores-body: true
       responses:
@@ -3269,6 +3359,7 @@ paths:
     get:
       operationId: node.health
       summary: "Whether the node is alive"
+      x-retry: repeat
       security: []
       x-ignores-body: true
       responses:
@@ -3287,6 +3378,7 @@ paths:
     get:
       operationId: node.ready
       summary: "Whether the node is ready to serve"
+      x-retry: repeat
       security: []
       x-ignores-body: true
       responses:
@@ -3305,6 +3397,7 @@ paths:
     get:
       operationId: cluster.get
       summary: "The node's view of the cluster"
+      x-retry: repeat
       x-ignores-body: true
       responses:
         "200": {description: "the view", content: {"application/json": {schema: {type: object, required: [node, role, term, leader, members, urls, learners, retiring, newcomers, leavers, change_waits, missing_images, connected, commit_index, applied_index, durable_index, snapshot_index, blocks_sent, cluster_version, newest_version, time, has_tzdata, time_zones, cluster_id, state_digest, ready, access, findings], properties: {node: {description: "The name of this node.", type: string}, role: {description: "Its role in Raft, such as `leader` or `follower`.", type: string}, term: {description: "Its current term.", type: integer, format: int64}, leader: {description: "The leader, if it knows one.", type: [string, "null"]}, coordinator: {description: "The node that coordinates uploads.", type: string}, members: {description: "The members that vote.", type: array, items: {type: string}}, urls: {description: "The addresses at which browsers reach the nodes.", type: array, items: {type: string}}, learners: {description: "The members that do not vote: those that catch up, and `retiring`.", type: array, items: {type: string}}, retiring: {description: "The removed members that stay while data may depend on them.", type: array, items: {type: string}}, newcomers: {description: "The connected nodes that ask to join.", type: array, items: {type: string}}, leavers: {description: "The members that are being removed.", type: array, items: {type: string}}, change_waits: {description: "What a change of membership waits for.", type: [string, "null"]}, missing_images: {description: "The nodes that lack copies of images.", type: array, items: {type: object, required: [node, count], properties: {node: {description: "The name of a node.", type: string}, count: {description: "The number of images that it lacks.", type: integer, format: int64}}}}, connected: {description: "The nodes to which this one has a link.", type: array, items: {type: string}}, duplicates: {description: "The peers that run twice, such as a virtual machine and its clone.", type: array, items: {type: object, required: [node, linked, refused], properties: {node: {description: "The name of a node.", type: string}, linked: {description: "The host to which this node has a link.", type: string}, refused: {description: "Another host that connects under that name.", type: string}}}}, commit_index: {description: "The last log entry that it knows to be committed.", type: integer, format: int64}, applied_index: {description: "The last entry that it has applied.", type: integer, format: int64}, durable_index: {description: "The last entry on its disk.", type: integer, format: int64}, snapshot_index: {description: "The last entry in its snapshot, or 0.", type: integer, format: int64}, blocks_sent: {description: "The blocks of history and jobs that it has sent to other nodes.", type: integer, format: int64}, cluster_version: {description: "The version whose features the cluster uses.", type: integer, format: int64}, newest_version: {description: "The newest cluster version that this program supports.", type: integer, format: int64}, time: {description: "Its clock, in milliseconds since 1970.", type: integer, format: int64}, has_tzdata: {description: "It has a time zone database.", type: boolean}, time_zones: {description: "The time zones that schedules use.", type: array, items: {type: object, required: [name, rules], properties: {name: {description: "The name of a zone.", type: string}, rules: {description: "A fingerprint of this node's rules for it.", type: [string, "null"]}}}}, cluster_id: {description: "The ID of the cluster, once it is founded.", type: [string, "null"]}, state_digest: {description: "Equal on all nodes that have the same `applied_index`.", type: string}, ready: {description: "It is ready to serve.", type: boolean}, access: {description: "Its setting `ACCESS`.", type: string}, findings: {description: "What is wrong, the most severe first.", type: array, items: {type: object, required: [name, subject, severity, active, facts, remedy], properties: {name: {description: "Its kind, such as `cluster_full`.", type: string}, subject: {description: "The node, pool, limit or source that it is about; may be empty.", type: string}, severity: {description: "`critical` if users are affected, `warning` or `notice`.", type: string}, active: {description: "False if it is gone for the moment, but keeps returning.", type: boolean}, facts: {description: "What the node has found.", type: string}, remedy: {description: "What to do about it.", type: string}, command: {description: "The command with which `remedy` ends.", type: string}}}}}}}}}
@@ -3323,6 +3416,7 @@ paths:
     post:
       operationId: cluster.create
       summary: "Bootstrap a new cluster with only this node"
+      x-retry: never
       x-ignores-body: true
       responses:
         "200": {description: "it is created", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["created"]}}}}}}
@@ -3342,6 +3436,7 @@ paths:
     post:
       operationId: cluster.transfer
       summary: "For older scripts: POST /members/{node}/lead does this at any node"
+      x-retry: never
       parameters:
         - name: to
           in: query
@@ -3366,6 +3461,7 @@ paths:
     get:
       operationId: block.list
       summary: "The damaged blocks of history and jobs, and images, on this node"
+      x-retry: repeat
       x-ignores-body: true
       responses:
         "200": {description: "what the node has found so far", content: {"application/json": {schema: {type: object, required: [node, stored, verified, damaged, unrecoverable, stalled_entry, blocks, stored_images, verified_images, damaged_images, unavailable_images, unrecoverable_images, pending_pieces, images, shares_images_with], properties: {node: {description: "The name of this node.", type: string}, stored: {description: "The number of blocks in its packs.", type: integer, format: int64}, verified: {description: "How many of them a verification in progress has read.", type: [integer, "null"], format: int64}, damaged: {description: "How many it knows to be damaged.", type: integer, format: int64}, unrecoverable: {description: "How many of those are damaged on all members.", type: integer, format: int64}, stalled_entry: {description: "The log entry that waits for a damaged block.", type: [integer, "null"], format: int64}, blocks: {description: "Up to 100 damaged blocks, the unrecoverable ones first.", type: array, items: {type: object, required: [name, contents, possible_holders], properties: {name: {description: "The name of the block on this node.", type: string}, contents: {description: "What it holds, in words.", type: string}, room_id: {description: "The room whose messages it holds.", type: string}, first: {description: "The sequence number of the first message.", type: integer, format: int64}, last: {description: "That of the last message.", type: integer, format: int64}, queue: {description: "The queue whose bodies or results it holds.", type: string}, jobs: {description: "The IDs of those jobs.", type: array, items: {type: string}}, possible_holders: {description: "The members that may have a copy; empty if the block is unrecoverable.", type: array, items: {type: string}}}}}, stored_images: {description: "The number of images and unfinished uploads.", type: integer, format: int64}, verified_images: {description: "How many of them a verification in progress has read.", type: [integer, "null"], format: int64}, damaged_images: {description: "How many of their files it knows to be damaged or gone.", type: integer, format: int64}, unavailable_images: {description: "How many of those no connected member has supplied.", type: integer, format: int64}, unrecoverable_images: {description: "How many of those no member has.", type: integer, format: int64}, pending_pieces: {description: "About how many pieces of the other images it is repairing.", type: integer, format: int64}, images: {description: "Up to 100 unavailable images, the unrecoverable ones first.", type: array, items: {type: object, required: [id, contents, possible_holders], properties: {id: {description: "The ID of the image.", type: string}, contents: {description: "The image, in words.", type: string}, name: {description: "Its file name, if you may list all images.", type: string}, owner: {description: "Its owner, if you may list all images.", type: string}, room_id: {description: "Its room, if you may list all images.", type: string}, possible_holders: {description: "The members that may have a copy; empty if the image is unrecoverable.", type: array, items: {type: string}}}}}, shares_images_with: {description: "The nodes that use the same image directory.", type: array, items: {type: string}}}}}}}
@@ -3384,6 +3480,7 @@ paths:
     post:
       operationId: block.verify
       summary: "Verify all blocks and images of this node now"
+      x-retry: never
       x-ignores-body: true
       responses:
         "202": {description: "it will be done; GET /blocks shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
@@ -3402,6 +3499,7 @@ paths:
     post:
       operationId: block.give_up
       summary: "Give up an unrecoverable block on all members, and lose its contents"
+      x-retry: never
       parameters:
         - name: block
           in: query
@@ -3426,6 +3524,7 @@ paths:
     post:
       operationId: block.give_up_image
       summary: "Give up an unrecoverable image, which deletes it on all members"
+      x-retry: never
       parameters:
         - name: image
           in: query
@@ -3450,6 +3549,7 @@ paths:
     get:
       operationId: node.metrics
       summary: "Metrics"
+      x-retry: repeat
       x-ignores-body: true
       responses:
         "200": {description: "one member for each metric; with `Accept: text/plain`, the Prometheus format", content: {"application/json": {schema: {type: object}}, "text/plain": {schema: {type: string}}}}
@@ -3468,6 +3568,7 @@ paths:
     get:
       operationId: node.openapi
       summary: "This description"
+      x-retry: repeat
       security: []
       x-ignores-body: true
       responses:
@@ -3486,6 +3587,7 @@ paths:
     get:
       operationId: node.file
       summary: "A file of the console or of the JavaScript library"
+      x-retry: repeat
       security: []
       x-ignores-body: true
       parameters:

@@ -32,6 +32,9 @@ STATUS_EXCEPTIONS = {
     "Swift": {"SESSION_EXPIRED": 400},
 }
 
+#: `repeat` is a keyword.
+SWIFT_RULES = {"repeat": "unchanged", "key": "key", "attempt": "attempt", "never": "never"}
+
 
 class Route(NamedTuple):
     """The strings are literals that are valid in all three languages."""
@@ -41,7 +44,7 @@ class Route(NamedTuple):
     path: str
     query: str
     headers: str
-    takes_key: bool
+    retry: str
     is_shareable: bool
 
 
@@ -54,8 +57,8 @@ def routes() -> list[Route]:
             headers = [name for kind, name in names if kind == "header"]
             texts = (call["operationId"], method.upper(), path, query, headers)
             name, verb, route, in_query, in_headers = map(json.dumps, texts)
-            takes_key, is_shareable = "Idempotency-Key" in headers, call.get("x-shareable", False)
-            found.append(Route(name, verb, route, in_query, in_headers, takes_key, is_shareable))
+            retry, is_shareable = json.dumps(call["x-retry"]), call.get("x-shareable", False)
+            found.append(Route(name, verb, route, in_query, in_headers, retry, is_shareable))
     return found
 
 
@@ -79,12 +82,12 @@ def guide() -> str:
 def python(table: list[Route]) -> str:
     rows = "".join(
         f"    {r.id}: Route(\n        {r.method}, {r.path},\n        {r.query},\n"
-        f"        {r.headers}, {r.takes_key}, {r.is_shareable}),\n"
+        f"        {r.headers}, {r.retry}, {r.is_shareable}),\n"
         for r in table
     )
     return f'''"""{NOTE}"""
 
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 VERSION = "{VERSION}"
 
@@ -94,7 +97,8 @@ class Route(NamedTuple):
     path: str
     query: list[str]
     headers: list[str]
-    takes_key: bool
+    #: `x-retry` of the OpenAPI description.
+    retry: Literal["repeat", "key", "attempt", "never"]
     is_shareable: bool
 
 
@@ -112,7 +116,7 @@ STATUSES: dict[str, int] = {{
 def javascript(table: list[Route]) -> str:
     rows = "".join(
         f"  {r.id}: {{\n    method: {r.method}, path: {r.path},\n    query: {r.query},\n"
-        f"    headers: {r.headers}, takesKey: {json.dumps(r.takes_key)},"
+        f"    headers: {r.headers}, retry: {r.retry},"
         f" isShareable: {json.dumps(r.is_shareable)},\n  }},\n"
         for r in table
     )
@@ -122,8 +126,8 @@ export const version = "{VERSION}";
 
 /**
  * @typedef {{{{
- *   method: string, path: string, query: string[], headers: string[], takesKey: boolean,
- *   isShareable: boolean
+ *   method: string, path: string, query: string[], headers: string[],
+ *   retry: "repeat" | "key" | "attempt" | "never", isShareable: boolean
  * }}}} Route
  * @type {{Record<string, Route>}}
  */
@@ -140,7 +144,7 @@ def swift(table: list[Route]) -> str:
     rows = "".join(
         f"        {r.id}: Route(\n            method: {r.method}, path: {r.path},\n"
         f"            query: {r.query},\n"
-        f"            headers: {r.headers}, takesKey: {json.dumps(r.takes_key)},"
+        f"            headers: {r.headers}, retry: .{SWIFT_RULES[json.loads(r.retry)]},"
         f" isShareable: {json.dumps(r.is_shareable)}),\n"
         for r in table
     )
@@ -148,11 +152,19 @@ def swift(table: list[Route]) -> str:
 // {NOTE}
 
 struct Route: Sendable {{
+    /// `x-retry` of the OpenAPI description.
+    enum Retry: Sendable {{
+        case unchanged
+        case key
+        case attempt
+        case never
+    }}
+
     let method: String
     let path: String
     let query: [String]
     let headers: [String]
-    let takesKey: Bool
+    let retry: Retry
     let isShareable: Bool
 
     static let version = "{VERSION}"

@@ -1,6 +1,6 @@
 """Written by scripts/generators/clients.py from clients/openapi.yaml. Do not edit."""
 
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 VERSION = "1.3.0"
 
@@ -10,7 +10,8 @@ class Route(NamedTuple):
     path: str
     query: list[str]
     headers: list[str]
-    takes_key: bool
+    #: `x-retry` of the OpenAPI description.
+    retry: Literal["repeat", "key", "attempt", "never"]
     is_shareable: bool
 
 
@@ -20,411 +21,411 @@ ROUTES: dict[str, Route] = {
     "register.get": Route(
         "GET", "/registers/{key}",
         ["consistency"],
-        ["If-None-Match", "If-Match"], False, True),
+        ["If-None-Match", "If-Match"], "repeat", True),
     "register.set": Route(
         "PUT", "/registers/{key}",
         [],
-        ["If-Match", "If-None-Match", "Idempotency-Key"], True, True),
+        ["If-Match", "If-None-Match", "Idempotency-Key"], "key", True),
     "lock.acquire": Route(
         "POST", "/lock/{name}",
         ["lock_type", "ttl", "wait", "timeout", "owner"],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "attempt", False),
     "lock.renew": Route(
         "PUT", "/lock/{name}",
         ["token", "ttl"],
-        ["Lock-Token", "Idempotency-Key"], True, False),
+        ["Lock-Token", "Idempotency-Key"], "key", False),
     "lock.release": Route(
         "DELETE", "/lock/{name}",
         ["token"],
-        ["Lock-Token", "Idempotency-Key"], True, True),
+        ["Lock-Token", "Idempotency-Key"], "key", True),
     "lock.get": Route(
         "GET", "/lock/{name}",
         ["index", "wait", "consistency"],
-        [], False, True),
+        [], "repeat", True),
     "lock.list": Route(
         "GET", "/locks",
         ["after", "consistency"],
-        [], False, False),
+        [], "repeat", False),
     "queue.send": Route(
         "POST", "/queue/{name}",
         ["delay", "at", "priority", "attempts", "keep", "time_limit", "backoff", "group", "limit", "dedup", "key", "replace"],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "queue.take": Route(
         "GET", "/queue/{name}",
         ["wait", "visibility", "max", "ack", "provisional"],
-        [], False, False),
+        [], "attempt", False),
     "queue.probe": Route(
         "HEAD", "/queue/{name}",
         [],
-        [], False, False),
+        [], "repeat", False),
     "queue.purge": Route(
         "DELETE", "/queue/{name}",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "queue.receive": Route(
         "POST", "/queue/{name}/receive",
         ["wait", "visibility", "max", "ack", "provisional"],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "attempt", False),
     "queue.stats": Route(
         "GET", "/queue/{name}/stats",
         ["consistency"],
-        [], False, True),
+        [], "repeat", True),
     "queue.dead": Route(
         "GET", "/queue/{name}/dead",
         ["after", "consistency"],
-        [], False, False),
+        [], "repeat", False),
     "queue.purgeDead": Route(
         "DELETE", "/queue/{name}/dead",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "queue.requeue": Route(
         "POST", "/queue/{name}/dead/requeue",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "queue.list": Route(
         "GET", "/queues",
         ["after", "consistency"],
-        [], False, False),
+        [], "repeat", False),
     "queue.ack": Route(
         "POST", "/queue/{name}/ack",
         [],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "queue.ackMany": Route(
         "POST", "/queue/{name}/acks",
         [],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "queue.nack": Route(
         "POST", "/queue/{name}/nack",
         ["delay", "refund"],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "queue.extend": Route(
         "POST", "/queue/{name}/extend",
         ["visibility"],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "queue.ackToken": Route(
         "POST", "/queue/ack/{ack_token}",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "queue.jobs": Route(
         "GET", "/queue/{name}/messages",
         ["state", "after", "limit", "consistency"],
-        [], False, False),
+        [], "repeat", False),
     "queue.job": Route(
         "GET", "/queue/{name}/messages/{id}",
         ["wait", "consistency"],
-        [], False, True),
+        [], "repeat", True),
     "queue.cancel": Route(
         "DELETE", "/queue/{name}/messages/{id}",
         [],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "queue.retry": Route(
         "POST", "/queue/{name}/messages/{id}/retry",
         [],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "queue.jobByKey": Route(
         "GET", "/queue/{name}/keys/{key}",
         ["consistency"],
-        [], False, True),
+        [], "repeat", True),
     "queue.cancelByKey": Route(
         "DELETE", "/queue/{name}/keys/{key}",
         [],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "queue.schedule": Route(
         "PUT", "/queue/{name}/schedules/{id}",
         ["start_at", "end_at", "paused", "overlap"],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "queue.getSchedule": Route(
         "GET", "/queue/{name}/schedules/{id}",
         ["consistency"],
-        [], False, False),
+        [], "repeat", False),
     "queue.unschedule": Route(
         "DELETE", "/queue/{name}/schedules/{id}",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "queue.schedules": Route(
         "GET", "/queue/{name}/schedules",
         ["after", "consistency"],
-        [], False, False),
+        [], "repeat", False),
     "queue.configure": Route(
         "PUT", "/queue/{name}/settings",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "queue.settings": Route(
         "GET", "/queue/{name}/settings",
         ["consistency"],
-        [], False, False),
+        [], "repeat", False),
     "queue.source": Route(
         "PUT", "/queue/{name}/sources/{id}",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "queue.getSource": Route(
         "GET", "/queue/{name}/sources/{id}",
         ["consistency"],
-        [], False, False),
+        [], "repeat", False),
     "queue.deleteSource": Route(
         "DELETE", "/queue/{name}/sources/{id}",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "queue.sources": Route(
         "GET", "/queue/{name}/sources",
         ["after", "consistency"],
-        [], False, False),
+        [], "repeat", False),
     "cache.get": Route(
         "GET", "/cache/{key}",
         ["consistency"],
-        ["If-None-Match", "If-Match"], False, True),
+        ["If-None-Match", "If-Match"], "repeat", True),
     "cache.set": Route(
         "POST", "/cache/{key}",
         ["ttl"],
-        ["If-Match", "If-None-Match", "Idempotency-Key"], True, True),
+        ["If-Match", "If-None-Match", "Idempotency-Key"], "key", True),
     "cache.delete": Route(
         "DELETE", "/cache/{key}",
         [],
-        ["If-Match", "If-None-Match", "Idempotency-Key"], True, True),
+        ["If-Match", "If-None-Match", "Idempotency-Key"], "key", True),
     "cache.invalidate": Route(
         "POST", "/cache/invalidate/{key}",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "cache.increment": Route(
         "POST", "/cache/{key}/increment",
         ["by", "ttl"],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "cache.list": Route(
         "GET", "/cache",
         ["after", "consistency"],
-        [], False, False),
+        [], "repeat", False),
     "batch": Route(
         "POST", "/batch",
         [],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "bulk": Route(
         "POST", "/bulk",
         [],
-        [], False, False),
+        [], "never", False),
     "image.begin": Route(
         "POST", "/images",
         [],
-        ["Upload-Length", "Upload-Metadata", "Upload-Checksum", "Idempotency-Key"], True, False),
+        ["Upload-Length", "Upload-Metadata", "Upload-Checksum", "Idempotency-Key"], "key", False),
     "image.list": Route(
         "GET", "/images",
         ["after", "unfinished", "owner", "room", "consistency"],
-        [], False, False),
+        [], "repeat", False),
     "image.progress": Route(
         "HEAD", "/images/{id}",
         [],
-        ["If-None-Match", "If-Match"], False, False),
+        ["If-None-Match", "If-Match"], "repeat", False),
     "image.delete": Route(
         "DELETE", "/images/{id}",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "image.get": Route(
         "GET", "/images/{id}",
         [],
-        ["Range", "If-Range", "If-None-Match", "If-Match"], False, False),
+        ["Range", "If-Range", "If-None-Match", "If-Match"], "repeat", False),
     "image.append": Route(
         "PATCH", "/images/{id}",
         [],
-        ["Upload-Offset", "Upload-Checksum"], False, False),
+        ["Upload-Offset", "Upload-Checksum"], "never", False),
     "member.list": Route(
         "GET", "/members",
         ["consistency"],
-        [], False, False),
+        [], "repeat", False),
     "member.add": Route(
         "PUT", "/members/{node}",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "member.remove": Route(
         "DELETE", "/members/{node}",
         ["accept_loss"],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "member.lead": Route(
         "POST", "/members/{node}/lead",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "access.list": Route(
         "GET", "/access/revoked",
         ["consistency"],
-        [], False, False),
+        [], "repeat", False),
     "access.revoke": Route(
         "POST", "/access/revoked/{name}",
         ["issued_before"],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "access.allow": Route(
         "DELETE", "/access/revoked/{name}",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "room.create": Route(
         "POST", "/rooms",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "room.list": Route(
         "GET", "/rooms",
         ["name", "after", "limit", "username"],
-        [], False, False),
+        [], "repeat", False),
     "room.get": Route(
         "GET", "/rooms/{room}",
         ["username"],
-        [], False, False),
+        [], "repeat", False),
     "room.update": Route(
         "PATCH", "/rooms/{room}",
         [],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "room.delete": Route(
         "DELETE", "/rooms/{room}",
         ["username"],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "room.close": Route(
         "POST", "/rooms/{room}/close",
         ["username"],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "room.reopen": Route(
         "POST", "/rooms/{room}/reopen",
         ["username"],
-        ["Idempotency-Key"], True, False),
+        ["Idempotency-Key"], "key", False),
     "room.publish": Route(
         "POST", "/rooms/{room}/messages",
         [],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "room.history": Route(
         "GET", "/rooms/{room}/messages",
         ["before", "after", "limit", "epoch", "username"],
-        [], False, False),
+        [], "repeat", False),
     "room.message": Route(
         "GET", "/rooms/{room}/messages/{sequence_number}",
         ["username", "epoch"],
-        [], False, True),
+        [], "repeat", True),
     "room.edit": Route(
         "PATCH", "/rooms/{room}/messages/{sequence_number}",
         ["epoch"],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "room.deleteMessage": Route(
         "DELETE", "/rooms/{room}/messages/{sequence_number}",
         ["username", "epoch"],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "room.changes": Route(
         "GET", "/rooms/{room}/changes",
         ["revision", "limit", "epoch", "username"],
-        [], False, False),
+        [], "repeat", False),
     "room.markRead": Route(
         "PUT", "/rooms/{room}/read",
         ["epoch"],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "room.members": Route(
         "GET", "/rooms/{room}/members",
         ["after", "limit", "username"],
-        [], False, False),
+        [], "repeat", False),
     "room.users": Route(
         "GET", "/rooms/{room}/users",
         ["after", "limit", "username"],
-        [], False, False),
+        [], "repeat", False),
     "room.addUser": Route(
         "PUT", "/rooms/{room}/users/{user}",
         ["role", "username"],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "room.removeUser": Route(
         "DELETE", "/rooms/{room}/users/{user}",
         ["username"],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "room.signal": Route(
         "POST", "/rooms/{room}/signals",
         [],
-        [], False, False),
+        [], "never", False),
     "user.signal": Route(
         "POST", "/users/{user}/signals",
         [],
-        [], False, False),
+        [], "never", False),
     "user.inbox": Route(
         "GET", "/users/{user}/inbox",
         ["prefix", "listed", "after", "limit", "consistency"],
-        [], False, False),
+        [], "repeat", False),
     "user.badge": Route(
         "GET", "/users/{user}/badge",
         ["prefix"],
-        [], False, True),
+        [], "repeat", True),
     "room.subscribe": Route(
         "PUT", "/rooms/{room}/subscribers/{user}",
         ["username"],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "room.unsubscribe": Route(
         "DELETE", "/rooms/{room}/subscribers/{user}",
         ["username"],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "room.subscribers": Route(
         "GET", "/rooms/{room}/subscribers",
         ["readers", "after", "limit", "username"],
-        [], False, False),
+        [], "repeat", False),
     "room.restrict": Route(
         "PUT", "/rooms/{room}/restrictions/{user}",
         ["restriction", "duration", "username"],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "room.unrestrict": Route(
         "DELETE", "/rooms/{room}/restrictions/{user}",
         ["username"],
-        ["Idempotency-Key"], True, True),
+        ["Idempotency-Key"], "key", True),
     "room.restrictions": Route(
         "GET", "/rooms/{room}/restrictions",
         ["after", "limit", "username"],
-        [], False, False),
+        [], "repeat", False),
     "node.backup": Route(
         "GET", "/backup",
         [],
-        [], False, False),
+        [], "repeat", False),
     "backup.confirm": Route(
         "POST", "/backup/confirm",
         [],
-        [], False, False),
+        [], "never", False),
     "node.greeting": Route(
         "GET", "/",
         [],
-        [], False, False),
+        [], "repeat", False),
     "node.health": Route(
         "GET", "/health",
         [],
-        [], False, False),
+        [], "repeat", False),
     "node.ready": Route(
         "GET", "/ready",
         [],
-        [], False, False),
+        [], "repeat", False),
     "cluster.get": Route(
         "GET", "/cluster",
         [],
-        [], False, False),
+        [], "repeat", False),
     "cluster.create": Route(
         "POST", "/cluster/create",
         [],
-        [], False, False),
+        [], "never", False),
     "cluster.transfer": Route(
         "POST", "/cluster/transfer",
         ["to"],
-        [], False, False),
+        [], "never", False),
     "block.list": Route(
         "GET", "/blocks",
         [],
-        [], False, False),
+        [], "repeat", False),
     "block.verify": Route(
         "POST", "/blocks/verify",
         [],
-        [], False, False),
+        [], "never", False),
     "block.give_up": Route(
         "POST", "/blocks/give-up",
         ["block"],
-        [], False, False),
+        [], "never", False),
     "block.give_up_image": Route(
         "POST", "/blocks/give-up-image",
         ["image"],
-        [], False, False),
+        [], "never", False),
     "node.metrics": Route(
         "GET", "/metrics",
         [],
-        [], False, False),
+        [], "repeat", False),
     "node.openapi": Route(
         "GET", "/openapi.yaml",
         [],
-        [], False, False),
+        [], "repeat", False),
     "node.file": Route(
         "GET", "/clients/{file}",
         [],
-        [], False, False),
+        [], "repeat", False),
 }
 
 #: The status of each error code of WebSocket.
