@@ -103,6 +103,13 @@ public final class Stream: Handle {
         requireSuccess(uv_tcp_open(tcp, socket.descriptor), "uv_tcp_open")
     }
 
+    /// True if the peer has closed or reset its end, even if bytes before that are still unread.
+    package var hasPeerClosed: Bool {
+        var request = pollfd(fd: -1, events: Int16(PARLEY_POLLRDHUP), revents: 0)
+        guard !isClosed, uv_fileno(asHandle(tcp), &request.fd) == 0 else { return true }
+        return poll(&request, 1, 0) > 0
+    }
+
     /// Closes the stream but keeps its connection open. The handler gets no more calls. Returns nil
     /// and drops the connection if the queued bytes cannot be sent immediately or no descriptor is
     /// available.

@@ -20,6 +20,7 @@ extension HTTPProblem {
         $0.optional("cause", "Why the user is refused: `banned`, `muted` or `revoked`.") {
             $0.cause?.rawValue
         }
+        $0.optional("position", "With 428: the position for the next calls.") { $0.position }
         $0.include(optional: RoomShapes.restrictionDetails) { $0.restriction }
         $0.include(optional: timesShape) { $0.tokenTimes }
     }
@@ -31,10 +32,15 @@ extension HTTPProblem {
     static let existingRoom = Shape<UniqueID?> {
         $0.optional("room_id", "The room that already has the name, if you may see it.") { $0 }
     }
+    static let definite = Shape<Void> {
+        $0.member("definite", "The log has refused the call, so no attempt of it takes effect.") {
+            _ in true
+        }
+    }
     /// The members that some problems add.
     private static let extensions =
         BatchEdge.failure.properties + existingRoom.properties + LockEdge.deadlock.properties
-        + LockEdge.claims.properties
+        + LockEdge.claims.properties + definite.properties
     static let schema = Schema.object(shape.properties + extensions.optional, named: "Problem")
 
     public var response: HTTPResponse { response(with: Shape { _ in }, ()) }

@@ -37,6 +37,12 @@ extension HTTPRequest {
                 return nil
             }
             self = found
+            guard let call = message.call else { return }
+            if call.isAttempt {
+                fields.append(Call.attemptField, call.description)
+            } else {
+                fields.append("Idempotency-Key", call.key)
+            }
         case .watch(let query, let knownIndex, let wait):
             guard let found = edge(of: query.service).httpRequest(for: query) else { return nil }
             self = found

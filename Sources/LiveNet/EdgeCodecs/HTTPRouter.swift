@@ -211,6 +211,7 @@ public enum HTTPRouter {
         }
         if var serviceRequest = try ServiceRoutes.match(request, target, into: read) {
             if let job = try QueueEdge.job(in: request.fields) { serviceRequest.job = job }
+            try serviceRequest.readAttempt(in: request.fields)
             guard !serviceRequest.isStaleRead else {
                 return .queryNode(.staleRead(serviceRequest))
             }
@@ -261,7 +262,8 @@ public enum HTTPRouter {
 extension HTTPAction {
     fileprivate var hasIdempotencyKey: Bool {
         switch self {
-        case .service(let request), .createImage(let request, _): request.keyedCommand != nil
+        case .service(let request), .createImage(let request, _):
+            request.keyedCommand != nil && request.message.call == nil
         default: false
         }
     }

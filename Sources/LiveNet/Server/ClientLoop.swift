@@ -27,6 +27,7 @@ final class ClientLoop {
     let log: Log
     let settings: NodeSettings
     let budgets: ClientBudgets
+    let pauses: PauseMonitor
     let reader = JSONReader()
     let messageRequest: MessageRequest
     /// The buffer for encoding WebSocket replies. Empty between them; kept for its storage.
@@ -67,6 +68,7 @@ final class ClientLoop {
 
     init(
         loopIndex: Int, loop: Loop, log: Log, settings: NodeSettings, budgets: ClientBudgets,
+        pauses: PauseMonitor,
         mailbox: Mailbox
     ) {
         self.loopIndex = loopIndex
@@ -74,6 +76,7 @@ final class ClientLoop {
         self.log = log
         self.settings = settings
         self.budgets = budgets
+        self.pauses = pauses
         self.mailbox = mailbox
         messageRequest = MessageRequest(reader)
         keys = AccessKeys(

@@ -47,6 +47,7 @@ final class ClientLoops {
 
     /// The memory that the clients of all loops share.
     let budgets: ClientBudgets
+    let pauses = PauseMonitor()
     private let descriptorLimit: DescriptorLimit
     /// The pool of descriptors for clients.
     private var slots: ClientPool
@@ -80,7 +81,7 @@ final class ClientLoops {
             let mailbox = Mailbox(node: loop, clients: clientLoop)
             let clients = ClientLoop(
                 loopIndex: number - 1, loop: clientLoop, log: log, settings: settings,
-                budgets: budgets,
+                budgets: budgets, pauses: pauses,
                 mailbox: mailbox)
             let link = Link(clients, mailbox)
             if clientLoop !== loop {

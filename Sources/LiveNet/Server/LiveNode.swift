@@ -222,7 +222,11 @@ public final class LiveNode: PeerLinkOwner {
         storage.onUsage = { [unowned self] in onDiskUsage($0) }
         storage.onFailure = { [unowned self] in end(.failed("\($0)")) }
         loop.onDeadline = { [unowned self] in onDeadline($0) }
-        loop.onIterationEnd { [self] in pauses.endIteration(at: loop.now, deadline: node.deadline) }
+        loop.onIterationEnd { [self] in
+            let (now, deadline) = (loop.now, node.deadline)
+            pauses.endIteration(at: now, deadline: deadline)
+            clients.pauses.endIteration(at: now, deadline: deadline)
+        }
     }
 
     private func listen() throws(ListenError) {

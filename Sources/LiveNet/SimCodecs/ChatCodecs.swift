@@ -40,6 +40,9 @@ private let idField = "Image-ID"
 private let httpCodecs = HTTPCodecs(
     request: {
         var request = HTTPRequest($0)
+        if case .service(let message, _) = $0, let rule = request.flatMap(ServiceRoutes.retryRule) {
+            precondition(rule == RetryRule(message), "the libraries retry \(message) by \(rule)")
+        }
         if case .service(let message, _) = $0, message.service == Images.number {
             request?.fields.append(idField, message.key)
         }

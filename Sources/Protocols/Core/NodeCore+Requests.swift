@@ -7,9 +7,8 @@ extension NodeCore {
         for client: ConnectionID? = nil, _ info: RequestInfo = RequestInfo(),
         endsWait: Bool = false, replyForm: consuming PendingCommand.ReplyForm = .service
     ) -> UInt64 {
-        // With an idempotency key or a sequence number, the client can retry at any node and get
-        // the same answer, so its grants are not revoked.
-        let isRetryable = info.idempotencyKey != nil || numbering != nil
+        // With a sequence number too, the client can retry at any node and get the same answer.
+        let isRetryable = info.keepsAnswer || numbering != nil
         let number = requests.add(
             PendingCommand(
                 client: client, operation: operation, caller: info.caller, numbering: numbering,

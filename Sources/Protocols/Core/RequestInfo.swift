@@ -62,8 +62,12 @@ public struct RequestInfo: Equatable, Sendable {
     /// It is a query that needs permission to write.
     package var requiresWriteAccess = false
     package var idempotencyKey: String?
+    package var call: Call?
     /// Nil if it needs a log entry to itself.
     package var claims: EntryClaims?
+
+    /// A retry at any node gets the same answer, so what it is granted must not be revoked.
+    package var keepsAnswer: Bool { idempotencyKey != nil || call?.isAttempt == false }
 
     package init() {}
 

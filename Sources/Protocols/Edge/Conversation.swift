@@ -322,6 +322,7 @@ public struct Conversation: Equatable, Sendable {
     }
 
     private mutating func run(_ action: HTTPAction, _ codec: any ConversationCodec) {
+        if action.isAbandoned(at: now, codec) { return refuse(.abandoned, codec) }
         switch action {
         case .queryNode(let query):
             // A backup takes a further request, which must not be sent if the node closes the
@@ -390,7 +391,7 @@ public struct Conversation: Equatable, Sendable {
             rpcRequest = nil
             return refuse(HTTPProblem(error), codec)
         case .images(let reply): return perform(transfer?.value.handle(reply) ?? [], codec)
-        case .answered, .serviceFailed, .failed, .sessionOpened, .chat: break
+        case .answered, .serviceFailed, .failed, .sessionOpened, .chat, .positionRequired: break
         }
         guard let pendingAction = pendingAction.take() else { return }
         // See `needsClient`.
@@ -401,6 +402,9 @@ public struct Conversation: Equatable, Sendable {
         case (_, .serviceFailed(_, _, let error)), (_, .failed(let error)):
             transfer = nil
             refuse(HTTPProblem(error), codec)
+        case (_, .positionRequired(let position)):
+            transfer = nil
+            refuse(HTTPProblem(requiringPosition: position), codec)
         case (.service(let request), .answered(let message)):
             respond(codec.response(message, to: request), codec)
         case (

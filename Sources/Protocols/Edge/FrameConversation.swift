@@ -101,7 +101,7 @@ public struct FrameConversation: Equatable, Sendable {
             finish("the id must have 1 to 64 letters and digits", now, &out)
         case .serviceFailed(_, _, let error), .failed(let error):
             finish(HTTPProblem(error).detail, now, &out)
-        case .sessionOpened, .chat: break
+        case .sessionOpened, .chat, .positionRequired: break
         }
     }
 

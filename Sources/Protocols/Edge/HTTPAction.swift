@@ -55,7 +55,7 @@ public enum HTTPSubject: UInt8, Equatable, Sendable {
 /// An HTTP request to a service, with everything that its response depends on.
 public struct ServiceRequest: Equatable, Sendable {
     private struct Fields: Equatable, Sendable {
-        let message: ServiceMessage
+        var message: ServiceMessage
         let service: UInt8
         let waits: Bool
         var extras: Box<Extras>?
@@ -64,7 +64,7 @@ public struct ServiceRequest: Equatable, Sendable {
     /// What most requests do without.
     private struct Extras: Equatable, Sendable {
         var keyedCommand: ServiceMessage?
-        let nodeRequest: ClientRequest?
+        var nodeRequest: ClientRequest?
         var knownTag: String?
         var requiredTag: String?
         var unknownParameters: [String] = []
@@ -81,7 +81,7 @@ public struct ServiceRequest: Equatable, Sendable {
     public var message: ServiceMessage { fields.value.message }
     /// The number of the service whose edge encodes the response.
     public var service: UInt8 { fields.value.service }
-    /// The command itself, if `message` is a batch only to carry an idempotency key.
+    /// The command itself, if `message` is a batch only for the sake of an idempotency key.
     public var keyedCommand: ServiceMessage? { extras?.value.keyedCommand }
     /// The request for the node; nil if a stale local read is enough.
     public var nodeRequest: ClientRequest? {
@@ -105,6 +105,13 @@ public struct ServiceRequest: Equatable, Sendable {
             if isPlain { fields.value.extras = Box(Extras(nodeRequest: nodeRequest)) }
             fields.value.extras?.value.job = newValue
         }
+    }
+
+    /// Makes a command part of a call.
+    public mutating func join(_ call: Call) {
+        fields.value.message.call = call
+        let request = ClientRequest.service(message, request: nil)
+        fields.value.extras?.value.nodeRequest = request
     }
 
     package init(
@@ -176,6 +183,11 @@ public protocol ConversationCodec {
     var isAnonymous: Bool { get }
     /// The `Cache-Control` of downloads; nil if they have no lifetime.
     var imageCaching: String? { get }
+    /// When the node last came back from a long pause; nil if it has had none.
+    var lastPauseEnd: Instant? { get }
+    /// True if the client has closed its end, even if bytes before that are still unread. This
+    /// takes a system call.
+    var hasClientHungUp: Bool { get }
 }
 
 extension ConversationCodec {
@@ -187,6 +199,8 @@ extension ConversationCodec {
     public func subject(ofHead head: HTTPRequest) -> HTTPSubject { .other }
     public var isAnonymous: Bool { false }
     public var imageCaching: String? { nil }
+    public var lastPauseEnd: Instant? { nil }
+    public var hasClientHungUp: Bool { false }
 }
 
 extension ServiceRequest {

@@ -12,6 +12,8 @@ public struct HTTPProblem: Error, Equatable, Sendable {
     /// The limit that the request has reached, if any.
     public var limit: Limit?
     public var cause: RefusalCause?
+    /// See `ServerMessage.positionRequired`.
+    public var position: UInt64?
     package var tokenTimes: TokenTimes?
     package var restriction: RestrictionDetails?
 

@@ -31,10 +31,16 @@ extension ServiceMessage {
     func mapCommands(
         _ transform: (ServiceMessage) -> ServiceMessage
     ) -> ServiceMessage {
-        guard var batch else { return transform(self) }
-        let commands = batch.commands.map(transform)
-        guard commands != batch.commands else { return self }
-        batch.commands = commands
-        return ServiceMessage(batch)
+        var result: ServiceMessage
+        if var batch {
+            let commands = batch.commands.map(transform)
+            guard commands != batch.commands else { return self }
+            batch.commands = commands
+            result = ServiceMessage(batch)
+        } else {
+            result = transform(self)
+        }
+        if result.call != call { result.call = call }
+        return result
     }
 }

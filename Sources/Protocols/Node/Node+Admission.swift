@@ -17,6 +17,8 @@ extension Node {
         /// Until the node has caught up.
         case wait
         case refuse(Rejection)
+        /// See `ServerMessage.positionRequired`.
+        case requirePosition
         /// An agent has taken it, under limits of its own.
         case handled
     }
@@ -25,6 +27,7 @@ extension Node {
     mutating func prepare(
         _ candidate: inout Candidate, from connection: ConnectionID, isCaughtUp: Bool
     ) {
+        downgradeCall(of: &candidate.request, from: connection)
         core.inspect { candidate.request.adapt(to: $0) }
         describe(candidate.request, in: &candidate.info)
         candidate.info.changedBlocks = core.state.changedBlocks(of: candidate.request)
@@ -55,10 +58,14 @@ extension Node {
     mutating func admit(_ candidate: inout Candidate, from connection: ConnectionID) -> Verdict {
         if candidate.mustCatchUp { return .wait }
         let load = core.load(of: candidate.info.caller, agentRequests: agents.chat.waitingCount)
-        if let requirements = candidate.requirements {
-            if let rejection = authorize(candidate, requirements, from: connection) {
-                return .refuse(rejection)
-            }
+        if let requirements = candidate.requirements,
+            let rejection = authorize(candidate, requirements, from: connection)
+        {
+            return .refuse(rejection)
+        }
+        // Before the limits, so that the call counts against them once.
+        if needsPosition(candidate.info) { return .requirePosition }
+        if candidate.requirements.isSome {
             // First, so that one user's flood does not use up the rate of the backend.
             if !candidate.users.isEmpty,
                 !core.admission.admitsWrites(for: candidate.users, core.now)
@@ -119,7 +126,9 @@ extension Node {
         if core.lag.isOverdue, notReady == .behind { return .error(.unavailable) }
         // Older members could not apply it. A node that has not applied the log yet assumes the
         // oldest version, which every cluster supports.
-        if info.since > core.state.effectiveVersion { return .error(.unavailable) }
+        if max(info.since, info.call == nil ? 0 : Calls.since) > core.state.effectiveVersion {
+            return .error(.unavailable)
+        }
         if let limit = core.admission.checkRequests(info, load) { return .limit(limit) }
         if let limit = core.admission.checkSpace(info, load),
             !core.state.services.hasAnswered(info),
@@ -185,8 +194,10 @@ extension ServiceTable {
         caller.flatMap { state(of: Queues.self)?.schedules.hourlyRuns(of: $0.text) } ?? 0
     }
 
-    /// True if the request's idempotency key has a stored answer, so it adds nothing to the state.
+    /// True if the request's key or call has been answered, so it adds nothing to the state.
     fileprivate func hasAnswered(_ info: RequestInfo) -> Bool {
-        info.idempotencyKey.flatMap { state(of: IdempotencyKeys.self)?.table[TextKey($0)] } != nil
+        if let call = info.call { return calls.hasPassed(call, of: info.caller ?? TextKey("")) }
+        return info.idempotencyKey.flatMap { state(of: IdempotencyKeys.self)?.table[TextKey($0)] }
+            != nil
     }
 }

@@ -30,7 +30,8 @@ extension Node {
         var next = 0
         var blocks = BulkBlocks()
         for index in admitted.items.indices where admitted.items[index].error == nil {
-            var item = admit(&candidates[next], at: index, adding: &total, from: connection)
+            guard var item = admit(&candidates[next], at: index, adding: &total, from: connection)
+            else { return requirePosition(from: connection) }
             if let operation = item.message, !blocks.add(operation, &core) {
                 item = .refused(core.reject(.limit(.bulkSize), connection, at: index))
             }
@@ -47,20 +48,23 @@ extension Node {
         submit(admitted, total, replacing: message, from: connection)
     }
 
-    /// Returns the operation as it is logged, or its refusal. `total` describes the operations that
-    /// were admitted so far.
+    /// Returns the operation as it is logged, or its refusal; nil if its call needs a position.
+    /// `total` describes the operations that were admitted so far.
     private mutating func admit(
         _ candidate: inout Candidate, at position: Int, adding total: inout RequestInfo,
         from connection: ConnectionID
-    ) -> Bulk.Item {
+    ) -> Bulk.Item? {
         candidate.info.precedingSize = total.size
         candidate.info.precedingJobs = total.precedingJobs
         if !candidate.info.changedBlocks.isEmpty {
             candidate.info.changedBlocks.removeAll(where: total.changedBlocks.contains)
             candidate.info.precedingRewriteBytes = total.changedBlocks.totalLength
         }
-        if case .refuse(let rejection) = admit(&candidate, from: connection) {
+        switch admit(&candidate, from: connection) {
+        case .refuse(let rejection):
             return .refused(core.reject(rejection, connection, at: position))
+        case .requirePosition: return nil
+        case .admit, .wait, .handled: break
         }
         guard case .service(let operation, _) = candidate.request else {
             preconditionFailure("adapting a request does not change its kind")
@@ -75,7 +79,7 @@ extension Node {
         total.deliveryWork += candidate.info.deliveryWork
         total.work = min(total.work + candidate.info.work, 2 * core.state.limits.workPerEntry)
         if candidate.info.growth != .none { total.size += candidate.info.size }
-        if candidate.info.idempotencyKey == nil { total.grants += candidate.info.grants }
+        if !candidate.info.keepsAnswer { total.grants += candidate.info.grants }
         return .message(candidate.info.scoping(operation))
     }
 
@@ -113,6 +117,7 @@ extension Bulk {
         for index in candidates.indices where candidates[index].info.validationError == nil {
             let isPlain =
                 candidates[index].info.maxWait == .zero
+                && candidates[index].info.call?.isAttempt != true
                 && candidates[index].info.messages.allSatisfy {
                     $0.isQuery == isQuery && Bulk.accepts($0)
                 }

@@ -32,6 +32,7 @@ extension Node {
             start(candidate.request, &candidate.info, for: connection, isCaughtUp: isCaughtUp)
         case .wait: catchUp(for: candidate.request, candidate.info, connection)
         case .handled: break
+        case .requirePosition: requirePosition(from: connection)
         case .refuse(let rejection):
             let error = core.reject(rejection, connection)
             let isAnswered = core.withContext {
@@ -113,8 +114,14 @@ extension Node {
 }
 
 extension RequestInfo {
-    /// The command with its idempotency key prefixed by its caller.
+    /// The command as it is logged: with its call, which an agent may have dropped when it rewrote
+    /// the command, or with its idempotency key prefixed by its caller.
     func scoping(_ command: ServiceMessage) -> ServiceMessage {
+        if call != command.call {
+            var command = command
+            command.call = call
+            return command
+        }
         let isScoped = caller != nil && idempotencyKey != nil
         return isScoped ? ServiceMessage(Batch(messages, key: idempotencyKey)) : command
     }

@@ -8,6 +8,8 @@ extension RequestInfo {
 
     /// Fills in a request to a service, or a batch.
     mutating func describe(_ message: ServiceMessage, numbering: RequestNumbering? = nil) {
+        call = message.call
+        defer { if call != nil { checkCall(of: message, isNumbered: numbering.isSome) } }
         if let batch = message.batch {
             return describe(batch, bytes: message.body.count, numbering: numbering)
         }
@@ -30,9 +32,17 @@ extension RequestInfo {
         }
         claims = EntryClaims()
         for command in batch.commands { addTraits(of: command, isNumbered: numbering.isSome) }
-        let isPlain = maxWait == .zero && !messages.contains { $0.isQuery }
+        let isPlain = maxWait == .zero && !messages.contains { $0.isQuery || $0.call != nil }
         if !isPlain || grants.count > Batch.maxGrants { validationError = .invalidRequest }
         if let idempotencyKey, IdempotencySlot.isMalformed(idempotencyKey) {
+            validationError = .invalidRequest
+        }
+    }
+
+    /// A call replaces the other ways to retry, and only a single attempt can wait.
+    private mutating func checkCall(of message: ServiceMessage, isNumbered: Bool) {
+        if message.isQuery || isNumbered || idempotencyKey != nil || keepsAnswer && maxWait > .zero
+        {
             validationError = .invalidRequest
         }
     }

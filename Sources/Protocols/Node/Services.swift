@@ -3,7 +3,7 @@ public enum Services {
     /// Their state before the first command. Chat comes first; add a new service at the end.
     public static let empty = ServiceTable([
         Registers.self, Locks.self, Queues.self, Cache.self, IdempotencyKeys.self, Images.self,
-        Members.self, Revocations.self,
+        Members.self, Revocations.self, Calls.self,
     ])
 
     /// By number. Each call on `empty` would copy that table.
@@ -27,6 +27,11 @@ public enum Services {
 
 extension ServiceMessage: CustomStringConvertible {
     public var description: String {
+        if let call {
+            var plain = self
+            plain.call = nil
+            return "\(plain), \(call.isAttempt ? "attempt" : "call") \(call)"
+        }
         if let bulk { return "bulk \(bulk.items)" }
         if let batch { return "batch \(batch)" }
         if let batchAnswer { return "batch \(batchAnswer)" }

@@ -189,6 +189,11 @@ extension Queues {
         }
     }
 
+    private static let unread = QueueAnswer.unread.encoded()
+
+    /// The jobs were in blocks that the node had not read.
+    public static func asksForRetry(_ answer: [UInt8]) -> Bool { answer == unread }
+
     /// See `QueueCommand.plain`.
     public static func identity(of request: ServiceMessage) -> ServiceMessage {
         if var options = request.finalReceive {

@@ -126,7 +126,8 @@ public struct AppliedEntry: Sendable {
     /// If true, whatever can wait must be left to a later entry.
     public var isWorkSpent: Bool { work >= limits.workPerEntry && version.supports(.slices) }
 
-    /// Marks a point at which the entry may stop early, and returns `condition`.
+    /// Marks a point at which the entry may stop early or has forgotten something, and returns
+    /// `condition`.
     ///
     /// Parley does not promise where an entry stops. The simulator's reference model therefore
     /// passes the same points in the same order, and reads the decisions from `earlyStops`.

@@ -141,6 +141,8 @@ public struct ClusterFeature: Sendable {
     public static let receiptLists = Self(version: 27)
     /// A mute or ban records who imposed it, when and why, can have an end, and is reported to sources.
     public static let restrictionRecords = Self(version: 28)
+    /// A command can name its `Call`. Before, that is an ordinary idempotency key.
+    public static let calls = Self(version: 29)
 }
 
 extension UInt32 {

@@ -84,6 +84,9 @@ public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     static func checkAdmission(_ command: Command, for key: String) throws(FieldError)
     /// False for an answer that reports that nothing was done. Such an answer aborts a batch.
     static func isSuccess(_ answer: Answer) -> Bool
+    /// True for an encoded answer that reports that nothing was done, and that a retry may succeed.
+    /// A `Call` is executed again after such an answer. Defaults to false.
+    static func asksForRetry(_ answer: [UInt8]) -> Bool
     /// True if a valid command is certain to succeed in a batch; false if that is unknown.
     ///
     /// `isFirst` means that no earlier command of the batch has this key. A batch of such commands
@@ -142,6 +145,7 @@ extension Service {
         (try? validate(command, for: key)) != nil
     }
     public static func isSuccess(_ answer: Answer) -> Bool { true }
+    public static func asksForRetry(_ answer: [UInt8]) -> Bool { false }
     public func cannotFail(_ command: Command, of key: String, isFirst: Bool) -> Bool { false }
     public static func traits(of command: Command) -> CommandTraits { CommandTraits() }
     public static func entrySharing(of command: Command) -> EntrySharing { .never }

@@ -1,14 +1,22 @@
 /// A command, query or answer of a service, in the encoded form that logs and recordings store.
 public struct ServiceMessage: Equatable, Sendable {
-    /// The service's number, 0 for a `Batch`, or 255 for a `Bulk`.
-    public var service: UInt8
     /// The item that the message is about, such as the name of a lock.
     public var key: String
+    /// The encoded command, query or answer.
+    public var body: [UInt8]
+    private var boxedCall: Box<Call>?
+    /// The service's number, 0 for a `Batch`, or 255 for a `Bulk`.
+    public var service: UInt8
     /// True for a query and its answer, false for a command and its answer.
     public var isQuery: Bool
     public var isAnswer: Bool
-    /// The encoded command, query or answer.
-    public var body: [UInt8]
+
+    /// The client's call that a command belongs to, if any. A batch has one for all its commands,
+    /// and each operation of a bulk has its own.
+    public var call: Call? {
+        get { boxedCall?.value }
+        set { boxedCall = newValue.map { Box($0) } }
+    }
 
     @inline(__always)
     public init(
@@ -39,6 +47,7 @@ public struct ServiceMessage: Equatable, Sendable {
         var answer = self
         answer.isAnswer = true
         answer.body = body
+        answer.boxedCall = nil
         return answer
     }
 
@@ -58,14 +67,25 @@ public struct ServiceMessage: Equatable, Sendable {
 extension ServiceMessage: Wire {
     fileprivate var kind: UInt8 { (isQuery ? 1 : 0) | (isAnswer ? 2 : 0) }
 
-    public var encodedSizeHint: Int { 2 + 2 * ByteCursor.varintLimit + key.utf8.count + body.count }
+    /// The kinds of a command that is followed by its call.
+    fileprivate static let callKind: UInt8 = 4
+    fileprivate static let attemptKind: UInt8 = 8
+
+    public var encodedSizeHint: Int {
+        2 + (boxedCall.isSome ? 5 : 2) * ByteCursor.varintLimit + key.utf8.count + body.count
+    }
 
     public func write(to writer: inout ByteWriter) {
+        let call = kind == 0 ? call : nil
         writer.bytes.append(atMost: encodedSizeHint) {
             $0.put(byte: service)
-            $0.put(byte: kind)
+            $0.put(byte: call.map { $0.isAttempt ? Self.attemptKind : Self.callKind } ?? kind)
             $0.put(prefixed: key)
             $0.put(prefixed: body)
+            guard let call else { return }
+            $0.put(varint: call.slot)
+            $0.put(varint: call.number)
+            $0.put(varint: call.position)
         }
     }
 
@@ -76,12 +96,13 @@ extension ServiceMessage: Wire {
         self.init(copying: command)
     }
 
-    package init(copying command: __shared EncodedCommand) {
+    package init(copying command: __shared EncodedCommand, withCall: Bool = true) {
         service = command.service
         key = command.key
         isQuery = command.kind & 1 != 0
         isAnswer = command.kind & 2 != 0
         body = command.bytes.copy(command.range)
+        if withCall, let call = command.call { boxedCall = Box(call) }
     }
 }
 
@@ -92,6 +113,7 @@ public struct EncodedCommand: Sendable {
     public private(set) var key = ""
     @usableFromInline let bytes: [UInt8]
     @usableFromInline var range = 0..<0
+    package private(set) var call: Call?
 
     public init(_ message: ServiceMessage) {
         bytes = message.body
@@ -99,6 +121,7 @@ public struct EncodedCommand: Sendable {
         service = message.service
         kind = message.kind
         key = message.key
+        call = message.call
     }
 
     package init(in payload: [UInt8]) { bytes = payload }
@@ -107,9 +130,16 @@ public struct EncodedCommand: Sendable {
     package mutating func read(from reader: inout ByteReader) throws(DecodeError) {
         service = try reader.byte()
         kind = try reader.byte()
-        guard kind < 4 else { throw .malformed }
+        let isAttempt = kind == ServiceMessage.attemptKind
+        guard kind <= ServiceMessage.callKind || isAttempt else { throw .malformed }
         key = try reader.string()
         range = try reader.range()
+        call = nil
+        guard kind >= ServiceMessage.callKind else { return }
+        kind = 0
+        call = Call(
+            slot: try reader.number(), number: try reader.number(), position: try reader.number(),
+            isAttempt: isAttempt)
     }
 
     @inlinable public var body: ByteReader { ByteReader(bytes, in: range) }

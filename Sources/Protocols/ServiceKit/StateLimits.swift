@@ -60,9 +60,9 @@ public struct StateLimits: Equatable, Sendable {
     public var imagesPerPage = 500
     /// The size at which a block of registers is split.
     public var registerBlockBytes = 64 << 10
-    /// How long the answer to a request with an idempotency key is remembered.
+    /// How long the answer to a request with an idempotency key or a `Call` is remembered.
     public var idempotencyKeyLife = Interval.seconds(600)
-    /// The maximum number of idempotency keys.
+    /// The maximum number of idempotency keys. There can be about as many slots of calls.
     public var idempotencyKeyCount = 100_000
     /// How long the answer to a command that had to wait is kept for a node that installs a
     /// snapshot in the meantime. This is longer than the session of a silent node lasts.

@@ -24,12 +24,15 @@ extension AccessChecker {
         guard copy.node.state.applied == original.state.applied else { return }
         let answer = copy.takeMessages(for: connection).first
         let error = answer?.reportedError
-        let isRefused = error == .forbidden || error == .unauthenticated
+        let needsPosition = if case .positionRequired? = answer { true } else { false }
+        let isRefused = error == .forbidden || error == .unauthenticated || needsPosition
         try require(
             !isRefused || copy.node.pendingCount <= pending,
             "\(original.configuration.id) refuses \(request), but works on it")
         // The step has checked each operation of a bulk.
         if case .answered(let results)? = answer, results.service == Bulk.service { return }
+        // One operation that the token allows is enough for that.
+        if needsPosition, case .service(let sent, _) = request, sent.bulk != nil { return }
         try require(
             needs.areMet(by: token) || answer == nil || error != nil,
             "\(original.configuration.id) answers \(request) for \(token)")

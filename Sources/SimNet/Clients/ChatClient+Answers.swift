@@ -61,7 +61,8 @@ extension ChatClient {
             endControl()
             retry(after: error, "listing rooms")
         // Like a legacy client, it knows no other type of message.
-        case .chat, .sessionOpened, .answered, .serviceFailed, .images: reportUnsolicited(message)
+        case .chat, .sessionOpened, .answered, .serviceFailed, .images, .positionRequired:
+            reportUnsolicited(message)
         }
     }
 

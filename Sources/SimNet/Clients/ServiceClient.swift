@@ -1,13 +1,16 @@
 /// A client of one service, with at most one request in flight.
 ///
-/// With a session, it numbers its commands and retries each under the same number until it is
-/// answered, on another node if necessary. A batch with an idempotency key is retried under that
-/// key. Other commands and queries are abandoned if their answer is lost.
+/// A client that acts as a library retries each request by its `RetryRule`, on another node if
+/// necessary. With a session, it numbers its commands and retries each under the same number. A
+/// batch with an idempotency key is retried under that key. Other commands and queries are
+/// abandoned if their answer is lost.
 public struct ServiceClient: ClientMachine, Equatable, Sendable {
     struct Pending: Equatable, Sendable {
         /// The number of the operation in the client's history.
         var operation: Int
         var request: ServiceMessage
+        /// The request with its calls, if the client acts as a library.
+        var named: ServiceMessage?
         /// The sequence number in the session. Nil without a session, and for queries.
         var numbering: RequestNumbering?
         /// An earlier attempt may have taken effect.
@@ -17,13 +20,23 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         /// The last attempt was a watch with an invalid wait.
         var isInvalidWatch = false
 
-        /// True if a retry cannot execute the request twice.
-        var isIdempotent: Bool { numbering != nil || request.batch?.key != nil }
+        /// True if the request is sent again after an attempt that may have been executed.
+        var isIdempotent: Bool {
+            if numbering != nil || request.batch?.key != nil { return true }
+            // The next attempt to take a lock or jobs is an operation of its own.
+            return named?.operations.allSatisfy {
+                $0.call?.isAttempt == false || RetryRule($0) == .unchanged
+            } ?? false
+        }
 
         /// An idempotency key records only a success, so a delayed attempt may succeed after its
-        /// retry has failed.
+        /// retry has failed. A call records a refusal too, unless it asks for a retry. The
+        /// operations of a bulk may have been executed by different attempts, and so out of order.
         func mayStillExecute(after answer: ServiceMessage) -> Bool {
-            guard mayHaveExecuted, request.batch?.key != nil else { return false }
+            guard mayHaveExecuted, !request.isQuery else { return false }
+            guard request.batch?.key != nil else {
+                return named != nil && (answer.asksForRetry || answer.service == Bulk.service)
+            }
             return if case .done? = answer.batchAnswer { false } else { true }
         }
     }
@@ -41,6 +54,10 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     /// The effects of the event being handled.
     private var out = Outbox<ClientEffect>()
     var dialer: Dialer
+    /// Nil unless the client acts as a library.
+    private var library: LibraryCalls?
+    /// An attempt that was held back is on the open connection. Its answer concerns nobody.
+    private var isSendingLateAttempt = false
     var session: SessionID?
     var nextSequence: UInt64 = 1
     var isOpeningSession = false
@@ -81,12 +98,18 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             workload == b.workload as? Workload
         }
         return a.id == b.id && a.dialer == b.dialer && a.session == b.session
+            && a.library == b.library && a.isSendingLateAttempt == b.isSendingLateAttempt
             && a.nextSequence == b.nextSequence && a.isOpeningSession == b.isOpeningSession
             && a.nextOperation == b.nextOperation && a.pending == b.pending
             && a.lastQueryAnswer == b.lastQueryAnswer
             && a.nextActionAt == b.nextActionAt
             && a.timeoutAt == b.timeoutAt && a.isQuiescing == b.isQuiescing && a.orders == b.orders
             && a.prng == b.prng && isEqual(a.workload)
+    }
+
+    /// Has no effect on a client that has a session or follows orders.
+    package mutating func actAsLibrary() {
+        if !options.usesSession, !options.isScripted { library = LibraryCalls() }
     }
 
     package var handledJob: JobLease? { workload.handledJob }
@@ -181,6 +204,11 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             timeoutAt = now + options.timeout
             return
         }
+        if !isQuiescing, let late = library?.releaseAttempt(&prng) {
+            isSendingLateAttempt = true
+            timeoutAt = now + prng.interval(from: .milliseconds(1), to: options.timeout / 4)
+            return out.emit(.request(.service(late, request: nil)))
+        }
         if pending == nil { begin() }
         attempt()
     }
@@ -212,15 +240,22 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
                 session: session, sequence: nextSequence, acknowledgedBelow: acknowledged)
             nextSequence += 1
         }
+        new.named = library?.begin(request, &prng)
         pending = new
         out.emit(.record(.invoked(operation: operation, request)))
     }
 
     private mutating func attempt() {
         guard var current = pending else { return }
-        let request =
-            drawWatch(current.request) ?? .service(current.request, request: current.numbering)
         current.isSent = true
+        if !isQuiescing, let named = current.named, library?.holdsBack(named, &prng) == true {
+            pending = current
+            dialer.disconnect(now, &prng, into: &out)
+            return onConnectionLost()
+        }
+        let request =
+            drawWatch(current.request)
+            ?? .service(current.named ?? current.request, request: current.numbering)
         if case .watch(_, _, let wait) = request {
             current.isInvalidWatch = wait > RequestRules.waits.upperBound
         }
@@ -267,11 +302,20 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     /// Resets the state of a lost connection, whose pending request will never be answered.
     private mutating func onConnectionLost() {
         isOpeningSession = false
+        isSendingLateAttempt = false
         timeoutAt = nil
         guard pending?.isSent == true else { return }
         pending?.isSent = false
+        onOutcomeUnknown()
+    }
+
+    private mutating func onOutcomeUnknown() {
         pending?.mayHaveExecuted = true
-        if pending?.isIdempotent == false { abandon() }
+        guard let current = pending else { return }
+        // After the faults, a workload must learn that its bulk is too large to finish in time.
+        if !current.isIdempotent || isQuiescing && current.request.service == Bulk.service {
+            abandon()
+        }
     }
 
     private mutating func abandon() {
@@ -305,6 +349,11 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         answerCount += 1
         let inFlight = pending?.isSent == true ? pending : nil
         switch message {
+        case _ where isSendingLateAttempt:
+            isSendingLateAttempt = false
+            timeoutAt = nil
+        case .positionRequired(let position) where inFlight?.named != nil:
+            onPositionRequired(position)
         case .sessionOpened(let opened) where isOpeningSession:
             isOpeningSession = false
             timeoutAt = nil
@@ -319,6 +368,13 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         case .answered(let answer)
         where inFlight?.request.service == Bulk.service && answer.bulkAnswer == .unsupported:
             onFailure(.unavailable)
+        // The workload must not act on an answer that the history does not have.
+        case .answered(let answer)
+        where inFlight?.named != nil && inFlight?.request.batch?.key == nil
+            && inFlight?.mayStillExecute(after: answer) == true:
+            timeoutAt = nil
+            abandon()
+            pauseBeforeNext()
         case .answered(let answer):
             guard let inFlight, inFlight.request.service == answer.service,
                 inFlight.request.key == answer.key, inFlight.request.isQuery == answer.isQuery,
@@ -353,6 +409,21 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         }
     }
 
+    /// An attempt without a position is never executed. One with a position may have been, and the
+    /// cluster has forgotten it.
+    private mutating func onPositionRequired(_ position: UInt64) {
+        timeoutAt = nil
+        library?.position = position
+        guard var current = pending, let named = current.named else { return }
+        if current.mayHaveExecuted {
+            guard named.operations.allSatisfy({ $0.call?.position == 0 }) else { return abandon() }
+            current.mayHaveExecuted = false
+        }
+        current.isSent = false
+        current.named = library?.restart(named)
+        pending = current
+    }
+
     private mutating func onFailure(_ error: RequestError) {
         timeoutAt = nil
         nextActionAt = now + prng.interval(from: .milliseconds(50), to: .milliseconds(400))
@@ -366,6 +437,11 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         pending?.isSent = false
         guard let current = pending else { return }
         switch error {
+        // The libraries report an unknown outcome, because these say nothing about earlier attempts.
+        case .stateFull where current.named != nil && current.mayHaveExecuted,
+            .unauthenticated where current.named != nil && current.mayHaveExecuted:
+            if error == .stateFull { workload.foundClusterFull() }
+            abandon()
         case .rateLimited where isQuiescing: nextActionAt = now + .seconds(1)
         case .stateFull where options.fillBytes > 0:
             workload.foundClusterFull()
@@ -387,8 +463,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             // Retrying may never succeed.
             if current.mayHaveExecuted { abandon() } else { finish(nil) }
         case .outcomeUnknown:
-            pending?.mayHaveExecuted = true
-            if !current.isIdempotent { abandon() }
+            onOutcomeUnknown()
             failOverSometimes()
         case .invalidRequest
         where current.isInvalidWatch || RequestRules.isValid(current.request) == false:

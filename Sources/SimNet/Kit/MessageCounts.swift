@@ -22,6 +22,7 @@ package struct MessageCounts: Sendable {
             count(query)
         case .service(let message, let numbering):
             if numbering != nil { count(kind: .numbered) }
+            if let call = message.call { count(kind: call.isAttempt ? .attempt : .call) }
             if let bulk = message.bulk {
                 count(kind: .bulk)
                 for case .message(let part) in bulk.items { count(.service(part, request: nil)) }
@@ -36,6 +37,7 @@ package struct MessageCounts: Sendable {
     package mutating func count(_ response: ServerMessage) {
         switch response {
         case .sessionOpened: count(kind: .sessionOpened)
+        case .positionRequired: count(kind: .positionRequired)
         case .answered(let answer): count(answer)
         case .serviceFailed(_, _, let error), .failed(let error): count(error)
         case .chat(let reply):
@@ -117,7 +119,8 @@ private struct MessageKinds: Sendable {
 
     private init() {
         for kind in GeneralKind.allCases {
-            add("\(kind)", .general, kind.rawValue, isRequest: kind != .sessionOpened)
+            let isResponse = kind == .sessionOpened || kind == .positionRequired
+            add("\(kind)", .general, kind.rawValue, isRequest: !isResponse)
         }
         add(ChatRequest.self, "chat", .chatRequest, isRequest: true)
         add(ImageRequest.self, "transfer", .imageRequest, isRequest: true)
@@ -196,7 +199,10 @@ private enum GeneralKind: UInt8, CaseIterable {
     case batch
     case batchWithKey
     case bulk
+    case call
+    case attempt
     case sessionOpened
+    case positionRequired
 }
 
 private enum ChatReplyKind: UInt8, CaseIterable {

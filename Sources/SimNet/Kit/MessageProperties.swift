@@ -48,7 +48,7 @@ extension ServerMessage {
             .chat(.requestFailed(_, let error)), .serviceFailed(_, _, let error),
             .failed(let error):
             error
-        case .chat, .sessionOpened, .answered, .images: nil
+        case .chat, .sessionOpened, .answered, .images, .positionRequired: nil
         }
     }
 }
@@ -59,6 +59,13 @@ extension ServiceMessage {
         var answer = self
         answer.isAnswer = true
         answer.body = body
+        answer.call = nil
         return answer
     }
+
+    /// True for a command whose retry gets the first answer, because it has a key.
+    package var keepsAnswer: Bool { call.map { !$0.isAttempt } ?? (batch?.key != nil) }
+
+    /// True for an answer that is no final one: the libraries get 503, and try again.
+    package var asksForRetry: Bool { answer(of: Queues.self) == .unread }
 }

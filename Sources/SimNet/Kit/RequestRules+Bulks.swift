@@ -56,6 +56,7 @@ extension Node {
             case .answered(let answer) where answer.service == Bulk.service:
                 guard case .results(let results)? = answer.bulkAnswer else { return nil }
                 return results.items.map(\.error)
+            case .positionRequired: return nil
             default: break
             }
         }

@@ -18,6 +18,7 @@ extension RestoreChecker {
         try compare(Queues.self)
         try compare(Cache.self)
         try compare(IdempotencyKeys.self)
+        try compare(Calls.self)
         for (room, old) in state.rooms.table where old.host == nil {
             let last = new.rooms.table[room]?.history.lastSequence ?? 0
             try Self.require(

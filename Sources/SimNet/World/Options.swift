@@ -91,6 +91,8 @@ public struct Load: Equatable, Sendable {
     var hasHotSpot = false
     /// Clients favor some kinds of requests, and pack all kinds into batches and bulks.
     package var combinesRequests = false
+    /// Clients without a session retry as the libraries do, and some of their attempts come late.
+    var usesLibraries = false
     /// How often `busyHost` falls behind and needs a snapshot; zero for never.
     package var lagPeriod = Interval.zero
     /// By how much the messages to `busyHost` are delayed for a while; zero for not at all.
@@ -322,6 +324,7 @@ extension Options: CustomStringConvertible {
         add("pace", "aimed-at", "last-copy")
         add("work-per-entry", "slice", "work-unit", "caller-work")
         add("rate", "short-history", "hot-spot", "sources", "combined", "lag", "link-delay")
+        add("libraries")
         add("archive", "stream", "backlog-jobs", "fill", "replacement", "upgrades-from", "rollout")
         add("capacity", "large-disk", "page", "outage", "ends-full", "backups")
         if load.pipelines > 0 { add("pipelines", "state-limit") }

@@ -6,6 +6,19 @@ public enum Workload {
     /// Together they send 6 to 18 requests per second, so that a minute takes about ten thousand
     /// steps of three nodes.
     static func draw(_ options: Options, _ plan: Plan = Plan(), seed: UInt64) -> [SimClient] {
+        let clients = drawClients(options, plan, seed: seed)
+        // The libraries need a cluster of their own release, and send calls only over HTTP.
+        guard options.load.usesLibraries, !options.upgrades else { return clients }
+        return clients.map {
+            guard case .service(var client) = $0, $0.speaksHTTP || !options.bytes else {
+                return $0
+            }
+            client.actAsLibrary()
+            return .service(client)
+        }
+    }
+
+    private static func drawClients(_ options: Options, _ plan: Plan, seed: UInt64) -> [SimClient] {
         var prng = Stream.load.prng(seed)
         let nodes = (1...options.nodes).map { NodeID(UInt32($0)) }
         var clients: [SimClient] = []

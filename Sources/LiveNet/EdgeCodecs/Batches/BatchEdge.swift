@@ -76,7 +76,7 @@ public enum BatchEdge: ServiceEdge {
         let found = try request.routed(within: batch)
         let message = found.message
         guard !message.isQuery else { throw refusal("it changes no lock, queue, value or room") }
-        guard message.batch == nil else {
+        guard message.batch == nil, message.call == nil else {
             throw refusal("only the whole batch can have an idempotency_key")
         }
         // A proxy that blocks `/members` would not block a batch.

@@ -24,7 +24,7 @@ public enum BulkEdge: ServiceEdge {
             responses: [
                 .ok("each operation is answered", responses),
                 HTTPResponseSpec(501, "not all members support bulks yet; nothing was done"),
-            ]
+            ], retry: .never
         ) { bulk throws(HTTPProblem) in try request(bulk).message }
     ]
 
@@ -81,7 +81,7 @@ public enum BulkEdge: ServiceEdge {
         let operations = bulk.items.compactMap { item -> HTTPRequest? in
             guard let operation = item.message else { return nil }
             guard let batch = operation.batch, let key = batch.key, batch.commands.count == 1 else {
-                return edge(of: operation.service).httpRequest(for: operation)
+                return HTTPRequest(.service(operation, request: nil))
             }
             var request = edge(of: batch.commands[0].service).httpRequest(for: batch.commands[0])
             request?.fields.append("Idempotency-Key", key)

@@ -209,13 +209,13 @@ public enum ChatEdge: ServiceEdge {
             "room.signal", .post, "/rooms/{room}/signals", "Send a transient event to a room",
             path: inRoom, query: [Fields.noReceiver], headers: [CommonFields.undocumentedKey],
             body: signal,
-            responses: [signalSent, noRoom, closed]
+            responses: [signalSent, noRoom, closed], retry: .never
         ) { request throws(HTTPProblem) in try request.signal(to: .room(request[Fields.room])) },
         HTTPRoute(
             "user.signal", .post, "/users/{user}/signals",
             "Send a transient event to all connections of a user",
             path: [Fields.newUser], headers: [CommonFields.undocumentedKey], body: signal,
-            responses: [signalSent]
+            responses: [signalSent], retry: .never
         ) { request throws(HTTPProblem) in try request.signal(to: .user(request[Fields.newUser])) },
         HTTPRoute(
             "user.inbox", .get, "/users/{user}/inbox",

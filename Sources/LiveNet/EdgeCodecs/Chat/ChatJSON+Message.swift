@@ -26,6 +26,7 @@ extension ChatJSON {
             edge(of: service).encode(
                 failure: cause ?? "\(error.explanation)", error, key, into: &out)
         case .images: preconditionFailure("images travel over HTTP")
+        case .positionRequired: failed(.invalidRequest, "Calls are only supported over HTTP", &out)
         case .failed(let error): failed(error, cause ?? "\(error.explanation)", &out)
         }
         if let limit {

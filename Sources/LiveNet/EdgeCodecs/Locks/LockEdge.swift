@@ -21,7 +21,7 @@ public enum LockEdge: ServiceEdge {
                 HTTPResponseSpec(
                     409, "a deadlock, or the lease ended before the answer: ask again"),
                 HTTPResponseSpec(423, "others have it"),
-            ]
+            ], retry: .attempt
         ) { request in
             if request[owner] == "" { request.ignoredNames.append(owner.name) }
             let options = AcquireOptions(

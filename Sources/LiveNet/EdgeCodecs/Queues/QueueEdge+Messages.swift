@@ -18,7 +18,7 @@ extension QueueEdge {
             "queue.take", .get, "/queue/{name}", "Receive a job",
             // Clients may add the parameters of reads to every GET.
             query: receiveFields + ["consistency", "index"].map { Field($0, .label, "") },
-            headers: [CommonFields.undocumentedKey], responses: received
+            headers: [CommonFields.undocumentedKey], responses: received, retry: .attempt
         ) { .queue($0.key, .receive(receiveOptions($0))) },
         HTTPRoute(
             "queue.probe", .head, "/queue/{name}",
@@ -31,7 +31,7 @@ extension QueueEdge {
         ) { .queue($0.key, .purge) },
         HTTPRoute(
             "queue.receive", .post, "/queue/{name}/receive", "Receive a job", query: receiveFields,
-            responses: received
+            responses: received, retry: .attempt
         ) { .queue($0.key, .receive(receiveOptions($0))) },
         HTTPRoute(
             "queue.stats", .get, "/queue/{name}/stats", "How much is in a queue",

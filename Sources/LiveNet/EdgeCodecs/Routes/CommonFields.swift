@@ -78,6 +78,10 @@ enum CommonFields {
 
     private static let key = FieldType.label.bytes(1...TextRules.maximumName).map {
         text, raw throws(HTTPProblem) in
+        guard !Call.isNamed(by: text) else {
+            if Call(key: text) != nil { return text }
+            throw raw.invalid("names a call, but not as parley-call/SLOT/NUMBER/POSITION")
+        }
         var text = text
         // Invalid UTF-8 was replaced by U+FFFD, which could make different keys collide.
         if text.withUTF8({ $0.contains(0xEF) }), text.unicodeScalars.contains("\u{FFFD}") {

@@ -24,6 +24,8 @@ public final class HTTPRoute: Sendable {
     /// The libraries may put concurrent calls into one bulk. That does not suit a request that takes
     /// a lock or a job, because they cancel it by closing its connection.
     let isShareable: Bool
+    /// It must be the `RetryRule` of the route's messages, which seeds check.
+    public let retry: RetryRule
     /// Nil for a route that belongs to no service.
     let handler: Handler?
 
@@ -54,7 +56,7 @@ public final class HTTPRoute: Sendable {
         _ id: String, _ method: HTTPMethod, _ template: String, _ summary: String,
         path: [AnyField] = [], query: [AnyField] = [], headers: [AnyField] = [],
         body: HTTPBody = .none, responses: [HTTPResponseSpec], isShareable: Bool = false,
-        handler: Handler? = nil
+        retry: RetryRule? = nil, handler: Handler? = nil
     ) {
         func merged(_ own: [AnyField], _ others: [AnyField], if isWanted: Bool = true) -> [AnyField]
         {
@@ -73,6 +75,7 @@ public final class HTTPRoute: Sendable {
         self.body = body
         self.responses = responses
         self.isShareable = isShareable
+        self.retry = retry ?? (!isChange ? .unchanged : handler == nil ? .never : .key)
         self.handler = handler
 
         // Only a request of its own can carry the bytes that an upload's header fields describe.

@@ -37,12 +37,15 @@ public enum OpenAPI {
             Chat, locks, queues, cache, registers and images. Any node answers any request.
             The length of a string counts its bytes in UTF-8, unless it has `x-unit`.
             Any JSON response may have `ignored`, which lists the request's fields that had no effect.
+            `x-retry` says how a request is retried after a lost response: `repeat` it, use the same `key`,
+            make a new `attempt`, or `never` retry it.
         # An open node needs no token.
         security: [{bearer: []}, {}]
         """
 
     private static func operation(_ route: HTTPRoute) -> [String] {
         var lines = ["operationId: \(route.id)", "summary: \(Schema.literal(route.summary))"]
+        lines.append("x-retry: \(route.retry.rawValue)")
         if route.isShareable { lines.append("x-shareable: true") }
         let isPublic = HTTPRequest(method: route.method, target: route.path).isPublic
         if isPublic { lines.append("security: []") }
@@ -124,6 +127,7 @@ public enum OpenAPI {
         "TooLarge": HTTPResponseSpec(413, "the body or one of its fields is too large"),
         "Unsupported": HTTPResponseSpec(415, "the body is compressed, or has another type"),
         "KeyReused": HTTPResponseSpec(422, "the Idempotency-Key came with another request"),
+        "NoPosition": HTTPResponseSpec(428, "the call needs this position; nothing was done"),
         "Limited": HTTPResponseSpec(429, "a rate or another limit is exceeded; nothing was done"),
         "Unavailable": HTTPResponseSpec(
             503, "nothing was done; ask again, here or at another node"),

@@ -47,6 +47,14 @@ public enum ServiceRoutes {
         try match(request, target, into: RouteRequest(reader))
     }
 
+    /// The rule that the libraries follow for a request; nil if no route matches.
+    public static func retryRule(of request: HTTPRequest) -> RetryRule? {
+        guard let target = try? HTTPTarget(sent: request.target) else { return nil }
+        return candidates(target).first {
+            $0.route.method.serves(request.method) && $0.route.matches(target.segments)
+        }?.route.retry
+    }
+
     /// The methods that a path allows.
     static func methods(at target: HTTPTarget) -> [HTTPMethod] {
         candidates(target).map(\.route).filter { $0.matches(target.segments) }.map(\.method)

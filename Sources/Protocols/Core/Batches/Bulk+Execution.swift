@@ -71,7 +71,7 @@ extension ReplicatedState {
             if entry.stopsIfWorkIsSpent() { return nil }
             // If the client disconnects, the bulk's ticket is canceled. What a command with an
             // idempotency key was granted must survive that, because the client will ask again.
-            entry.ticket = command.hasIdempotencyKey ? .noCommand : ticket
+            entry.ticket = command.call != nil || command.hasIdempotencyKey ? .noCommand : ticket
             return execute(.service(command), &entry)
         }
         entry.ticket = ticket

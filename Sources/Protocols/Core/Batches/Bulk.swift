@@ -1,7 +1,7 @@
 /// Independent operations that share one request and, unless they are expensive, one log entry.
 ///
 /// Each operation is the message that a separate request would be: a query, a command, or a `Batch`,
-/// which is also how a command carries its idempotency key. They are executed in order, and each
+/// which is also how a command carries an ordinary idempotency key. They are executed in order, and each
 /// succeeds or fails alone. A bulk has either only queries or only commands, and none can wait.
 ///
 /// ```
@@ -66,7 +66,11 @@ public struct Bulk: Wire {
     }
 
     var estimatedSize: Int {
-        items.reduce(4) { $0 + 8 + ($1.message.map { $0.key.utf8.count + $0.body.count } ?? 0) }
+        items.reduce(4) { size, item in
+            guard let message = item.message else { return size + 8 }
+            return size + (message.call == nil ? 8 : 28) + message.key.utf8.count
+                + message.body.count
+        }
     }
 }
 

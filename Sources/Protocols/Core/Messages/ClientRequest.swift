@@ -86,6 +86,9 @@ public enum ServerMessage: Writable {
     case chat(ChatReply)
     /// The progress of an upload or download.
     case images(ImageReply)
+    /// Nothing was done, because the request's `Call`, or one in its bulk, has no position or one
+    /// that is too old. This is the current one.
+    case positionRequired(UInt64)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -96,6 +99,7 @@ public enum ServerMessage: Writable {
         case .failed(let error): writer.write(kind: 4, error)
         case .chat(let reply): writer.write(kind: 5, reply)
         case .images(let reply): writer.write(kind: 6, reply)
+        case .positionRequired(let position): writer.write(kind: 7, position)
         }
     }
 }

@@ -28,7 +28,7 @@ public struct NodeConfiguration: Equatable, Sendable {
     public static let oldestVersion: UInt32 = 2
     /// The newest cluster version. A release that adds a service or changes the result of an entry
     /// raises it; `AppliedEntry.version` distinguishes old entries from new ones.
-    public static let newestVersion: UInt32 = 28
+    public static let newestVersion: UInt32 = 29
 
     /// Uses the default timeouts and limits.
     public init(id: NodeID, members: [NodeID], incarnation: Incarnation, boot: Boot, seed: UInt64) {

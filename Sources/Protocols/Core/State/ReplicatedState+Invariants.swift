@@ -12,6 +12,7 @@ extension ReplicatedState {
         services.state(of: Members.self)?.table.checkInvariants(&check)
         services.state(of: Revocations.self)?.table.checkInvariants(&check)
         checkIdempotencyKeys(&check, log: log)
+        services.calls.checkInvariants(&check, limits)
         checkSweeps(&check)
     }
 

@@ -34,13 +34,19 @@ extension ReplicatedState {
             ? entry.work + limits.itemsPerSlice * Work.lateAnswer : .max
         for (ticket, held) in sessions.tickets.held(by: session) where held.answer == nil {
             if entry.stops(if: entry.work >= maxWork) { return false }
-            entry.work += Work.lateAnswer
-            sessions.tickets.remove(ticket)
-            cancel(ticket, of: held.service, held.key, &entry)
-            guard let outcome else { continue }
-            sessions.replaceOutcome(of: ticket, by: outcome)
-            entry.effects.list.append(.outcome(ticket, .plain(outcome)))
+            cancelWait(ticket, held, as: outcome, &entry)
         }
         return true
+    }
+
+    mutating func cancelWait(
+        _ ticket: Ticket, _ held: Tickets.Held, as outcome: Outcome?, _ entry: inout AppliedEntry
+    ) {
+        entry.work += Work.lateAnswer
+        sessions.tickets.remove(ticket)
+        cancel(ticket, of: held.service, held.key, &entry)
+        guard let outcome else { return }
+        sessions.replaceOutcome(of: ticket, by: outcome)
+        entry.effects.list.append(.outcome(ticket, .plain(outcome)))
     }
 }

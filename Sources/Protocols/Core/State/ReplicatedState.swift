@@ -83,7 +83,7 @@ public struct ReplicatedState: Equatable, Sendable {
     }
 
     /// An upper bound on the session IDs issued so far, except those of other clusters' users.
-    var lastSession: SessionID { SessionID(epoch << 40 + applied.index.rawValue) }
+    var lastSession: SessionID { SessionID(position) }
 
     /// An estimate of the memory in use, for the budget of the whole state.
     public var byteCount: Int { sessions.byteCount + services.byteCount }
@@ -314,6 +314,14 @@ public struct ReplicatedState: Equatable, Sendable {
         if command.service == Bulk.service {
             return .plain(execute(bulk: ServiceMessage(copying: command), &entry))
         }
+        guard let call = command.call else { return executeService(command, &entry) }
+        return execute(command, as: call, &entry)
+    }
+
+    /// Executes a single command or a batch.
+    mutating func executeService(_ command: EncodedCommand, _ entry: inout AppliedEntry)
+        -> PackedOutcome
+    {
         let batch: Batch? =
             command.service == Batch.service && command.isCommand
             ? try? command.decoded() as Batch : nil

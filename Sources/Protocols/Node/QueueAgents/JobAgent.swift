@@ -33,6 +33,7 @@ struct JobAgent: ServiceAgent {
         let old = exchange(&info, with: RequestInfo(adapted, numbering: numbering))
         info.caller = old.caller
         info.idempotencyKey = old.idempotencyKey
+        info.call = old.call
         info.precedingSize = old.precedingSize
         info.changedBlocks = old.changedBlocks
         info.work = old.work

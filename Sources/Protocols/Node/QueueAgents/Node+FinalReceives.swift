@@ -47,7 +47,9 @@ extension Node {
         options = core.withContext {
             options.addingBlocks(of: commands[0].key, retries: pending.retries + 1, &$0)
         }
-        let next = message.mapCommands { .queue($0.key, .receive(options)) }
+        var next = message.mapCommands { .queue($0.key, .receive(options)) }
+        // An attempt has used up its number.
+        if next.call?.isAttempt == true { next.call = nil }
         var info = RequestInfo(next)
         info.caller = pending.caller
         info.retries = pending.retries + 1

@@ -14,6 +14,7 @@ struct ExpectedAnswer: Sendable {
             (.refused(let answer), .answered(var actual)):
             if isPartial { actual = BulkAnswer.results(Bulk(outcome.bulkResults ?? [])).encoded() }
             return command.answer(actual).isStoredForm(of: command.answer(answer))
+        case (.rejected(let refusal), _): return outcome == .refused(refusal)
         case (.waiting, .waiting): return true
         case (.deadlock(let waitsFor), .answered(let actual)):
             guard case .deadlock(let owners)? = command.answer(actual).answer(of: Locks.self),

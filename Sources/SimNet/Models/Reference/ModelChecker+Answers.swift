@@ -61,6 +61,11 @@ extension ModelChecker {
                 && session.rawValue > step.entries.lowerBound.rawValue
         case (.answered(let answer), _):
             return isValidServiceAnswer(answer, pending, step.timing, step)
+        case (.positionRequired(let position), .service(let sent, _)):
+            let isNeeded = sent.operations.contains {
+                $0.call.map { $0.position == 0 || model.services.mayHaveForgottenCalls } ?? false
+            }
+            return isNeeded && step.entries.contains(LogIndex(position))
         default: return false
         }
     }
@@ -153,6 +158,8 @@ extension ModelChecker.PendingRequest {
     func isAnswered(by message: ServerMessage) -> Bool {
         switch (request, message) {
         case (.openSession, .sessionOpened), (.openSession, .failed): true
+        case (.service(let sent, _), .positionRequired):
+            sent.operations.contains { $0.call != nil }
         case (.service(let sent, _), .answered(let answer)),
             (.watch(let sent, _, _), .answered(let answer)):
             answer.service == sent.service && answer.key == sent.key

@@ -18,7 +18,7 @@ extension ModelChecker {
                 continue
             }
             try step.require(
-                !outcome.wasGranted && outcome.command.batch?.key == nil,
+                !outcome.wasGranted && !outcome.command.keepsAnswer,
                 "revokes \(outcome.answer), which its client has received or can ask for again")
         }
     }
@@ -55,6 +55,7 @@ extension ModelChecker {
             if case .service = pending.request { try closeAttempt(of: sent, step) }
         default: break
         }
+        if case .positionRequired = message { try closeAttempt(of: sent, step) }
         if case .answered(let answer) = message { try checkRefusals(in: answer, to: sent, step) }
     }
 

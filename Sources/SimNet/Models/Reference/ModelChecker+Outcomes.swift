@@ -17,7 +17,7 @@ extension ModelChecker {
                         commandID: commandID,
                         node: model.sessions.first { $0.id == commandID.session }?.node,
                         command: command, answer: command.answer(answer),
-                        isRevocable: item.isRevocable && command.batch?.key == nil))
+                        isRevocable: item.isRevocable && !command.keepsAnswer))
             }
             guard let outcome else { continue }
             exercised += 1
@@ -105,10 +105,10 @@ extension ReplicatedState {
 
 extension ExpectedOutcome<[UInt8]> {
     /// The answer, if only one is possible.
-    fileprivate var answer: [UInt8]? {
+    var answer: [UInt8]? {
         switch self {
         case .done(let answer), .refused(let answer): answer
-        case .waiting, .deadlock: nil
+        case .rejected, .waiting, .deadlock: nil
         }
     }
 }
@@ -121,6 +121,7 @@ extension ServiceMessage {
     fileprivate func text(of expected: ExpectedOutcome<[UInt8]>) -> String {
         switch expected {
         case .done(let answer), .refused(let answer): "\(self.answer(answer))"
+        case .rejected(let refusal): "\(Outcome.refused(refusal))"
         case .waiting: "waiting"
         case .deadlock(let waitsFor): "a deadlock of \(waitsFor)"
         }

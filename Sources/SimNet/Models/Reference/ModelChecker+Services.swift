@@ -256,7 +256,7 @@ extension ModelChecker.PendingRequest {
     /// True if the request may be a retry, because it has a session number or an idempotency key.
     fileprivate var mayBeRetry: Bool {
         guard case .service(let message, let numbering) = request else { return false }
-        return numbering != nil || message.operations.contains { $0.batch?.key != nil }
+        return numbering != nil || message.operations.contains(where: \.keepsAnswer)
     }
 }
 

@@ -30,6 +30,8 @@ enum ExpectedOutcome<Answer: Sendable>: Sendable {
     case done(Answer)
     /// The answer reports that the command had no effect.
     case refused(Answer)
+    /// The command is not executed, and has no answer.
+    case rejected(Refusal)
     /// The answer is deferred.
     case waiting
     /// The client would wait for itself. The payload is the wait-for graph, which may have several
@@ -42,6 +44,7 @@ extension ExpectedOutcome where Answer: Wire {
         switch self {
         case .done(let answer): .done(answer.encoded())
         case .refused(let answer): .refused(answer.encoded())
+        case .rejected(let refusal): .rejected(refusal)
         case .waiting: .waiting
         case .deadlock(let waitsFor): .deadlock(waitsFor)
         }

@@ -11,6 +11,7 @@ struct ServiceModel: Sendable {
     private(set) var registers = SortedMap<TextKey, RegisterValue>()
     /// The answers to batches with an idempotency key.
     private var keyedBatches = SortedMap<TextKey, KeyedBatch>()
+    private var calls = CallModel()
     /// The answers since the last comparison.
     var answers: [ExpectedAnswer] = []
     /// The operations and results so far of the bulks that a later entry may continue.
@@ -81,15 +82,11 @@ struct ServiceModel: Sendable {
 
     /// Executes a command that is not a duplicate.
     mutating func apply(_ command: ServiceMessage, by commandID: CommandID, caller: String? = nil) {
-        if let change = command.command(to: Revocations.self) {
-            revocations.apply(change, to: TextKey(command.key))
-        }
-        guard Self.covers(command.service) else { return }
         images.caller = caller
         if let bulk = command.bulk { return apply(bulk, commandID, caller) }
-        let expected = perform(command, commandID, caller)
+        let expected = performOnce(command, commandID, caller)
+        guard Self.covers(command.service) else { return }
         expect(expected, of: command, commandID)
-        executed.append(command)
         if case .waiting = expected { waiting.append((commandID, command)) }
     }
 
@@ -118,10 +115,41 @@ struct ServiceModel: Sendable {
         }
     }
 
+    /// True if a node may ask for a newer position.
+    var mayHaveForgottenCalls: Bool { calls.mayHaveForgotten(entry) }
+
+    /// Executes a command, unless its call has been executed or overtaken.
+    private mutating func performOnce(
+        _ command: ServiceMessage, _ commandID: CommandID, _ caller: String?
+    ) -> ExpectedOutcome<[UInt8]> {
+        guard let call = command.call else { return perform(command, commandID, caller) }
+        switch calls.verdict(on: call, of: caller, &entry) {
+        case .settled(let outcome): return outcome
+        case .execute(let previous?)
+        where !entry.settled.contains(where: { $0.commandID == previous }):
+            if let earlier = waiting.first(where: { $0.commandID == previous })?.command {
+                answers.removeAll { $0.commandID == previous }
+                cancel(previous, of: earlier.service, earlier.key)
+            }
+        case .execute: break
+        }
+        let outcome = perform(command, commandID, caller)
+        let answer = outcome.answer ?? []
+        if call.isAttempt || !command.answer(answer).asksForRetry {
+            calls.record(call, of: caller, by: commandID, answer: answer, entry)
+        }
+        return outcome
+    }
+
     /// Executes a single command or a batch.
     private mutating func perform(
         _ command: ServiceMessage, _ commandID: CommandID, _ caller: String?
     ) -> ExpectedOutcome<[UInt8]> {
+        if let change = command.command(to: Revocations.self) {
+            revocations.apply(change, to: TextKey(command.key))
+        }
+        guard Self.covers(command.service) else { return .done([]) }
+        executed.append(command)
         defer { runSources() }
         let batch = command.batch
         for command in batch?.commands ?? [command] { recordChange(command.service, command.key) }
@@ -144,10 +172,10 @@ struct ServiceModel: Sendable {
                 results.append(item)
                 continue
             }
-            executed.append(operation)
-            switch perform(operation, operation.batch?.key == nil ? commandID : nobody, caller) {
+            switch performOnce(operation, operation.keepsAnswer ? nobody : commandID, caller) {
             case .done(let answer), .refused(let answer):
                 results.append(.message(operation.answer(answer)))
+            case .rejected(let refusal): results.append(.refused(RequestError(refusal)))
             case .waiting, .deadlock: results.append(.refused(.invalidRequest))
             }
         }
@@ -308,7 +336,7 @@ struct ServiceModel: Sendable {
                 answers.append(command.answer(done))
                 continue
             case .refused(let refusal): answer = refusal
-            case .waiting, .deadlock:
+            case .rejected, .waiting, .deadlock:
                 preconditionFailure("a node takes no batch of which a part waits")
             }
             // A single command acts as it does outside a batch: a stale receipt may release a group.

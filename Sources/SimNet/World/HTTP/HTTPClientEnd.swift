@@ -149,6 +149,9 @@ struct HTTPClientEnd: Sendable {
             else { throw UnexpectedResponse(text: "an answer cannot be read") }
             return .answered(message)
         }
+        if let position = response.fields[HostCodec.positionField].flatMap({ UInt64($0) }) {
+            return .positionRequired(position)
+        }
         if case .images(let step) = request {
             return .images(try reply(response, to: step, codecs))
         }

@@ -32,6 +32,8 @@ public struct HTTPCodecs: Sendable {
 struct HostCodec: ConversationCodec {
     let codecs: HTTPCodecs
     let requiresTokens: Bool
+    var lastPauseEnd: Instant?
+    var hasClientHungUp = false
     let backup = Backup()
     var hasLeader: Bool { true }
     var mayListRooms: Bool { true }
@@ -39,6 +41,9 @@ struct HostCodec: ConversationCodec {
     /// The response field that carries the service's answer in binary form, for the simulated
     /// client and the checkers.
     static let answerField = "Answer"
+
+    /// The same for `HTTPProblem.position`.
+    static let positionField = "Position"
 
     /// The request field that carries the caller's access rights, because the simulator cannot sign
     /// tokens.
@@ -56,7 +61,14 @@ struct HostCodec: ConversationCodec {
         return response
     }
 
-    func response(_ problem: HTTPProblem) -> HTTPResponse { codecs.problem(problem) }
+    func response(_ problem: HTTPProblem) -> HTTPResponse {
+        var response = codecs.problem(problem)
+        if let position = problem.position {
+            response.fields.append(Self.positionField, "\(position)")
+        }
+        return response
+    }
+
     func date(in interval: Interval) -> String { "Thu, 01 Jan 1970 00:00:00 GMT" }
     func fields(about subject: HTTPSubject) -> HTTPFields { HTTPFields() }
 }

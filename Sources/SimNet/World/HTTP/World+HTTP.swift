@@ -128,9 +128,15 @@ extension World {
     /// Steps a conversation and performs its effects.
     mutating func stepHTTP(_ connection: ConnectionID, _ host: Int, _ event: ConversationEvent) {
         guard let codecs = codecs?.http, var end = hosts[host].http[connection] else { return }
-        end.conversation.step(
-            event, at: Instant(nanoseconds: now),
-            by: HostCodec(codecs: codecs, requiresTokens: options.load.tokens), into: &end.outbox)
+        var codec = HostCodec(codecs: codecs, requiresTokens: options.load.tokens)
+        if case let resumedAt = environment.hosts[host].busyUntil, resumedAt > 0 {
+            let link = Int(connection.slot)
+            codec.lastPauseEnd = Instant(nanoseconds: resumedAt)
+            codec.hasClientHungUp =
+                clientLinks[link].epoch != connection.generation
+                || clientLinks[link].http?.isHalfClosed == true
+        }
+        end.conversation.step(event, at: Instant(nanoseconds: now), by: codec, into: &end.outbox)
         let isReentrant = end.isPerforming
         end.isPerforming = true
         hosts[host].http[connection] = end

@@ -86,7 +86,7 @@ struct Operations: Sendable {
             // acknowledgement.
             guard let id, let found = open[Key(client: client, text: id)] else { return }
             finish(found, outcome(error), "\(error)", now)
-        case .chat, .answered, .serviceFailed, .images: break
+        case .chat, .answered, .serviceFailed, .images, .positionRequired: break
         }
     }
 

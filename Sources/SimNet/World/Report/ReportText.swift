@@ -63,6 +63,7 @@ enum ReportText {
         case .chat(.memberLeft(let room, let user, _, let reason, _)):
             "\(user) leaves \(text(room)), \(reason)"
         case .sessionOpened(let session): "session \(session.rawValue)"
+        case .positionRequired(let position): "needs position \(position)"
         case .answered(let answer): Trace.readable("\(answer)")
         case .serviceFailed(_, let key, let error): "\(key) failed: \(error)"
         case .failed(let error): "failed: \(error)"

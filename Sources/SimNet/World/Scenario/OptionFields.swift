@@ -225,6 +225,7 @@ public struct OptionField: Sendable {
         OptionField("fill", \.load.fillBytes),
         OptionField("hot-spot", \.load.hasHotSpot),
         OptionField("combined", \.load.combinesRequests),
+        OptionField("libraries", \.load.usesLibraries),
         OptionField("lag", \.load.lagPeriod),
         OptionField("link-delay", \.load.linkDelay),
         OptionField("shared-users", \.load.sharesUsers),

@@ -64,6 +64,7 @@ let sharedDraws: KeyValuePairs<String, Draws> = [
     8% tokens yes; @callers
     33% varied-sizes yes
     near-repeats yes
+    80% libraries yes
     """,
     "bytes": """
     bytes yes

@@ -53,6 +53,15 @@ extension Subject {
                 sources yes; chat-updates yes
                 """),
         Subject(
+            "retries", "The calls of libraries, in a table that soon forgets their slots.",
+            weight: 5, mixes: generalMixes + [.rare],
+            reaches: "call attempt positionRequired",
+            draws: """
+                focus cache | focus register | focus lock | focus queue
+                libraries yes; hot-spot yes
+                idempotency-keys 1..3 | idempotency-key-life 1s..6s
+                """),
+        Subject(
             "cache", "Values, counters and watches on a few keys.",
             weight: 7, mixes: generalMixes + [.rare],
             reaches: "freshness counters readAlone",

@@ -40,7 +40,7 @@ package enum Trace {
         case .serviceFailed(let service, let key, let error):
             "\(name(service, key)): failed(\(error))"
         case .chat(let reply): "\(reply)"
-        case .sessionOpened, .failed, .images: "\(message)"
+        case .sessionOpened, .failed, .images, .positionRequired: "\(message)"
         }
     }
 

@@ -1,0 +1,37 @@
+/// What admission needs to know about a request that belongs to a `Call`.
+extension Node {
+    /// True if the log would refuse the call for its position. Its client gets the current one.
+    func needsPosition(_ info: RequestInfo) -> Bool {
+        // A node that is cut off would hand out old positions.
+        guard let call = info.call, core.state.effectiveVersion.supports(.calls),
+            notReady?.lasts != true
+        else { return false }
+        return core.state.services.calls.needsPosition(call, of: info.caller ?? TextKey(""))
+    }
+
+    mutating func requirePosition(from connection: ConnectionID) {
+        core.emit(.reply(connection, .positionRequired(core.state.position)))
+    }
+
+    /// During an update from cluster version 28, a call's key is an ordinary idempotency key, as it
+    /// is to the members that are not updated yet. If it was executed like that, so is its retry.
+    /// A new cluster has no keys yet, and refuses calls for the moment until its version rises.
+    mutating func downgradeCall(of request: inout ClientRequest, from connection: ConnectionID) {
+        guard case .service(var message, let numbering) = request, let call = message.call,
+            core.state.effectiveVersion.supports(.calls)
+                ? call.position == 0 && isOrdinaryKey(call.key, of: core.caller(of: connection))
+                : core.state.effectiveVersion.supports(.services)
+                    && core.inspect({ $0.clusterLacks(.calls) })
+        else { return }
+        message.call = nil
+        if !call.isAttempt {
+            message = ServiceMessage(Batch(message.batch?.commands ?? [message], key: call.key))
+        }
+        request = .service(message, request: numbering)
+    }
+
+    private func isOrdinaryKey(_ key: String, of caller: TextKey?) -> Bool {
+        let scoped = caller.map { IdempotencyKeys.scope(key, to: $0.text) } ?? key
+        return core.state.services.state(of: IdempotencyKeys.self)?.table[TextKey(scoped)] != nil
+    }
+}
