@@ -5,7 +5,7 @@
 /// term.
 package struct LeaderCompletenessChecker: Checker {
     package static let name = "leader-completeness"
-    /// How many new leaders and how many advances of a leader's commit index were checked.
+    /// How many votes, new leaders and advances of a leader's commit index were checked.
     package private(set) var exercised = 0
 
     package init() {}
@@ -22,6 +22,20 @@ package struct LeaderCompletenessChecker: Checker {
             term == now.term,
             "\(id) leads term \(now.term.rawValue) and committed \(now.commit.rawValue), an "
                 + "entry of term \(term.rawValue)")
+    }
+
+    /// A node has just given its vote. The candidate's log must be at least as up to date as its own
+    /// (section 5.4.1), whether or not the difference is committed.
+    package mutating func voted(
+        _ id: NodeID, for candidate: NodeID, _ request: VoteRequest, _ now: ReplicaSummary
+    ) throws(Violation) {
+        exercised += 1
+        let (own, other) = (now.last, request.last)
+        try Self.require(
+            (other.term, other.index) >= (own.term, own.index),
+            "\(id) votes for \(candidate), whose log ends with entry \(other.index.rawValue) of term "
+                + "\(other.term.rawValue), although its own ends with entry \(own.index.rawValue) of "
+                + "term \(own.term.rawValue)")
     }
 
     /// Checks only the entries that the new leader does not know to be committed. The others were

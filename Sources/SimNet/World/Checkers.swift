@@ -17,6 +17,8 @@ public struct Checkers: Sendable {
     private var leaderCompleteness = LeaderCompletenessChecker()
     private var stateMachineSafety = StateMachineSafetyChecker()
     private var committedDurable = CommittedDurableChecker()
+    private var durableFirst = DurableFirstChecker()
+    private var oneChange = OneChangeChecker()
     private var stateAgreement = StateAgreementChecker()
     private var restore = RestoreChecker()
     private var memory = MemoryChecker()
@@ -84,7 +86,7 @@ public struct Checkers: Sendable {
             electionSafety, termAndVote, leaderAppendOnly, logMatching, leaderCompleteness,
             stateMachineSafety, committedDurable, stateAgreement, restore, memory, clusterTime,
             freshReads, copyAge, expiry, jobProposals, presence, calm, readiness, access, isolation,
-            failover, conversation, invariants, rollback, loadBalancer,
+            failover, conversation, invariants, rollback, loadBalancer, durableFirst, oneChange,
         ]
         return first.map { (type(of: $0).name, $0.exercised) } + [
             (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
@@ -141,6 +143,7 @@ public struct Checkers: Sendable {
             if case .appendResponse(.rejected) = message.body {
                 leaderAppendOnly.rejected(id, by: sender)
             }
+        case .persisted(let token): durableFirst.persisted(id, token)
         case .connected, .wallClock, .drain: modelChecker?.willStep(id, event, at: localTime)
         default: break
         }
@@ -169,6 +172,7 @@ public struct Checkers: Sendable {
                 try checkStep(of: node, id, effects)
             }
         }
+        if let now = summaries[id] { try checkPromises(id, event, effects, from: before, to: now) }
         if let now = summaries[id], now.role == .leader, now.last != before?.last,
             now.last.term == now.term, let entry = node.raft.log.entry(at: now.last.index)
         {
@@ -332,6 +336,7 @@ public struct Checkers: Sendable {
         try node.withReference { (node) throws(Violation) in
             try checkRestart(id, StoredReplica(node, written: written[id]))
         }
+        if let now = summaries[id] { durableFirst.restarted(id, now) }
         let applied = node.state.applied.index
         modelChecker?.restarted(id, applied)
         if applied > .zero {
@@ -436,6 +441,7 @@ public struct Checkers: Sendable {
             case .persist(let write, _):
                 try muted.filter(committedDurable.willWrite(id, write, committed))
                 try muted.filter(logMatching.willWrite(id, write.entries, node))
+                try muted.filter(oneChange.willWrite(id, write.entries, now, node, committed))
             case .send(_, .hello), .send(_, .images), .send(_, .assignID), .send(_, .removed),
                 .saveSnapshot, .compactLog, .reply, .deliver, .send(_, .storage),
                 .send(_, .deliveries), .send(_, .clusterStatus), .send(_, .retirementReport),
@@ -447,6 +453,29 @@ public struct Checkers: Sendable {
         guard before != now else { return }
         summaries[id] = now
         try changed(id, from: before, to: now, node)
+    }
+
+    /// Judges the votes and acknowledgments of a step by the events that have led to them.
+    private mutating func checkPromises(
+        _ id: NodeID, _ event: NodeEvent, _ effects: [NodeEffect], from before: ReplicaSummary?,
+        to now: ReplicaSummary
+    ) throws(Violation) {
+        for position in effects.indices {
+            switch effects[position] {
+            case .persist(let write, let token): durableFirst.willWrite(id, write, token)
+            case .send(let receiver, .raft(let message)):
+                try muted.filter(durableFirst.sent(id, to: receiver, message, now))
+            default: break
+            }
+        }
+        guard before != now else { return }
+        try muted.filter(durableFirst.changed(id, to: now))
+        if case .peer(let candidate, .raft(let message)) = event,
+            case .voteRequest(let request) = message.body, now.vote == candidate,
+            before?.vote != candidate || before?.term != now.term
+        {
+            try muted.filter(leaderCompleteness.voted(id, for: candidate, request, now))
+        }
     }
 
     /// Runs the Raft checkers on a replica that has just started.

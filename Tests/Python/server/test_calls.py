@@ -1,4 +1,4 @@
-"""A call takes effect once, over plain HTTP; and what a paused node does for clients without keys."""
+"""Calls over plain HTTP, and what a paused node does for clients without keys."""
 
 import http.client
 import json

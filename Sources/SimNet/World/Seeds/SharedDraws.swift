@@ -44,7 +44,7 @@ let sharedDraws: KeyValuePairs<String, Draws> = [
     """,
     "short": "for 4s; settling 1.1s; pace 9..12",
     "cluster": """
-    nodes 1/1/3/3/3/3/3/3/3/3/3/3/3/3/5
+    nodes 1/1/2/3/3/3/3/3/3/3/3/3/3/3/4/5
     @timing; @limits; @packs; @clients
     10% @minimal-driver
     25% @tiny-limits
