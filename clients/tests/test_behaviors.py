@@ -1,9 +1,7 @@
 """The behaviors that all libraries share. Each test is one row, and runs once for each library."""
 
 import contextlib
-import itertools
 import json
-import re
 import signal
 import subprocess
 import textwrap
@@ -16,9 +14,9 @@ from typing import Any
 import pytest
 from websockets.sync.client import connect
 
-from cluster import ROOT, Cluster, Proxy, until
+from cluster import ROOT, Cluster, until
 from driving import TIMEOUT, Start, hosts
-from gateway import Gateway, Request, page, problem
+from gateway import Gateway, Request, page
 from parley import Parley
 
 pytestmark = pytest.mark.long
@@ -335,42 +333,6 @@ def test_an_older_node_gets_a_plain_nack(
     driver.process.terminate()
     until(lambda: stats(cluster, name)["depth"], "the job to return", 20)
     assert [each.query.get("refund") for each in gateway.seen("/nack")] == ["true", None]
-
-
-# Idempotency keys
-
-
-def slots(gateway: Gateway) -> list[tuple[str, int]]:
-    keys = filter(None, (request.headers.get("idempotency-key") for request in gateway.operations))
-    found = [re.fullmatch(r"parley-slot/([0-9a-z]{1,40})/([1-9][0-9]*)", key) for key in keys]
-    assert all(found)
-    return [(each[1], int(each[2])) for each in found if each]
-
-
-def test_calls_in_sequence_share_a_slot_and_retries_keep_their_key(
-    start: Start, cluster: Cluster, name: str
-) -> None:
-    with Proxy(cluster.url(1)) as proxy, Gateway(proxy.url) as gateway:
-        driver = start(gateway.url)
-        version = driver.call("set", key=name, value=1, version=0)
-        assert driver.failure("set", key=name, value=2, version=0)["error"] == "Conflict"
-        proxy.lose(b"data updated")
-        version = driver.call("set", key=name, value=3, version=version)
-        driver.call("set", key=name, value=4, version=version)
-    slot = slots(gateway)[0][0]
-    assert slots(gateway) == [(slot, sequence) for sequence in (1, 2, 3, 3, 4)]
-
-
-def test_concurrent_calls_have_a_slot_each(start: Start, gateway: Gateway, name: str) -> None:
-    def refuse_until_all_have_come(_: Request) -> bytes | None:
-        return problem(503, "No leader") if len(set(slots(gateway))) % 4 else None
-
-    gateway.intercept = refuse_until_all_have_come
-    driver = start(gateway.url)
-    for batch in "ab":
-        driver.call("create_all", keys=[f"{name}-{batch}{number}" for number in range(4)])
-    names = {slot for slot, _ in slots(gateway)}
-    assert (len(names), set(slots(gateway))) == (4, set(itertools.product(names, (1, 2))))
 
 
 # Rooms and arguments

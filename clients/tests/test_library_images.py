@@ -24,11 +24,6 @@ pytestmark = pytest.mark.long
 MIB = 1 << 20
 #: With this timeout, no request is slow enough to make the next one smaller.
 PATIENT = 600
-REFUSALS = {
-    "older node": problem(400, "Invalid request"),
-    "update": problem(503, "Unavailable"),
-    "full table": problem(429, "Too many keys"),
-}
 
 
 @pytest.fixture(scope="module")
@@ -107,68 +102,22 @@ def test_a_lost_response_yields_one_image_and_one_job(
     assert fetch(cluster, image) == path.read_bytes()
 
 
-@pytest.mark.parametrize("cause", REFUSALS)
-def test_after_a_refused_key_uploads_begin_with_an_empty_request(
-    start: Start, cluster: Cluster, gateway: Gateway, cause: str
-) -> None:
-    gateway.intercept = lambda request: REFUSALS[cause] if has_key(request) else None
-    driver, keyless = start(gateway.url), [("POST", False, 0), ("PATCH", False, 6)]
-    assert fetch(cluster, driver.call("upload", text="GIF89a")) == b"GIF89a"
-    assert sent(gateway) == [("POST", True, 6), *keyless]
-
-    def skips_the_key() -> bool:
-        gateway.requests.clear()
-        driver.call("upload", text="GIF89a")
-        return sent(gateway) == keyless
-
-    # On a busy machine, the library may have forgotten the refusal.
-    until(skips_the_key, "an upload without a key")
-
-
-def test_an_invalid_upload_does_not_turn_off_the_key(start: Start, gateway: Gateway) -> None:
-    driver = start(gateway.url)
-    assert driver.failure("upload", text="a", room="")["status"] == 400
-    gateway.requests.clear()
-    driver.call("upload", text="a")
-    assert sent(gateway) == [("POST", True, 1)]
-
-
-@pytest.mark.parametrize("cause", ["older node", "update"])
-def test_after_an_unknown_outcome_a_refusal_leads_to_another_node(
-    start: Start, cluster: Cluster, name: str, cause: str
-) -> None:
-    with Proxy(cluster.url(1)) as proxy, contextlib.ExitStack() as stack:
-        gateways = [stack.enter_context(Gateway(proxy.url)) for _ in range(2)]
-        keys: list[str | None] = []
-
-        def refuse_second(request: Request) -> bytes | None:
-            if request.method != "POST":
-                return None
-            keys.append(request.headers.get("idempotency-key"))
-            return REFUSALS[cause] if len(keys) == 2 else None
-
-        for gateway in gateways:
-            gateway.intercept = refuse_second
-        proxy.lose(b"HTTP/1.1 201")
-        image = start(",".join(it.url for it in gateways)).call("upload", text="a", name=name)
-    assert keys[0] and keys == [keys[0]] * 3
-    assert named(cluster, name) == [image]
-
-
-def test_older_nodes_take_an_upload_whose_refusal_was_lost(
+def test_an_upload_keeps_its_key_while_the_cluster_is_unavailable(
     start: Start, cluster: Cluster, gateway: Gateway, name: str
 ) -> None:
-    responses = [page(502), REFUSALS["older node"]]
-    gateway.intercept = lambda request: responses.pop(0) if has_key(request) else None
+    responses = [problem(503, "No leader"), page(502), problem(503, "No leader")]
+    gateway.intercept = lambda _: responses.pop(0) if responses else None
     image = start(gateway.url).call("upload", text="a", name=name)
-    assert (responses, named(cluster, name)) == ([], [image])
+    keys = [each.key for each in gateway.seen("/images")]
+    assert keys[0] and keys == [keys[0]] * 4
+    assert (named(cluster, name), fetch(cluster, image)) == ([image], b"a")
 
 
-def test_a_full_table_does_not_hide_an_unknown_outcome(start: Start, gateway: Gateway) -> None:
-    responses = [page(502), REFUSALS["full table"]]
-    gateway.intercept = lambda request: responses.pop(0) if has_key(request) else None
+def test_a_refusal_does_not_hide_an_unknown_outcome(start: Start, gateway: Gateway) -> None:
+    responses = [page(502), problem(400, "Invalid request")]
+    gateway.intercept = lambda request: responses.pop(0) if responses else None
     assert start(gateway.url).failure("upload", text="a")["error"] == "OutcomeUnknown"
-    assert sent(gateway) == [("POST", True, 1), ("POST", True, 0)]
+    assert sent(gateway)[:2] == [("POST", True, 1), ("POST", True, 0)]
 
 
 def test_requests_grow_unless_the_caller_has_set_their_size(

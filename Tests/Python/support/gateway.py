@@ -1,20 +1,38 @@
-"""A mock reverse proxy that records requests, and answers some of them itself."""
+"""A mock reverse proxy that records requests, and answers some of them itself.
+
+The first change of a client only fetches a position, with the status 428. Unless `shows_positions`
+is set, that exchange is neither recorded nor intercepted, so a test sees one request for each call.
+"""
 
 import contextlib
 import io
 import json
+import re
 import socket
 import threading
 from collections import deque
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
-from http.client import parse_headers
-from typing import Self
+from dataclasses import dataclass, field
+from http.client import HTTPException, HTTPResponse, parse_headers
+from typing import NamedTuple, Self
 from urllib.parse import parse_qsl, urlsplit
 
 import openapi
 
 from parley._responses import parse_response
+
+
+class Key(NamedTuple):
+    """A `parley-call` key, or the value of `Parley-Attempt`."""
+
+    slot: str
+    number: int
+    position: int
+
+
+def _key(text: str, prefix: str = "") -> Key | None:
+    found = re.fullmatch(prefix + r"([0-9a-f]{16})/([1-9][0-9]*)/(0|[1-9][0-9]*)", text)
+    return Key(found[1], int(found[2]), int(found[3])) if found else None
 
 
 @dataclass(frozen=True)
@@ -26,6 +44,21 @@ class Request:
     #: Keyed by lowercase name.
     headers: dict[str, str]
     body: bytes = b""
+    #: As the node gets it. Empty for an operation of a bulk.
+    message: bytes = field(default=b"", repr=False, compare=False)
+
+    @property
+    def key(self) -> Key | None:
+        return _key(self.headers.get("idempotency-key", ""), "parley-call/")
+
+    @property
+    def attempt(self) -> Key | None:
+        return _key(self.headers.get("parley-attempt", ""))
+
+    @property
+    def lacks_position(self) -> bool:
+        keys = [each.key or each.attempt for each in self.operations]
+        return any(key and not key.position for key in keys)
 
     @property
     def operations(self) -> list["Request"]:
@@ -56,6 +89,12 @@ def problem(status: int, title: str, **headers: str) -> bytes:
     return page(status, body, "application/problem+json", **headers)
 
 
+def refusal(status: int, title: str, **members: object) -> bytes:
+    """Like `problem`, with further members, such as `definite` or `position`."""
+    body = json.dumps({"title": title, "status": status, "detail": f"{title}.", **members})
+    return page(status, body, "application/problem+json")
+
+
 def overtake_first_job(request: Request) -> bytes | None:
     """Answers a bulk of two jobs as a node does that has space for the second one only."""
     responses = [{"status": 503, "body": {"title": "Busy"}}, {"status": 200, "body": {"id": "0"}}]
@@ -82,6 +121,8 @@ class Gateway:
         self.rewrite: Callable[[bytes], bytes] = lambda data: data
         #: While true, connections stay open and nothing passes, as with a paused node.
         self.is_frozen = False
+        #: Also records and intercepts the requests that a node refuses for lack of a position.
+        self.shows_positions = False
         threading.Thread(target=self._accept, daemon=True).start()
 
     def __enter__(self) -> Self:
@@ -103,6 +144,31 @@ class Gateway:
     def seen(self, suffix: str) -> list[Request]:
         """The requests whose path ends with `suffix`, whether they came alone or in a bulk."""
         return [request for request in self.operations if request.path.endswith(suffix)]
+
+    def deliver(self, request: Request) -> int:
+        """Sends a recorded request to the node now, and returns the status.
+
+        After `intercept` has answered it, this is a request that was held up on its way.
+        """
+        return self._ask(request, 60)[0]
+
+    def _ask(self, request: Request, seconds: float) -> tuple[int, bytes]:
+        """The status and the body of the node's response, over a connection of its own."""
+        with socket.create_connection(self._node, seconds) as node:
+            # A node may refuse an upload before it has read the body.
+            with contextlib.suppress(ConnectionError):
+                node.sendall(request.message)
+            with HTTPResponse(node, method=request.method) as response:
+                response.begin()
+                return response.status, response.read()
+
+    def _position_for(self, request: Request) -> bytes | None:
+        """The node's 428, if that is its response. A request without a position does nothing."""
+        with contextlib.suppress(OSError, HTTPException, ValueError, KeyError, TypeError):
+            if request.lacks_position and (response := self._ask(request, 5))[0] == 428:
+                fields = f"Content-Type: {openapi.PROBLEM}\r\nContent-Length: {len(response[1])}"
+                return f"HTTP/1.1 428 Page\r\n{fields}\r\n\r\n".encode() + response[1]
+        return None
 
     def _accept(self) -> None:
         with contextlib.suppress(OSError):
@@ -139,21 +205,26 @@ class Gateway:
         headers = {name.lower(): value for name, value in parse_headers(reader).items()}
         body = reader.read(int(headers.get("content-length", 0)))
         url = urlsplit(target)
-        request = Request(method, url.path, dict(parse_qsl(url.query, True)), headers, body)
-        self.requests.append(request)
-        if self.is_frozen:
-            return True
-        is_routed = target.startswith(f"{self._prefix}/")
-        if response := self.intercept(request) if is_routed else page(404):
-            client.sendall(response)
-            return False
         # An open node refuses host names that it does not know.
         fields = headers | {"host": "127.0.0.1"}
         lines = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
         head = f"{method} {target.removeprefix(self._prefix)} HTTP/1.1\r\n{lines}\r\n"
+        query = dict(parse_qsl(url.query, True))
+        request = Request(method, url.path, query, headers, body, head.encode() + body)
+        is_routed = target.startswith(f"{self._prefix}/")
+        hides_position = is_routed and not self.is_frozen and not self.shows_positions
+        if hides_position and (response := self._position_for(request)):
+            client.sendall(response)
+            return True
+        self.requests.append(request)
+        if self.is_frozen:
+            return True
+        if response := self.intercept(request) if is_routed else page(404):
+            client.sendall(response)
+            return False
         if "upgrade" not in headers:
             forwarded.append(request)
-        node.sendall(head.encode() + body)
+        node.sendall(request.message)
         while "upgrade" in headers and (data := reader.read1()):
             if not self.is_frozen:
                 node.sendall(data)

@@ -36,6 +36,7 @@ SLOW_FILES = [
     "javascript",
     "swift",
     "behaviors",
+    "late_requests",
     "rejoin",
     "findings",
     "celery",
