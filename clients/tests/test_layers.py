@@ -8,10 +8,10 @@ from cluster import ROOT
 
 #: From the bottom up.
 PYTHON = {
-    "basics": "arguments errors json routes threads loop handoff signals slots headroom pace"
+    "basics": "arguments errors json routes threads loop handoff signals headroom pace"
     " cleanups before_1_3",
     "wire": "addresses credentials requests responses connection http nodes",
-    "transport": "retries transport bulks lanes direct cluster",
+    "transport": "slots retries transport bulks lanes direct cluster",
     "calls": "attempts grants calls leases guard websocket",
     "services": "values loads locks images downloads queues jobs outcomes deliveries"
     " exchanges order workers messages subscriptions rooms chat_calls badges live_inbox",
@@ -20,7 +20,7 @@ PYTHON = {
 }
 CELERY = {
     "basics": "errors urls tls process waits workflows namespace settings messages prefetch",
-    "cluster": "bindings revocations replies held consumers results chords",
+    "cluster": "publications bindings revocations replies held consumers results chords",
     "interface": "routing channel worker broker backend init",
 }
 JAVASCRIPT = {

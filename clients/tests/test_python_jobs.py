@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from cluster import Cluster
-from gateway import Gateway, page, problem
+from gateway import Gateway, page
 from parley import AsyncJob, AsyncParley, Job, Parley, ParleyError, PermanentError
 
 HOUR = timedelta(hours=1)
@@ -180,15 +180,4 @@ def test_each_option_of_a_send_becomes_its_own_parameter(gateway: Gateway, name:
         for option in options:
             parley.send(name, {}, **option)
     sent = [set(request.query) for request in gateway.seen(name)]
-    assert sent == 2 * [{"dedup", *option} for option in options]
-
-
-def test_dedup_works_when_idempotency_keys_are_used_up(gateway: Gateway, name: str) -> None:
-    refusal = problem(429, "Too many keys")
-    gateway.intercept = lambda request: refusal if "idempotency-key" in request.headers else None
-
-    async def main() -> list[bool]:
-        async with AsyncParley(gateway.url) as parley:
-            return [(await parley.send(name, {}, dedup="a")).duplicate for _ in range(2)]
-
-    assert asyncio.run(main()) == [False, True]
+    assert sent == 2 * [set(option) for option in options]

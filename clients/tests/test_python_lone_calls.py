@@ -144,7 +144,8 @@ def test_a_call_leaves_a_frozen_node(
         is_first = str(connected(parley)._cluster.node) == gateway.url
         (gateway if is_first else other).is_frozen = True
         parley.send(name, {})
-        assert gateway.seen(name)[0].query["dedup"] == other.seen(name)[0].query["dedup"]
+        first, second = (each.seen(name)[0].key for each in (gateway, other))
+        assert first and second and first[:2] == second[:2]
 
 
 def test_the_first_attempt_counts_toward_an_unknown_outcome(gateway: Gateway, name: str) -> None:

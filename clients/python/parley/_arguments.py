@@ -37,7 +37,8 @@ def warn_once(message: str) -> None:
 
 def json_value(value: object, default: JSONDefault | None) -> Any:
     """Applies the caller's hook. Runs on the caller's thread, because the hook may block."""
-    _check_keys(value)
+    if type(value) not in _SCALARS:
+        _check_keys(value)
     if not default:
         return value
 

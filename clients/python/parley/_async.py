@@ -154,13 +154,8 @@ class AsyncCache:
         self, key: str, value: object, *, ttl: Duration | None = None, version: int | None = None
     ) -> int:
         """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
-        cluster = self._core.cluster
         request = _values.set_request(key, self._core.value(value), ttl, version)
-        if version is None:
-            answer = await cluster.request_async(request)
-        else:
-            answer = await cluster.run_async(_values.write, cluster, request, version)
-        return int(answer.json()["version"])
+        return int((await self._core.cluster.request_async(request)).json()["version"])
 
     async def delete(self, key: str, *, version: int | None = None) -> None:
         """Deletes the value if it exists. Raises `Conflict` if `version` does not match."""
@@ -325,9 +320,7 @@ class AsyncParley(BaseClient):
             delay, at, priority, key, replace, attempts, group, keep, time_limit, backoff, limit
         )
         request = _queues.send_request(queue, self._core.body(data), dedup, options)
-        if not request.own_dedup:
-            return await self._cluster.run_async(_queues.send_deduplicated, self._cluster, request)
-        return JobID((await self._core.cluster.request_async(request)).json()["id"])
+        return _queues.parse_id(await self._core.cluster.request_async(request))
 
     async def send_many(
         self,

@@ -11,8 +11,8 @@ from collections.abc import Awaitable, Callable
 
 from ._errors import ParleyError
 from ._http import Exchange
-from ._requests import Answer, Request
-from ._slots import idempotency_key
+from ._requests import Answer, Request, Slot
+from ._slots import Slots
 
 #: A call that waits for days must not pile up connections to frozen nodes.
 _MAX_EXCHANGES = 8
@@ -20,21 +20,24 @@ _MAX_EXCHANGES = 8
 LATE_SECONDS = 1.0
 #: How long each step of giving back may take. The client's timeout may just have been too short.
 CLEANUP_SECONDS = 30.0
+_IN_DOUBT = (500, 502, 504)
 
 
 class Attempts:
     """Those of one call. It must end with `close` or `follow`."""
 
-    def __init__(self) -> None:
+    def __init__(self, slots: Slots) -> None:
         self._exchanges = deque[Exchange](maxlen=_MAX_EXCHANGES)
-        self._keys = contextlib.ExitStack()
+        self._slots = slots
+        self._reserved: list[Slot] = []
 
     def watch(self, request: Request) -> None:
         request.exchanges = self._exchanges
 
-    def new_key(self) -> str:
-        """An idempotency key that stays reserved, so that `follow` can repeat its request."""
-        return self._keys.enter_context(idempotency_key())
+    def keep_key(self, request: Request) -> None:
+        """Its key outlasts its call, so that `follow` can repeat it."""
+        self._reserved.append(slot := self._slots.take())
+        request.slot = slot
 
     @property
     def answers(self) -> list[Answer]:
@@ -47,7 +50,7 @@ class Attempts:
     def close(self) -> None:
         while self._exchanges:
             self._exchanges.pop().close()
-        self._keys.close()
+        self._put_back_slots()
 
     async def follow(
         self,
@@ -79,8 +82,19 @@ class Attempts:
         finally:
             for task in [*listeners, *handlers]:
                 task.cancel()
-            self._keys.close()
+            self._put_back_slots()
+
+    def _put_back_slots(self) -> None:
+        while self._reserved:
+            self._slots.put_back(self._reserved.pop())
 
 
 def _is_in_doubt(exchange: Exchange) -> bool:
-    return not exchange.answer or exchange.answer.status in (500, 502, 504)
+    if not (answer := exchange.answer):
+        return True
+    if exchange.request.operation_count > 1 and answer.status == 200:
+        try:
+            return any(each["status"] in _IN_DOUBT for each in answer.json()["responses"])
+        except (ParleyError, KeyError, TypeError):
+            return True
+    return answer.status in _IN_DOUBT

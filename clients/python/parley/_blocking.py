@@ -146,11 +146,7 @@ class Cache:
     ) -> int:
         """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
         request = _values.set_request(key, self._core.value(value), ttl, version)
-        if version is None:
-            answer = self._core.cluster.request(request)
-        else:
-            answer = self._core.run(_values.write, request, version)
-        return int(answer.json()["version"])
+        return int(self._core.cluster.request(request).json()["version"])
 
     def delete(self, key: str, *, version: int | None = None) -> None:
         """Deletes the value if it exists. Raises `Conflict` if `version` does not match."""
@@ -287,9 +283,7 @@ class Parley(BaseClient):
             delay, at, priority, key, replace, attempts, group, keep, time_limit, backoff, limit
         )
         request = _queues.send_request(queue, self._core.body(data), dedup, options)
-        if not request.own_dedup:
-            return self._core.run(_queues.send_deduplicated, request)
-        return JobID(self._core.cluster.request(request).json()["id"])
+        return _queues.parse_id(self._core.cluster.request(request))
 
     def send_many(
         self,

@@ -10,8 +10,8 @@ from ._headroom import NoRoom
 from ._http import Node
 from ._json import encode
 from ._requests import JSON, PROBLEM, Answer, Request
-from ._retries import attempt_seconds, last_moment, probe_interval, raise_if_retryable
-from ._transport import Outcome, Transport
+from ._retries import RetryState, attempt_seconds, last_moment, probe_interval, raise_if_retryable
+from ._transport import Failure, Outcome, Transport
 
 MAX_OPERATIONS = 256
 MAX_BATCH_OPERATIONS = 64
@@ -33,11 +33,16 @@ def take_bulk(waiting: deque[T], limit: int = MAX_OPERATIONS) -> list[T]:
     """Removes as many items from the front as fit into one bulk, and at least one."""
     size = count = 0
     for item in waiting:
-        size += len(item.request.body) + len(item.request.path)
+        request = item.request
+        size += len(request.body) + len(request.path)
         if count == limit or (count and size > MAX_BYTES):
             break
         count += 1
-    return [waiting.popleft() for _ in range(count)]
+    if count < len(waiting):
+        return [waiting.popleft() for _ in range(count)]
+    taken = list(waiting)
+    waiting.clear()
+    return taken
 
 
 class _Bulk(Request):
@@ -50,6 +55,10 @@ class _Bulk(Request):
         #: The indexes of the requests in the body.
         self.sent: list[int] = []
 
+    @property
+    def calls(self) -> Sequence[Request]:
+        return self.requests
+
     def content(self) -> bytes:
         # A call may have been canceled while the bulk waited for a token or a connection.
         requests = self.requests
@@ -59,17 +68,43 @@ class _Bulk(Request):
 
 def _operation(request: Request) -> bytes:
     # The target is percent-encoded, so it needs no escapes in JSON.
-    text = f'{{"method":"{request.method}","path":"{request.target}"'.encode()
+    method, path = request.method, request.target if request.query else request.path
+    if key := request.key:
+        text = f'{{"idempotency_key":"parley-call/{key}","method":"{method}","path":"{path}"'
+    else:
+        text = f'{{"method":"{method}","path":"{path}"'
     if request.headers:
-        text += b',"headers":' + encode(request.headers)
-    return text + b',"body":' + request.body + b"}" if request.body else text + b"}"
+        text += f',"headers":{encode(request.headers).decode()}'
+    if request.body:
+        return b"".join((text.encode(), b',"body":', request.body, b"}"))
+    return text.encode() + b"}"
 
 
 async def attempt_together(
-    transport: Transport, requests: Sequence[Request], deadline: float, timeout: float = 0
+    transport: Transport,
+    requests: Sequence[Request],
+    deadline: float,
+    timeout: float = 0,
+    retry: RetryState | None = None,
 ) -> list[Outcome]:
-    """Makes one attempt at the current node. A lone request is sent as it is."""
-    timeout = timeout or transport.timeout
+    """Makes one attempt at the current node. A lone request is sent as it is.
+
+    The calls that get an answer have ended. The others must be continued, or passed to `Slots.end`.
+    `retry` is needed if an earlier attempt of any of them may be in doubt.
+    """
+    outcomes = await _attempt(transport, requests, deadline, timeout or transport.timeout, retry)
+    pairs = zip(requests, outcomes, strict=True)
+    transport.slots.end(*[request for request, outcome in pairs if type(outcome) is Answer])
+    return outcomes
+
+
+async def _attempt(
+    transport: Transport,
+    requests: Sequence[Request],
+    deadline: float,
+    timeout: float,
+    retry: RetryState | None,
+) -> list[Outcome]:
     unsent: list[Outcome] = [None] * len(requests)
     if not await transport.acquire_permit(deadline - last_moment(timeout)):
         return unsent
@@ -79,7 +114,7 @@ async def attempt_together(
             return unsent
         seconds = attempt_seconds(timeout, deadline)
         interval = probe_interval(timeout)
-        answer = await transport.send_to(node, bulk or requests[0], seconds, interval)
+        answer = await transport.send_to(node, bulk or requests[0], seconds, interval, retry)
         if bulk and answer.status == 200:
             return _outcomes(transport, node, bulk, answer)
         return unsent if bulk and _is_refusal(node, answer.status) else [answer] * len(requests)
@@ -94,18 +129,19 @@ async def attempt_together(
         transport.release_permit()
 
 
-async def attempt_batch(
-    transport: Transport, requests: Sequence[Request], deadline: float
-) -> list[Outcome]:
-    """Like `attempt_together`, but all requests are applied or none."""
-    batch = Request("POST", "/batch", content_type=JSON, signature="answers", job=requests[0].job)
-    batch.body = _Bulk(requests).content()
-    [outcome] = await attempt_together(transport, [batch], deadline)
-    if not isinstance(outcome, Answer):
-        return [outcome] * len(requests)
-    if outcome.status != 200:
-        return [None] * len(requests)
-    return [_answer({"status": 200, "body": body}, outcome) for body in outcome.json()["answers"]]
+async def send_as_batch(transport: Transport, requests: Sequence[Request]) -> list[Answer]:
+    """Applies all of these new requests, or none and returns no answers."""
+    body = _Bulk(requests).content()
+    batch = Request("POST", "/batch", {}, {}, body, JSON, "answers", "key", is_mutation=True)
+    batch.job, retry = requests[0].job, RetryState(transport)
+    [outcome] = await attempt_together(transport, [batch], retry.deadline)
+    # One by one, they need less room.
+    if isinstance(outcome, Failure) and isinstance(outcome.error, NoRoom):
+        transport.slots.end(batch)
+        return []
+    if (answer := await transport.resume(batch, retry, outcome)).status != 200:
+        return []
+    return [_answer({"status": 200, "body": each}, answer) for each in answer.json()["answers"]]
 
 
 def _is_refusal(node: Node, status: int | None) -> bool:
@@ -118,8 +154,12 @@ def _is_refusal(node: Node, status: int | None) -> bool:
 
 def _outcomes(transport: Transport, node: Node, bulk: _Bulk, answer: Answer) -> list[Outcome]:
     outcomes: list[Outcome] = [None] * len(bulk.requests)
+    name, sent_at = answer.node, answer.sent_at
     try:
         for index, response in zip(bulk.sent, answer.json()["responses"], strict=True):
+            if response["status"] == 200:
+                outcomes[index] = Answer(name, 200, {}, JSON, b"", sent_at, response["body"])
+                continue
             request, own = bulk.requests[index], _answer(response, answer)
             if own.status < 400:
                 outcomes[index] = own

@@ -1,6 +1,5 @@
 """Calls to any route by operation ID, and batches."""
 
-import contextlib
 import os
 import re
 import time
@@ -8,20 +7,20 @@ from collections.abc import Iterable
 from typing import Any
 
 from ._grants import Grants
-from ._requests import MAX_SHARED_BYTES, Answer, Operation, Parameter, Request, build_request
+from ._requests import MAX_SHARED_BYTES, Operation, Parameter, Request, build_request
 from ._retries import RetryState
 from ._routes import ROUTES
-from ._slots import idempotency_key
 from ._transport import Sender
 
 #: The operations that take a lock or jobs. They go alone, so that `Grants` can follow them.
 _GRANT = re.compile(r"POST /lock/|POST /queue/[^?]*/receive|GET ", re.IGNORECASE)
 _NAMED_OWNER = re.compile(rb"/lock/[^\"\s]*[?&]owner=[^&\"]")
 _GRANT_IDS = ("lock.acquire", "queue.receive", "queue.take")
+_KEY = "Idempotency-Key"
 
 
 def new_key() -> str:
-    """A unique key for one message, with which its queue or room deduplicates retries."""
+    """A unique key for one message, with which its room or queue deduplicates it."""
     return os.urandom(16).hex()
 
 
@@ -35,22 +34,18 @@ async def call(
 ) -> Any:
     request = build_request(operation_id, name, body, **parameters)
     wait = _take_wait(request)
-    # A node ignores the key of a signal, so a retry could deliver it twice.
-    takes_key = ROUTES[operation_id].takes_key and not operation_id.endswith(".signal")
-    needs_key = takes_key and "Idempotency-Key" not in request.headers
+    # Only a request that does not wait can have its answer stored, and so be repeated.
+    if request.retry == "attempt" and not wait and _KEY in ROUTES[operation_id].headers:
+        request.retry = "key"
+    if grants and _may_grant(operation_id, request):
+        _watch(grants, request)
+        if request.retry == "key" and operation_id in _GRANT_IDS:
+            grants.may_repeat(request)
     retry = RetryState(cluster)
-    with contextlib.ExitStack() as stack:
-        if grants and _may_grant(operation_id, request):
-            _watch(grants, request)
-            if needs_key and not wait:
-                request.headers["Idempotency-Key"] = grants.new_key()
-                grants.repeatable = request if operation_id in _GRANT_IDS else None
-        elif needs_key and not wait:
-            request.headers["Idempotency-Key"] = stack.enter_context(idempotency_key())
-        if not request.is_mutation or "Idempotency-Key" in request.headers:
-            answer: Answer | None = await cluster.send(request, retry)
-        else:
-            answer = await cluster.send_once(request, retry)
+    retry.has_expiring_key = _KEY in request.headers
+    # After a lost response, nothing here could find out what an attempt was granted.
+    send = cluster.send_once if request.retry in ("attempt", "never") else cluster.send
+    answer = await send(request, retry)
     if not answer:
         raise retry.error()
     answer.check()
@@ -65,7 +60,7 @@ def _watch(grants: Grants, request: Request) -> None:
 
 def _may_grant(operation_id: str, request: Request) -> bool:
     """With a key of their own, callers can still ask for what they were granted, so it stays."""
-    if "Idempotency-Key" in request.headers:
+    if _KEY in request.headers:
         return False
     if operation_id in ("batch", "bulk"):
         return not re.search(rb'(?i)"idempotency[-_]key"', request.body)
@@ -94,13 +89,8 @@ async def batch(
     granting = [step for step in steps if _GRANT.match(f"{step['method']} {step['path']}")]
     is_small = len(request.body) <= MAX_SHARED_BYTES
     request.is_shareable = ROUTES["batch"].is_shareable and is_small and not granting
-    with contextlib.ExitStack() as stack:
-        if grants and granting:
-            _watch(grants, request)
-            key = grants.new_key()
-            is_harmless = granting == steps and not any("ack=" in step["path"] for step in steps)
-            grants.repeatable = request if is_harmless else None
-        else:
-            key = stack.enter_context(idempotency_key())
-        request.headers["Idempotency-Key"] = key
-        return list((await cluster.send(request)).json()["answers"])
+    if grants and granting:
+        _watch(grants, request)
+        if granting == steps and not any("ack=" in step["path"] for step in steps):
+            grants.may_repeat(request)
+    return list((await cluster.send(request)).json()["answers"])

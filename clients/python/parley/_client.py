@@ -104,9 +104,7 @@ class Core:
             clusters = redirection.clusters.setdefault(self, {})
             token = settings.token if self._has_token else redirection.token
             settings = dataclasses.replace(settings, addresses=redirection.addresses, token=token)
-        if loop not in clusters:
-            clusters.setdefault(loop, Cluster(settings))
-        return clusters[loop]
+        return clusters.get(loop) or clusters.setdefault(loop, Cluster(settings))
 
     def run(
         self,

@@ -38,8 +38,6 @@ class Cluster(Transport):
         self.closers: set[Callable[[], object]] = set()
         #: The calls of `cache.load` that run their loaders.
         self.loads: dict[object, Any] = {}
-        #: Until this time, uploads begin without an idempotency key, and so without bytes.
-        self.refuses_upload_keys_until = 0.0
         #: A caller's thread is waiting for its own response, at most until this time.
         self._busy_until = 0.0
         self._reads, self._changes = Lane(), Lane()
@@ -85,6 +83,8 @@ class Cluster(Transport):
         self._busy_until = deadline = _direct.deadline((retry or self).timeout, exchange)
         answer = _direct.final_answer(exchange, deadline)
         self._busy_until = 0.0
+        if answer:
+            self.slots.end(request)
         return answer or self.ask(functools.partial(_direct.take_over, self, retry), exchange)
 
     def _is_lone(self, request: Request) -> bool:

@@ -2,7 +2,7 @@
 
 This thread only writes a lone request to an idle connection, and waits briefly. Unless that yields
 a final response, the background loop takes over the same attempt. So connecting, timeouts, health
-probes, token refreshes and retries exist only there.
+probes, new tokens and positions, and retries exist only there.
 """
 
 from ._errors import AttemptError
@@ -21,8 +21,10 @@ def begin(transport: Transport, request: Request) -> Exchange | None:
     """Writes the request, unless it needs the background loop from the start."""
     if request.waits_until or len(request.body) > MAX_SHARED_BYTES or not may_block():
         return None
-    token = transport.known_token
-    return None if token is None else transport.nodes.current.begin(request, token)
+    if (token := transport.known_token) is None:
+        return None
+    transport.slots.prepare((request,))
+    return transport.nodes.current.begin(request, token)
 
 
 def deadline(timeout: float, exchange: Exchange) -> float:
@@ -33,7 +35,7 @@ def final_answer(exchange: Exchange, deadline: float) -> Answer | None:
     """Blocks the thread. After None, `take_over` must follow."""
     try:
         answer = exchange.wait_until(deadline)
-        if answer and answer.status != 401:
+        if answer and answer.status not in (401, 428):
             return raise_if_retryable(answer, exchange.request)
     except AttemptError:
         pass
@@ -62,8 +64,8 @@ async def _continue(transport: Transport, exchange: Exchange, retry: RetryState)
     request.is_shareable = False
     outcome: Outcome
     try:
-        seconds = retry.attempt_seconds
-        outcome = await transport.send_to(node, request, seconds, retry.probe_interval, exchange)
+        seconds, interval = retry.attempt_seconds, retry.probe_interval
+        outcome = await transport.send_to(node, request, seconds, interval, begun=exchange)
     except AttemptError as error:
         outcome = transport.on_failure(node, error)
     return await transport.resume(request, retry, outcome)

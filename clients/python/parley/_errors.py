@@ -134,6 +134,7 @@ class AttemptError(Exception):
         retry_after: float = 0,
         is_permanent: bool = False,
         ends_wait: bool = False,
+        ends_doubt: bool = False,
     ) -> None:
         super().__init__(cause)
         #: The node may have applied the request.
@@ -144,3 +145,5 @@ class AttemptError(Exception):
         self.is_permanent = is_permanent
         #: A proxy cut off a long poll that had been open for a while.
         self.ends_wait = ends_wait
+        #: The cluster has refused the call itself, so none of its attempts is ever applied.
+        self.ends_doubt = ends_doubt

@@ -61,6 +61,7 @@ async def attempt_exchange(
     unsettled: Unsettled = {}
     if listed:
         outcome = outcomes.pop()
+        cluster.slots.end(requests[len(singles)])
         if isinstance(outcome, Answer) and outcome.status in _REFUSALS:
             node.refuses_receipt_lists_until = time.monotonic() + _UNSUPPORTED_SECONDS
         unsettled = _unacknowledged(listed, outcome)

@@ -32,13 +32,14 @@ class Grants(Attempts):
     """
 
     def __init__(self, cluster: Cluster, seconds: float = CLEANUP_SECONDS) -> None:
-        super().__init__()
-        #: A request with a key that changes nothing else, so it may be sent even after the call.
-        self.repeatable: Request | None = None
+        super().__init__(cluster.slots)
+        #: The call raises no error, but has not got the answer to its request.
+        self.is_unanswered = False
         #: The call takes a lock for an owner that the caller has named.
         self.has_named_owner = False
         self._cluster = cluster
         self._seconds = seconds
+        self._repeatable: Request | None = None
         #: Those that the caller has, or that have been given back.
         self._accounted: set[Grant] = set()
 
@@ -51,10 +52,15 @@ class Grants(Attempts):
         elif isinstance(error, OutcomeUnknown) and self.has_named_owner:
             # The caller may look the lock up to learn the outcome, and then use it.
             self.close()
-        elif error is None:
+        elif error is None and not self.is_unanswered:
             self.keep_only(*[grant for answer in self.answers for grant in _granted(answer)])
         else:
             self._cluster.clean_up(functools.partial(self.give_back, self._repeat))
+
+    def may_repeat(self, request: Request) -> None:
+        """For one with a key that changes nothing else, so it may be sent even after the call."""
+        self.keep_key(request)
+        self._repeatable = request
 
     def keep_only(self, *grants: Grant) -> None:
         """Ends a call that has succeeded. An attempt that has timed out may yet succeed too."""
@@ -81,8 +87,9 @@ class Grants(Attempts):
         await self.release(*_granted(answer))
 
     async def _repeat(self) -> None:
-        request, self.repeatable = self.repeatable, None
-        if request:
+        request, self._repeatable = self._repeatable, None
+        # Without a key, it was never sent, or has been refused for good.
+        if request and request.key:
             request.exchanges = None
             await self._on_answer(await self._send(request))
 

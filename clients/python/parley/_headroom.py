@@ -26,8 +26,8 @@ def lacks_room(problem: dict[str, Any]) -> bool:
 class NoRoom(AttemptError):
     """A node has refused a job's request because the cluster is full."""
 
-    def __init__(self, refusal: ParleyError) -> None:
-        super().__init__(refusal.detail, status=refusal.status)
+    def __init__(self, refusal: ParleyError, ends_doubt: bool) -> None:
+        super().__init__(refusal.detail, status=refusal.status, ends_doubt=ends_doubt)
         self.refusal = refusal
 
 

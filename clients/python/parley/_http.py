@@ -249,6 +249,10 @@ class Node:
             head += f"Content-Length: {len(body)}\r\n"
         if request.content_type:
             head += f"Content-Type: {request.content_type}\r\n"
+        if key := request.key:
+            is_attempt = request.retry == "attempt"
+            head += "Parley-Attempt: " if is_attempt else "Idempotency-Key: parley-call/"
+            head += f"{key}\r\n"
         for name, value in request.headers.items():
             head += f"{name}: {value}\r\n"
         return f"{head}\r\n".encode() + body

@@ -40,8 +40,6 @@ class _Adaptive(int):
 Source = str | os.PathLike[str] | bytes | bytearray | memoryview | Readable | Iterable[bytes]
 AsyncSource = Source | AsyncReadable | AsyncIterable[bytes]
 PIECE_SIZE: int = _Adaptive(FIRST_SIZE)
-#: For this many seconds after a refused key, uploads begin with an empty request.
-_KEYLESS_SECONDS = 10
 _PATH_OR_BYTES = (str, os.PathLike, bytes, bytearray, memoryview)
 
 
@@ -140,8 +138,8 @@ class Upload:
         self._user = user
         self._pace = Pace(cluster.timeout, None if piece_size is PIECE_SIZE else piece_size)
         #: The requests that may create the image, or complete it.
-        self._attempts = Attempts()
-        self._key = ""
+        self._attempts = Attempts(cluster.slots)
+        self._creation: Request | None = None
 
     @property
     def is_done(self) -> bool:
@@ -156,6 +154,7 @@ class Upload:
         while self.done <= before and not self.is_done:
             piece = await self._pieces.get(self.done, self._pace.size)
             request = build_request("image.append", self.id, upload_offset=self.done)
+            request.is_expected = lambda it: it.is_error(409, 423)
             if self.done + len(piece) == self.total:
                 self._attempts.watch(request)
             answer = await self._send(request, piece, retry)
@@ -183,12 +182,10 @@ class Upload:
 
         async def repeat_creation() -> None:
             # Without bytes, it completes no image unless that is empty.
-            if may_repeat and not self.id and self.total:
-                request = self._begin_request(self._key, is_mutation=False)
+            if (request := self._creation) and request.key and not self.id and self.total:
                 request.exchanges = None
                 await on_answer(await self._cluster.send(request, retry()))
 
-        may_repeat = self._key and not any(map(_refuses_key, self._attempts.answers))
         await self._attempts.follow(CLEANUP_SECONDS, on_answer, repeat_creation)
         if self.id:
             answer = await self._progress(retry())
@@ -218,10 +215,12 @@ class Upload:
         request.is_expected = lambda it: is_too_large(it) or bool(is_expected and is_expected(it))
         started_at = time.monotonic()
         async with self._pieces.reading_ahead(self.done + count, self._pace.size if piece else 0):
-            answer = await self._cluster.send_once(request, retry)
+            try:
+                answer = await self._cluster.send_once(request, retry)
+            finally:
+                # If it is sent again, it has no bytes: they may be stored, or be the cause.
+                request.body, request.content_type, request.is_expected = b"", "", None
             seconds = time.monotonic() - started_at
-        # The function refers to the request, and a cycle would keep its body in memory.
-        request.is_expected = None
         if not answer or is_too_large(answer):
             self._pace.on_failure(count, is_too_large=answer is not None)
             return None
@@ -230,20 +229,16 @@ class Upload:
         return answer
 
     async def _create(self) -> None:
-        cluster, answer = self._cluster, None
-        # An empty image is complete at once, so it needs the key, and a refusal costs little.
-        tries_key = not self.total or cluster.refuses_upload_keys_until <= time.monotonic()
-        piece = await self._pieces.get(0, self._pace.size if tries_key else 0)
-        retry = RetryState(cluster)
-        if tries_key:
-            answer = await self._create_with_key(piece, retry)
-        if not answer:
-            retry.in_doubt_since, self._key = None, ""
-            # After a lost response, start another upload. The cluster removes the empty one.
-            answer = await cluster.send(self._begin_request("", is_mutation=False), retry)
-            # If this fails too, the key was not the reason.
-            if tries_key and answer.status < 300:
-                cluster.refuses_upload_keys_until = time.monotonic() + _KEYLESS_SECONDS
+        piece = await self._pieces.get(0, self._pace.size)
+        cluster, retry = self._cluster, RetryState(self._cluster)
+        request = self._creation = build_request(
+            "image.begin", upload_length=self.total, upload_metadata=self._metadata
+        )
+        self._attempts.watch(request)
+        self._attempts.keep_key(request)
+        # The response says where to continue.
+        while not (answer := await self._send(request, piece, retry)):
+            piece = piece[:0]
         image = _image_id(answer)
         # An older node makes the caller the owner, so erasing the user would miss the image.
         if self._user is not None and "parley-owner" not in answer.headers:
@@ -253,39 +248,6 @@ class Upload:
         self.id, self.done = image, int(answer.headers.get("upload-offset", 0))
         self._attempts.close()
 
-    async def _create_with_key(self, piece: memoryview, retry: RetryState) -> Answer | None:
-        """None if the cluster takes no key, and no attempt can have completed an image."""
-        refusals, self._key = 0, self._attempts.new_key()
-        while True:
-            # Only a complete image is visible, and has a job.
-            is_mutation = len(piece) == self.total or bool(retry.in_doubt_since)
-            request = self._begin_request(self._key, is_mutation)
-            request.is_expected = lambda it: not retry.in_doubt_since and _refuses_key(it)
-            answer = await self._send(request, piece, retry)
-            # The bytes may be stored, or be the cause. The response says where to continue.
-            piece = piece[:0]
-            if not answer:
-                continue
-            if not _refuses_key(answer):
-                return answer
-            # While an older node is a member, no node accepts a key. But this one may be a
-            # former member, so the others get their turn.
-            refusals += 1
-            if not retry.in_doubt_since or refusals >= len(self._cluster.nodes.all):
-                return None
-            self._fail_over(retry, answer.error().detail)
-
-    def _begin_request(self, key: str, is_mutation: bool) -> Request:
-        request = build_request(
-            "image.begin",
-            upload_length=self.total,
-            upload_metadata=self._metadata,
-            idempotency_key=key or None,
-        )
-        self._attempts.watch(request)
-        request.is_mutation = is_mutation
-        return request
-
     def _fail_over(self, retry: RetryState, cause: str) -> None:
         retry.record(self._cluster.node, AttemptError(cause))
         self._cluster.nodes.fail_over(self._cluster.node)
@@ -293,13 +255,6 @@ class Upload:
 
 def _image_id(creation: Answer) -> str:
     return creation.header("location").rpartition("/")[2]
-
-
-def _refuses_key(answer: Answer) -> bool:
-    """An older node responds with 400, and a newer one in the same cluster with 503."""
-    if answer.is_error(429):
-        return answer.problem.get("title") == "Too many keys"
-    return answer.is_error(400, 503) and not answer.problem.get("limit")
 
 
 def _metadata(name: str, room: str | None, user: str | None) -> str | None:

@@ -5,6 +5,7 @@ the call continues alone, with the usual retries.
 """
 
 import asyncio
+import math
 from collections import deque
 from dataclasses import dataclass
 
@@ -94,6 +95,7 @@ class Lane:
             if calls:
                 await _send(transport, calls)
         except BaseException as error:
+            transport.slots.end(*[call.request for call in calls])
             for call in calls:
                 call.reply.fail(error if isinstance(error, Exception) else interrupted_error())
             raise
@@ -112,10 +114,13 @@ async def _send(transport: Transport, calls: list[Call]) -> None:
         if task and all(request.is_canceled for request in requests):
             task.cancel()
 
+    deadline = timeout = math.inf
     for call in calls:
         call.reply.on_cancel = on_cancel
-    deadline = min([call.deadline for call in calls])
-    timeout = min([(call.retry or transport).timeout for call in calls])
+        if call.deadline < deadline:
+            deadline = call.deadline
+        if (own := (call.retry or transport).timeout) < timeout:
+            timeout = own
     outcomes = await attempt_together(transport, requests, deadline, timeout)
     for call, outcome in zip(calls, outcomes, strict=True):
         if isinstance(outcome, Answer):
@@ -126,7 +131,9 @@ async def _send(transport: Transport, calls: list[Call]) -> None:
 
 def continue_alone(transport: Transport, call: Call, outcome: Outcome) -> None:
     call.reply.on_cancel = None
-    if not call.reply.future.cancelled():
+    if call.reply.future.cancelled():
+        transport.slots.end(call.request)
+    else:
         call.request.is_shareable = False
         retry = call.retry or RetryState(transport)
         retry.deadline = call.deadline

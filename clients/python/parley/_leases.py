@@ -68,7 +68,7 @@ def is_recent(sent_at: float, seconds: float) -> bool:
 
 
 class Lease:
-    """Renews after a third of its duration, measured from when the last renewal was sent.
+    """Renews after a third of its duration, measured from when the last renewal began.
 
     The node starts counting later, so the lease always expires here first.
     """
@@ -102,13 +102,14 @@ class Lease:
         """Starts renewing. Returns False if the lease has already expired."""
         if self.is_ended:
             return False
-        if is_recent(sent_at, self._seconds):
-            self.lost.at = sent_at + self._seconds
-        else:
-            answer = await self._renew(min(self._seconds, self.cluster.timeout))
+        deadline = time.monotonic() + min(self._seconds, self.cluster.timeout)
+        # Again if the renewal has taken so long that little of its lease may be left.
+        while not is_recent(sent_at, self._seconds):
+            sent_at = time.monotonic()
+            answer = await self._renew(deadline - sent_at)
             if not answer or answer.status != 200 or self.is_ended:
                 return False
-            self.lost.at = answer.sent_at + self._seconds
+        self.lost.at = sent_at + self._seconds
         self.keep_renewing()
         return True
 
@@ -171,11 +172,13 @@ class Lease:
         try:
             while True:
                 await asyncio.sleep(self.remaining - self._seconds * 2 / 3)
+                # The answer may be the stored one of the first attempt.
+                sent_at = time.monotonic()
                 answer = await self._renew(self.remaining)
                 if not answer or self.lost:
                     break
                 if answer.status == 200:
-                    self.lost.at = answer.sent_at + self._seconds
+                    self.lost.at = sent_at + self._seconds
                     self._cause = "it expired before it was renewed"
                 elif self.is_ending:
                     await asyncio.sleep(min(self.remaining, self._seconds / 10))
@@ -192,15 +195,18 @@ class Lease:
         """Returns the first definite response from any node, or None after `seconds`.
 
         There is no time to find out whether a silent node is dead, so the request is hedged: it
-        goes to the other nodes one by one while the first stays open.
+        goes to the other nodes one by one while the first stays open. All have the same key.
         """
         nodes, deadline = self.cluster.nodes, time.monotonic() + seconds
         step = min(2.0, min(self._seconds / 3, seconds) / len(nodes.all))
         tasks: dict[Node, asyncio.Task[Answer]] = {}
+        request = self._renewal()
+        # Now, so that its number is below that of whatever ends the lease.
+        self.cluster.slots.prepare([request])
         try:
             while (remaining := deadline - time.monotonic()) > 0:
                 if node := next((n for n in [nodes.current, *nodes.all] if n not in tasks), None):
-                    tasks[node] = self.cluster.spawn(self._renew_at(node))
+                    tasks[node] = self.cluster.spawn(self._renew_at(node, request))
                 done, _ = await asyncio.wait(
                     tasks.values(), timeout=min(step, remaining), return_when="FIRST_COMPLETED"
                 )
@@ -213,11 +219,13 @@ class Lease:
         finally:
             for task in tasks.values():
                 task.cancel()
+            self.cluster.slots.end(request)
 
-    async def _renew_at(self, node: Node) -> Answer:
+    async def _renew_at(self, node: Node, request: Request) -> Answer:
         while True:
             try:
-                answer = await self.cluster.send_to(node, self._renewal(), self._seconds / 3, 5)
+                # Without the doubt, a renewal that the cluster has forgotten starts over.
+                answer = await self.cluster.send_to(node, request, self._seconds / 3, 5)
                 if answer.status == 200 or answer.is_error(404, 409):
                     self.cluster.nodes.current = node
                     return answer

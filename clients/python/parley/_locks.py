@@ -17,7 +17,7 @@ from ._cluster import Cluster
 from ._errors import AttemptError, LeaseLost, Locked, ParleyError
 from ._grants import Grant, Grants
 from ._leases import Lease
-from ._requests import MAX_WAIT, Operation, build_request, operation
+from ._requests import MAX_WAIT, Operation, Parameter, Request, Slot, build_request, operation
 from ._retries import RetryState
 from ._threads import Result
 
@@ -28,7 +28,10 @@ _MAX_DIRECT_TTL = 30.0
 
 
 class Hold:
-    """One use of a lock, from the first request to the release."""
+    """One use of a lock, from the first request to the release.
+
+    Its requests share a slot, so that one that arrives late cannot follow a later one.
+    """
 
     fence: int
     lease: Lease
@@ -56,6 +59,9 @@ class Hold:
         self._keep = keep
         self._owner = _new_owner()
         self._grants = Grants(cluster)
+        self._slot = cluster.slots.take()
+        # Not a method, because the lease would then form a cycle with this.
+        self._request = functools.partial(_request, self._slot, name)
         self._acquire_task: asyncio.Task[Any] | None = None
 
     @contextlib.contextmanager
@@ -66,6 +72,7 @@ class Hold:
         except BaseException as error:
             if isinstance(error, Locked) and not self._grants.is_in_doubt:
                 self._grants.close()
+                self.cluster.slots.put_back(self._slot)
             else:
                 self.cluster.clean_up(self._abandon)
             raise
@@ -83,14 +90,14 @@ class Hold:
         is_direct = _PROVISIONAL_TTL < self._ttl <= _MAX_DIRECT_TTL or self._ttl > 86_400
         while True:
             ttl = self._ttl if is_direct else min(self._ttl, provisional_ttl)
-            request = build_request(
+            request = self._request(
                 "lock.acquire",
-                self.name,
                 ttl=ttl,
                 owner=self._owner,
                 lock_type="shared" if self._is_shared else None,
             )
             request.waits_until = min(end, time.monotonic() + (0 if is_direct else MAX_WAIT))
+            request.is_expected = lambda it: it.is_error(409, 423)
             is_direct = False
             self._grants.watch(request)
             answer = await self.cluster.send_once(request, retry)
@@ -104,7 +111,11 @@ class Hold:
                 if fence and await self._start_lease(fence, -math.inf):
                     return
             if answer and answer.status == 423:
+                if answer.is_definite:
+                    retry.in_doubt_since = None
                 if request.waits_until >= end:
+                    if retry.in_doubt_since:
+                        raise retry.error(str(answer.error()))
                     others = ", ".join(answer.problem.get("owners", ["others"]))
                     error = answer.error()
                     error.detail = f"The lock {self.name!r} is held by {others}."
@@ -118,7 +129,8 @@ class Hold:
                     self.cluster.node, AttemptError("the lease expired before it could be used")
                 )
             if time.monotonic() < end and (not answer or answer.status == 423):
-                retry = RetryState(self.cluster)
+                earlier, retry = retry, RetryState(self.cluster)
+                retry.in_doubt_since = earlier.in_doubt_since
 
     async def _fence_if_held(self, retry: RetryState) -> int | None:
         """Returns the fence if we hold the lock. A shared lock only shows its newest fence."""
@@ -129,8 +141,8 @@ class Hold:
     async def _start_lease(self, fence: int, sent_at: float) -> bool:
         """Confirms the grant, unless its whole lease was requested recently, at `sent_at`."""
         self.fence = fence
-        renewal = build_request("lock.renew", self.name, token=fence, ttl=self._ttl)
-        self.lease = Lease(self.cluster, f"the lock {self.name!r}", lambda: renewal, self._ttl)
+        renewal = functools.partial(self._request, "lock.renew", token=fence, ttl=self._ttl)
+        self.lease = Lease(self.cluster, f"the lock {self.name!r}", renewal, self._ttl)
         if await self.lease.start(sent_at):
             return True
         # An unanswered confirmation may have been applied. The release may in turn arrive late, so
@@ -153,6 +165,7 @@ class Hold:
             self._grants.take_back(grant := self._grant(self.fence))
             await self._grants.release(grant)
         await self._grants.give_back(self._release_by_owner)
+        self.cluster.slots.put_back(self._slot)
 
     async def _release_by_owner(self) -> None:
         if fence := await self._fence_if_held(RetryState(self.cluster, CLEANUP_SECONDS)):
@@ -170,9 +183,11 @@ class Hold:
         timeout = min(self.cluster.timeout, max(1.0, self.lease.remaining))
         self.lease.end()
         if self._keep:
-            request = build_request("lock.renew", self.name, token=self.fence, ttl=self._keep)
+            request = self._request("lock.renew", token=self.fence, ttl=self._keep)
         else:
-            request = build_request("lock.release", self.name, token=self.fence)
+            request = self._request("lock.release", token=self.fence)
+        # This is the slot's last call.
+        request.owns_slot = True
         if self.lease.lost:
             # The cluster may still consider it held. Release it so that others need not wait.
             self.cluster.spawn(self.cluster.send(request))
@@ -187,9 +202,15 @@ class Hold:
                 raise
             log.warning("The lock %r stays held until its lease expires: %s", self.name, error)
             return
-        if answer.status != 200 and (self._keep or not retry.in_doubt_since):
+        if answer.status != 200:
             detail = f"The lease of the lock {self.name!r} was lost before its release."
             raise LeaseLost(detail, answer.status, answer.node)
+
+
+def _request(slot: Slot, name: str, operation_id: str, **parameters: Parameter) -> Request:
+    request = build_request(operation_id, name, **parameters)
+    request.slot = slot
+    return request
 
 
 def _named_owners(problem: dict[str, Any]) -> list[str]:

@@ -132,15 +132,15 @@ _inherited: list[_Background] = []
 
 def background_loop() -> asyncio.AbstractEventLoop:
     """Returns the loop of this process. The first call starts it."""
-    process = os.getpid()
-    if process not in _running:
-        _disown_inherited()
-        new = _Background()
-        if _running.setdefault(process, new) is new:
-            _warn_of_unsafe_fork()
-            start_thread(new.loop.run_forever, "parley")
-        else:
-            new.loop.close()
+    if background := _running.get(process := os.getpid()):
+        return background.loop
+    _disown_inherited()
+    new = _Background()
+    if _running.setdefault(process, new) is new:
+        _warn_of_unsafe_fork()
+        start_thread(new.loop.run_forever, "parley")
+    else:
+        new.loop.close()
     return _running[process].loop
 
 

@@ -6,15 +6,13 @@ from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 
 from ._arguments import log
-from ._bulks import MAX_BATCH_OPERATIONS, MAX_OPERATIONS, attempt_batch, attempt_together, take_bulk
-from ._calls import new_key
+from ._bulks import MAX_BATCH_OPERATIONS, MAX_OPERATIONS, attempt_together, send_as_batch, take_bulk
 from ._cluster import Cluster
 from ._errors import ParleyError, interrupted_error
 from ._headroom import NoRoom
 from ._requests import Answer, Parameter, Request, request_from
 from ._retries import RetryState
-from ._slots import idempotency_key
-from ._transport import Outcome, Sender
+from ._transport import Outcome
 
 #: The defaults of `send`, as `send_options` gets them.
 _NO_OPTIONS = (None, None, None, None, False, None, None, None, None, None, None)
@@ -54,30 +52,18 @@ def send_options(*values: Parameter) -> dict[str, Parameter]:
 def send_request(
     queue: str, data: object, dedup: str | None, options: Mapping[str, Parameter]
 ) -> Request:
-    if dedup is not None and is_given(dedup):
-        return request_from("queue.send", queue, data, {**options, "dedup": dedup})
-    request = request_from("queue.send", queue, data, options)
-    # A node checks `dedup` before `key`, so a retry cannot replace a job that was sent later.
-    if "key" in request.query:
-        request.query["dedup"] = new_key()
-    else:
-        request.own_dedup = new_key()
-    return request
+    if is_given(dedup):
+        options = {**options, "dedup": dedup}
+    return request_from("queue.send", queue, data, options)
 
 
-async def send_deduplicated(cluster: Sender, request: Request) -> JobID:
-    """With an idempotency key, a retry gets the first response, and so is not a duplicate."""
-    with idempotency_key() as key:
-        request.headers["Idempotency-Key"] = key
-        answer = await cluster.send(request)
-    retry = RetryState(cluster)
-    # Unlike these keys, `dedup` has no limit.
-    if answer.problem.get("title") == "Too many keys":
-        del request.headers["Idempotency-Key"]
-        answer = await cluster.send(request, retry)
-    id = JobID(answer.json()["id"])
-    id.duplicate = bool(answer.json().get("duplicate")) and not retry.in_doubt_since
-    id.replaced = answer.json().get("replaced")
+def parse_id(answer: Answer) -> JobID:
+    sent = answer.json()
+    id = JobID(sent["id"])
+    if sent.get("duplicate"):
+        id.duplicate = True
+    if replaced := sent.get("replaced"):
+        id.replaced = replaced
     return id
 
 
@@ -120,12 +106,14 @@ async def send_many(cluster: Cluster, requests: list[Request]) -> list[str]:
             waiting, MAX_BATCH_OPERATIONS if _needs_batch(requests) else MAX_OPERATIONS
         )
         try:
-            await _send_bulk(cluster, bulk)
+            await (_send_batch if _needs_batch(requests) else _send_bulk)(cluster, bulk)
         except asyncio.CancelledError:
             if not cluster.is_closed:
                 raise
             for item in bulk:
                 item.result = item.result or interrupted_error()
+        finally:
+            cluster.slots.end(*[item.request for item in bulk])
         for item in bulk:
             if isinstance(item.result, ParleyError):
                 error = copy.copy(item.result)
@@ -153,18 +141,39 @@ def _check_order(ids: list[str], is_required: bool) -> None:
     log.warning("%s", detail)
 
 
+def _are_json(items: list[_Item]) -> bool:
+    """Bytes need not be, and could break a bulk or batch."""
+    return all(item.request.content_type for item in items)
+
+
+async def _send_batch(cluster: Cluster, items: list[_Item]) -> None:
+    requests = [item.request for item in items]
+    try:
+        answers = await send_as_batch(cluster, requests) if _are_json(items) else []
+    except ParleyError as error:
+        for item in items:
+            item.result = error
+        return
+    if not answers:
+        return await _send_singly(cluster, items)
+    for item, answer in zip(items, answers, strict=True):
+        item.finish(answer)
+
+
 async def _send_bulk(cluster: Cluster, items: list[_Item]) -> None:
     # The items share their attempts, but each one has its own record of what is in doubt.
     shared = RetryState(cluster)
     try:
         while pending := [item for item in items if item.result is None]:
             await shared.wait_for_attempt()
-            requests = [item.request for item in pending]
-            # Bytes need not be JSON, and could break the bulk.
-            if not all(request.content_type for request in requests):
+            if not _are_json(pending):
                 return await _send_singly(cluster, pending)
-            attempt = attempt_batch if _needs_batch(requests) else attempt_together
-            outcomes = await attempt(cluster, requests, shared.deadline)
+            requests = [item.request for item in pending]
+            outcomes = await attempt_together(cluster, requests, shared.deadline, retry=shared)
+            for item in pending:
+                # The first attempts may turn out to have had no position.
+                if item.retry and not shared.in_doubt_since:
+                    item.retry.in_doubt_since = None
             if not _record(cluster, shared, pending, outcomes):
                 return await _send_singly(cluster, [each for each in pending if not each.result])
     except ParleyError as error:

@@ -5,7 +5,7 @@ import json
 import re
 import time
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any
@@ -51,6 +51,15 @@ class Operation:
 
 
 @dataclass(slots=True)
+class Slot:
+    """See `Slots`."""
+
+    name: str
+    #: The latest one that was used.
+    number: int = 0
+
+
+@dataclass(slots=True)
 class Request:
     method: str
     path: str
@@ -60,22 +69,26 @@ class Request:
     content_type: str = ""
     #: A field that a node's successful response has, if any.
     signature: str = ""
+    #: How it is retried, as in the route table.
+    retry: str = "never"
+    #: If true, a lost response leaves the outcome unknown.
+    is_mutation: bool = False
     #: It may be sent in a bulk.
     is_shareable: bool = False
     #: Its caller has stopped waiting, so it is left out of a bulk that has not been sent yet.
     is_canceled: bool = False
     operation_count: int = 1
-    #: If true, a lost response leaves the outcome unknown.
-    is_mutation: bool = False
     #: The node may hold the request until this time.
     waits_until: float | None = None
     #: The caller handles a successful response whose JSON cannot be decoded.
     accepts_invalid_json: bool = False
     #: The job whose handler makes the request.
     job: JobContext | None = field(default_factory=current_job.get)
-    #: A `dedup` that only guards retries, so an idempotency key can take its place. It needs no
-    #: percent-encoding.
-    own_dedup: str = ""
+    #: `SLOT/NUMBER/POSITION`, or empty while it has none. See `Slots`.
+    key: str = ""
+    slot: Slot | None = None
+    #: The slot was taken for this call alone, and is free again when that ends.
+    owns_slot: bool = False
     #: True for a response that the caller handles, although it would otherwise be retried.
     is_expected: Callable[["Answer"], bool] | None = None
     #: Collects its exchanges, which then stay open when they are abandoned. See `Attempts`.
@@ -89,11 +102,18 @@ class Request:
     @property
     def target(self) -> str:
         target, separator = self.path, "?"
-        if self.own_dedup:
-            target, separator = f"{target}?dedup={self.own_dedup}", "&"
         for name, value in self.query.items():
             target, separator = f"{target}{separator}{name}={_quote(value)}", "&"
         return f"{target}{separator}wait={self.wait:.3f}" if self.waits_until else target
+
+    @property
+    def position(self) -> int:
+        return int(self.key.rpartition("/")[2] or 0)
+
+    @property
+    def calls(self) -> Sequence["Request"]:
+        """The requests that it carries, each of which may have a key."""
+        return (self,)
 
     def content(self) -> bytes | memoryview:
         """The body. It is called just before the request is written."""
@@ -126,6 +146,11 @@ class Answer:
         """The problem details (RFC 9457) of an error; empty for other responses."""
         is_problem = self.media_type == PROBLEM
         return self._decoded if is_problem and isinstance(self._decoded, dict) else {}
+
+    @property
+    def is_definite(self) -> bool:
+        """A refusal that the cluster has recorded, so that no earlier attempt can follow it."""
+        return self.problem.get("definite") is True
 
     def is_from_node(self, request: Request) -> bool:
         """False for responses from proxies, load balancers and other servers."""
@@ -216,6 +241,7 @@ class _Template:
     #: By the name of the parameter.
     headers: dict[str, str]
     signature: str
+    retry: str
     is_mutation: bool
     is_shareable: bool
 
@@ -231,7 +257,8 @@ def _template(operation_id: str) -> _Template:
         route.query,
         {header.lower().replace("-", "_"): header for header in route.headers},
         next((name for routes, name in _SIGNATURES if re.match(routes, line)), ""),
-        route.method not in ("GET", "HEAD") or operation_id == "queue.take",
+        route.retry,
+        route.retry != "repeat",
         # Only `batch` knows whether its operations take a lock or a job.
         route.is_shareable and operation_id != "batch",
     )
@@ -253,10 +280,11 @@ def request_from(
         path = _named_path(operation_id, name)
     else:
         path = _path(operation_id, route.path, name, parameters := dict(parameters))
-    request = Request(route.method, path, {}, {}, b"", "", route.signature)
-    request.is_mutation = route.is_mutation
-    for key, value in parameters.items():
-        if value is not None:
+    request = Request(
+        route.method, path, {}, {}, b"", "", route.signature, route.retry, route.is_mutation
+    )
+    for key in parameters:
+        if (value := parameters[key]) is not None:
             _add_parameter(request, operation_id, route, key, value)
     if type(body) is not dict and isinstance(body, BYTES):
         # These bytes need not be JSON, so they cannot be part of a bulk.
@@ -292,6 +320,9 @@ def _add_parameter(
         request.query[key] = text
     elif key in route.headers and text.isprintable():
         _add_header(request, route.headers[key], text.strip())
+        if key == "idempotency_key":
+            # The caller's key takes the place of ours.
+            request.retry = "repeat"
     elif key in route.headers:
         raise ValueError(f"{key} must not have control characters.")
     else:

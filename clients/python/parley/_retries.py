@@ -11,7 +11,7 @@ from ._http import Node
 from ._nodes import Nodes
 from ._requests import Answer, Request
 
-#: Retries must stay within the deduplication window: five minutes for `dedup`, ten for other keys.
+#: For a caller's own key, and the ID of a message. The cluster forgets those after ten minutes.
 _MAX_IN_DOUBT_SECONDS = 240
 
 
@@ -44,6 +44,8 @@ class RetryState:
         self.probe_interval = probe_interval(self.timeout)
         #: When an attempt first failed that may have applied the mutation.
         self.in_doubt_since: float | None = None
+        #: The cluster would not notice that it has forgotten the call.
+        self.has_expiring_key = False
         self._nodes = cluster.nodes
         self._failures: dict[Node, AttemptError] = {}
         self._count = 0
@@ -87,8 +89,8 @@ class RetryState:
         if pause:
             await asyncio.sleep(min(pause, self.remaining))
         now = time.monotonic()
-        is_late = self.remaining <= last_moment(self.timeout)
-        if is_late or now - (self.in_doubt_since or now) > _MAX_IN_DOUBT_SECONDS:
+        is_old = now - (self.in_doubt_since or now) > _MAX_IN_DOUBT_SECONDS
+        if self.remaining <= last_moment(self.timeout) or (is_old and self.has_expiring_key):
             raise self.error()
 
     def _is_unusable(self, node: Node) -> bool:
@@ -101,9 +103,11 @@ class RetryState:
         )
 
     def check_refusal(self, request: Request, answer: Answer) -> None:
-        """A node sends these refusals before it checks whether an earlier attempt was applied."""
-        if self.in_doubt_since and request.is_mutation and answer.status in (401, 403, 429, 507):
-            raise self.error(str(answer.error()))
+        """Unless a refusal is definite, an earlier attempt may be applied before or after it."""
+        if self.in_doubt_since and request.is_mutation and answer.status >= 400:
+            is_expected = request.is_expected and request.is_expected(answer)
+            if not answer.is_definite and not is_expected:
+                raise self.error(str(answer.error()))
 
     def error(self, cause: str = "") -> ParleyError:
         causes = [self.causes, cause]
@@ -134,8 +138,11 @@ def raise_if_retryable(answer: Answer, request: Request, has_waited: bool = Fals
             retry_after=retry_after,
             ends_wait=has_waited,
         )
+    if ends_doubt := request.retry == "key" and answer.is_definite:
+        # With the same number, another attempt would only get this answer again.
+        request.key = ""
     if request.job and not request.job.is_released and lacks_room(answer.problem):
-        raise NoRoom(answer.error())
+        raise NoRoom(answer.error(), ends_doubt)
     # One user's excess must not pile up in the backend that relays it.
     if status == 429 and answer.problem.get("limit") == "user_rate":
         return answer
@@ -144,7 +151,8 @@ def raise_if_retryable(answer: Answer, request: Request, has_waited: bool = Fals
         return answer
     raise AttemptError(
         f"{status} {answer.problem.get('detail', '')}".rstrip(". "),
-        in_doubt=status in (500, 502, 504),
+        in_doubt=status in (500, 502, 504) and not ends_doubt,
         status=status,
         retry_after=retry_after,
+        ends_doubt=ends_doubt,
     )

@@ -27,6 +27,7 @@ from ._messages import (
     parse_users_change,
     present,
 )
+from ._requests import build_request
 from ._retries import RetryState
 from ._subscriptions import Subscription, shared_socket
 from ._websocket import ChatConnection, Data, NotMember
@@ -155,6 +156,7 @@ class Membership(Subscription):
         message = present(username=self.user, content=text, data=data, client_message_id=new_key())
         message |= present(mark_read=mark_read or None)
         retry = RetryState(self.cluster)
+        retry.has_expiring_key = True
         while True:
             await retry.wait_for_attempt()
             chat = await self._joined_chat(retry)
@@ -175,7 +177,8 @@ class Membership(Subscription):
                 assert self._socket
                 await self._socket.recover(chat, failure)
             except ParleyError as error:
-                if retry.in_doubt_since and error.status != 400:
+                # The earlier attempt may still arrive.
+                if retry.in_doubt_since:
                     raise retry.error(str(error)) from None
                 raise
 
@@ -227,13 +230,17 @@ class Membership(Subscription):
             if not self._may_create:
                 detail = f"There is no room {self._name!r} that {self.user!r} may read."
                 raise ParleyError(detail, 404, str(chat.node))
-            fields = {"room_name": self._name, "creator_id": self.user}
-            if room_id := (await chat.request("create_room", fields, retry.remaining)).get(
-                "room_id"
-            ):
-                return str(room_id)
+            if room_id := await self._create(retry):
+                return room_id
         detail = f"The room {self._name!r} is private, and {self.user!r} is not one of its users."
         raise ParleyError(detail, 403, str(chat.node))
+
+    async def _create(self, retry: RetryState) -> str | None:
+        """Over HTTP, where it has a key. A late attempt could bring back a deleted room."""
+        body = {"room_name": self._name, "creator_id": self.user}
+        answer = await self.cluster.send(build_request("room.create", None, body), retry)
+        is_taken = answer.problem.get("error_code") == "NAME_TAKEN"
+        return (answer.problem if is_taken else answer.json()).get("room_id")
 
     def _on_event(self, kind: str, data: Data) -> None:
         is_ours = data.get("username") == self.user and not self._is_watching

@@ -11,7 +11,6 @@ from ._client import Core
 from ._cluster import Cluster
 from ._jobs import parse_time, record, unless_unknown
 from ._requests import build_request, parameter_text
-from ._slots import idempotency_key
 
 Missed = Literal["once", "skip"]
 Overlap = Literal["allow", "skip"]
@@ -192,10 +191,9 @@ async def _set(
     cluster: Cluster, queue: str, id: str, fields: Mapping[str, object], query: dict[str, str]
 ) -> Schedule:
     body = {name: seconds(value) for name, value in fields.items() if value is not None}
-    with idempotency_key() as key:
-        request = build_request("queue.schedule", queue, body, id=id, idempotency_key=key)
-        request.query |= query
-        return _schedule((await cluster.send(request)).json())
+    request = build_request("queue.schedule", queue, body, id=id)
+    request.query |= query
+    return _schedule((await cluster.send(request)).json())
 
 
 async def _get(cluster: Cluster, queue: str, id: str) -> Schedule | None:

@@ -1,7 +1,6 @@
-"""Sends single requests on the background loop: timeouts, retries, failover and tokens."""
+"""Sends single requests on the background loop: timeouts, retries, failover, keys and tokens."""
 
 import asyncio
-import contextlib
 import functools
 import math
 import random
@@ -21,7 +20,7 @@ from ._loop import Tick, background_loop
 from ._nodes import Nodes
 from ._requests import Answer, Request
 from ._retries import RetryState, raise_if_retryable
-from ._slots import idempotency_key
+from ._slots import Slots
 from ._threads import run_detached
 
 T = TypeVar("T")
@@ -72,6 +71,7 @@ class Transport:
         self.timeout = settings.timeout
         self.nodes = Nodes(settings.addresses, settings.tls)
         self.loop = background_loop()
+        self.slots = Slots()
         self.is_closed = False
         #: False until a node has responded; until then, the addresses may be wrong.
         self.has_answered = False
@@ -169,27 +169,24 @@ class Transport:
         return self._is_batching and self.nodes.current.refuses_bulks_until <= time.monotonic()
 
     async def send(self, request: Request, retry: RetryState | None = None) -> Answer:
-        """Sends an idempotent request, and retries until a node responds."""
+        """Makes a call, and retries as the route table allows until a node responds."""
         return await self._send_alone(request, retry or RetryState(self), is_refused=False)
 
     async def _send_alone(self, request: Request, retry: RetryState, is_refused: bool) -> Answer:
-        with contextlib.suppress(NoRoom):
-            while not is_refused:
-                if answer := await self._send_with_permit(request, retry):
-                    return answer
-        _claim_headroom(request)
-        with idempotency_key() as key:
-            # Each `dedup` would take headroom for five minutes, while a slot is used again.
-            if request.own_dedup and not retry.in_doubt_since:
-                request.own_dedup = ""
-                request.headers["Idempotency-Key"] = key
-            while not (answer := await self.send_once(request, retry)):
-                pass
+        try:
+            if is_refused:
+                _claim_headroom(request)
+            while not (answer := await self._send_until_lost(request, retry)):
+                if request.retry == "never":
+                    raise retry.error()
             return answer
+        finally:
+            self.slots.end(request)
 
     async def resume(self, request: Request, retry: RetryState, outcome: Outcome) -> Answer:
         """Like `send`, for a request whose first attempt had this outcome."""
         if isinstance(outcome, Answer):
+            self.slots.end(request)
             return outcome
         if outcome and isinstance(outcome.error, NoRoom):
             return await self._send_alone(request, retry, is_refused=True)
@@ -224,11 +221,17 @@ class Transport:
     async def send_once(self, request: Request, retry: RetryState) -> Answer | None:
         """Retries only while no node can have applied it. None means the response was lost."""
         try:
+            return await self._send_until_lost(request, retry)
+        finally:
+            self.slots.end(request)
+
+    async def _send_until_lost(self, request: Request, retry: RetryState) -> Answer | None:
+        try:
             return await self._send_with_permit(request, retry)
         except NoRoom as failure:
             refusal = failure.refusal
         if _claim_headroom(request):
-            return await self.send_once(request, retry)
+            return await self._send_until_lost(request, retry)
         return await self._wait_for_room(request, retry, refusal)
 
     async def _wait_for_room(
@@ -282,10 +285,12 @@ class Transport:
             seconds = wait + retry.attempt_seconds
             alive_until = 0.0
             try:
-                answer = await self.send_to(node, request, seconds, retry.probe_interval)
-            except NoRoom:
-                raise
+                answer = await self.send_to(node, request, seconds, retry.probe_interval, retry)
             except AttemptError as failure:
+                if failure.ends_doubt:
+                    retry.in_doubt_since = None
+                if isinstance(failure, NoRoom):
+                    raise
                 retry.record(node, failure, request.is_mutation)
                 alive_until = time.monotonic() if failure.ends_wait else 0.0
                 self.on_failure(node, failure)
@@ -312,9 +317,13 @@ class Transport:
         request: Request,
         seconds: float,
         probe_interval: float,
+        retry: RetryState | None = None,
         begun: Exchange | None = None,
     ) -> Answer:
-        """Makes or continues one attempt at one node. Raises `AttemptError` if a retry may help."""
+        """Makes or continues one attempt at one node. Raises `AttemptError` if a retry may help.
+
+        `retry` is needed if an earlier attempt may be in doubt.
+        """
         deadline = time.monotonic() + seconds
         if not node.ip:
             # An unresponsive name server must not use up the time for the other nodes.
@@ -324,13 +333,20 @@ class Transport:
             token = begun.token if begun else self.known_token
             if token is None or token == stale:
                 token = await self._token_by(deadline, stale)
-            answer = None
+            if not begun:
+                self.slots.prepare(request.calls)
+            answer, key = None, request.key
             if not begun and seconds > 2 * Tick.SECONDS and (begun := node.begin(request, token)):
                 answer = await self._prompt_answer(begun)
             answer = answer or await self._exchange(
                 node, request, token, deadline, probe_interval, begun
             )
             self.has_answered |= bool(node.last_response_at)
+            if answer.status == 428 and self._take_position(request, key, answer, retry):
+                if time.monotonic() >= deadline:
+                    raise AttemptError("timed out")
+                begun = None
+                continue
             has_waited = (
                 bool(request.waits_until) and time.monotonic() - answer.sent_at > _ACCEPTED_AFTER
             )
@@ -341,6 +357,27 @@ class Transport:
                     self.nodes.check_clock(node, answer.error())
                 return raise_if_retryable(answer, request, has_waited)
             stale, begun = token, None
+
+    def _take_position(
+        self, request: Request, sent_key: str, answer: Answer, retry: RetryState | None
+    ) -> bool:
+        """Returns True if the request may be sent again, with the position that it was offered."""
+        position, keyed = answer.problem.get("position"), [it for it in request.calls if it.key]
+        if type(position) is not int or not keyed:
+            return False
+        self.slots.set_position(position)
+        # A concurrent attempt of a renewal has been here first.
+        if request.key != sent_key:
+            return True
+        if all(position <= call.position for call in keyed):
+            raise AttemptError("503 it has no newer position", status=503)
+        if retry and retry.in_doubt_since and request.retry != "attempt":
+            if any(call.position for call in keyed):
+                return False
+            # No attempt had a position, so none is ever executed.
+            retry.in_doubt_since = None
+        self.slots.restart(keyed, position)
+        return True
 
     async def _prompt_answer(self, exchange: Exchange) -> Answer | None:
         """Waits until the next tick. Most responses come by then, and so need no timers."""

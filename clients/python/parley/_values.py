@@ -10,8 +10,7 @@ from ._bulks import MAX_OPERATIONS
 from ._calls import call
 from ._cluster import Cluster
 from ._json import encode
-from ._requests import Answer, Request, build_request
-from ._slots import idempotency_key
+from ._requests import Answer, Request, build_request, request_from
 from ._transport import Sender
 
 
@@ -63,11 +62,12 @@ async def get_many(cluster: Cluster, requests: dict[str, Request]) -> dict[str, 
 
 
 def set_request(key: str, value: object, ttl: Duration | None, version: int | None) -> Request:
-    return build_request("cache.set", key, {"data": value}, ttl=ttl, version=version)
+    options = {} if ttl is None and version is None else {"ttl": ttl, "version": version}
+    return request_from("cache.set", key, {"data": value}, options)
 
 
 async def delete_value(cluster: Sender, key: str, version: int | None) -> None:
-    answer = await write(cluster, build_request("cache.delete", key, version=version), version)
+    answer = await cluster.send(build_request("cache.delete", key, version=version))
     if not answer.is_error(404):
         answer.check()
 
@@ -78,7 +78,6 @@ async def increment(cluster: Sender, key: str, by: int, ttl: Duration | None) ->
 
 async def set_if_absent(cluster: Sender, key: str, value: object, ttl: Duration | None) -> Any:
     """Stores a loaded value unless the key has been set meanwhile. Returns the stored value."""
-    # No idempotency key is needed: a retry finds a value, and it does not matter whose.
     answer = await cluster.send(set_request(key, value, ttl, 0))
     if not answer.is_error(412):
         answer.check()
@@ -98,13 +97,4 @@ async def register(cluster: Sender, key: str) -> Register | None:
 
 async def set_register(cluster: Sender, key: str, text: str, version: int | None) -> int:
     request = build_request("register.set", key, {"value": text}, version=version)
-    return int((await write(cluster, request, version)).json()["version"])
-
-
-async def write(cluster: Sender, request: Request, version: int | None) -> Answer:
-    if version is None:
-        return await cluster.send(request)
-    # Without a key, the retry of a conditional write would conflict with its first attempt.
-    with idempotency_key() as key:
-        request.headers["Idempotency-Key"] = key
-        return await cluster.send(request)
+    return int((await cluster.send(request)).json()["version"])

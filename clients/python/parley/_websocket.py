@@ -33,7 +33,6 @@ class _Kind(NamedTuple):
 _KINDS = {
     "authenticate": _Kind("", "authenticated", "authenticate_error"),
     "discover_rooms": _Kind("", "global_rooms_list"),
-    "create_room": _Kind("", "room_created", "room_created"),
     "send_message": _Kind("client_message_id", "message_sent", "message_error"),
     "join_room": _Kind("room_id", "join_room_success", "join_room_error"),
     "leave_room": _Kind("room_id", "leave_room_success"),
@@ -159,8 +158,7 @@ class ChatConnection:
 
     def _raise_if_error(self, kind: str, data: Data) -> Data:
         code = data.get("error_code")
-        # NAME_TAKEN includes the room's ID, which is all that we need from `create_room`.
-        if code == "NAME_TAKEN" or (not code and data.get("success") is not False):
+        if not code and data.get("success") is not False:
             return data
         detail = str(data.get("error") or data.get("message") or code)
         status = STATUSES.get(code or "", 400)

@@ -330,8 +330,12 @@ class Worker:
         try:
             with Grants(self._cluster) as grants:
                 if receive:
+                    # A bulk can only carry it with a key.
+                    receive.retry = "key"
                     grants.watch(receive)
+                    grants.may_repeat(receive)
                 unsettled, received = await attempt_exchange(self._cluster, settlements, receive)
+                grants.is_unanswered = isinstance(received, Failure)
         finally:
             self._exchanges -= 1
             if sent_at:

@@ -147,7 +147,7 @@ class Namespace(NamedTuple):
 
 
 class Sender:
-    """The library's `Sender`, with the limits of a namespace. All requests must be idempotent."""
+    """The library's `Sender`, with the limits of a namespace."""
 
     def __init__(self, namespace: Namespace) -> None:
         self._namespace = namespace

@@ -17,6 +17,7 @@ from ._bindings import Binding, Bindings
 from ._errors import OUTAGES, ParleyError, translated
 from ._messages import Message, job_request
 from ._namespace import Background, Limits, Namespace
+from ._publications import Publication
 from ._settings import BrokerOptions, check_queue, duration, warn_of
 from ._workflows import use_headroom, wait_for_room
 
@@ -25,7 +26,7 @@ _LEASES_PER_LIFETIME = 2
 #: A subscriber that has this many unread messages misses further ones.
 _MAX_UNREAD = 10_000
 #: In the properties, which kombu keeps when it publishes a message again after an error.
-_KEY = "parley_deduplication_key"
+_PUBLICATION = "parley_publication"
 _TIMEOUTS = ("timeout", "confirm_timeout")
 
 
@@ -174,59 +175,78 @@ class RoutingChannel(virtual.Channel):
 
     @translated
     def basic_publish(self, message: Message, exchange: str, routing_key: str, **call: Any) -> None:
-        what = message, exchange, routing_key
-        if call.get("timeout") or call.get("confirm_timeout"):
-            timeout = min(duration(name, call[name]) for name in _TIMEOUTS if call.get(name))
-            limits = Limits(timeout, min(timeout, self._namespace.limits.retry_period))
-            use_headroom(lambda: self._publish(*what, self._prompt.within(limits)))
-        elif _process.is_unattended():
-            wait_for_room(lambda: self._publish(*what, self._patient), message["headers"].get("id"))
-        else:
-            self._publish(*what, self._prompt)
+        properties = message["properties"]
+        publication = properties.setdefault(_PUBLICATION, Publication(self._prompt.cluster.slots))
+        what = message, exchange, routing_key, publication
+        with publication.attempt():
+            if call.get("timeout") or call.get("confirm_timeout"):
+                timeout = min(duration(name, call[name]) for name in _TIMEOUTS if call.get(name))
+                limits = Limits(timeout, min(timeout, self._namespace.limits.retry_period))
+                use_headroom(lambda: self._publish(self._prompt.within(limits), *what))
+            elif _process.is_unattended():
+                id = message["headers"].get("id")
+                wait_for_room(lambda: self._publish(self._patient, *what), id)
+            else:
+                self._publish(self._prompt, *what)
 
     def _publish(
-        self, message: Message, exchange: str, routing_key: str, namespace: Namespace
+        self,
+        namespace: Namespace,
+        message: Message,
+        exchange: str,
+        routing_key: str,
+        publication: Publication,
     ) -> None:
-        key = message["properties"].setdefault(_KEY, new_key())
         delivery_info = {"exchange": exchange, "routing_key": routing_key}
         properties = {**message["properties"], "delivery_info": delivery_info}
-        del properties[_KEY]
+        del properties[_PUBLICATION]
         message = {**message, "properties": properties}
         if not exchange:
             if _replies.is_reply_queue(routing_key) and (
                 app := _process.task_app() or _process.worker_app()
             ):
                 _replies.postpone_expiry(namespace, routing_key, message, app)
-            request = self._job_request(routing_key, message, key)
+            request = self._job_request(routing_key, message, publication)
             return namespace.request(request).check()
         if self.closed:
             # kombu has reconnected while it declared the queue.
             raise RecoverableConnectionError("The channel is closed.")
         if exchange.endswith(".pidbox"):
-            self._send_control(namespace, message, exchange, routing_key, key)
+            self._send_control(namespace, message, exchange, routing_key, publication)
         elif (app := _process.worker_app()) and exchange == app.conf.event_exchange:
-            self._send_event(message, exchange, routing_key, key)
+            self._send_event(message, exchange, routing_key, publication)
         else:
-            self._route(namespace, message, exchange, routing_key, key)
+            self._route(namespace, message, exchange, routing_key, publication)
 
     def _job_request(
-        self, queue: str, message: Message, key: str, limit: int | None = None
+        self, queue: str, message: Message, publication: Publication, limit: int | None = None
     ) -> Request:
         options, name = self._options, self._prompt.prefix + queue
         priority = self._get_message_priority(message, reverse=options.redis_priorities) or None
-        return job_request(
-            name, message, key, priority=priority, attempts=options.attempts, limit=limit
+        request = job_request(
+            name,
+            message,
+            publication.dedup,
+            priority=priority,
+            attempts=options.attempts,
+            limit=limit,
         )
+        return publication.add(request)
 
     def _send_control(
-        self, namespace: Namespace, message: Message, exchange: str, routing_key: str, key: str
+        self,
+        namespace: Namespace,
+        message: Message,
+        exchange: str,
+        routing_key: str,
+        publication: Publication,
     ) -> None:
         try:
             if self.typeof(exchange).type == "fanout":
                 revocations = _revocations.store_requests(namespace.prefix, message)
                 for answer in namespace.send_all(revocations):
                     answer.check()
-            self._route(namespace, message, exchange, routing_key, key)
+            self._route(namespace, message, exchange, routing_key, publication)
         except OUTAGES as error:
             # After an error, a worker would replace its control queue, and miss commands.
             if _process.worker_app() and exchange.startswith("reply."):
@@ -234,13 +254,15 @@ class RoutingChannel(virtual.Channel):
             # kombu would retry forever, because no retry policy applies to commands.
             raise ParleyError(error.detail, error.status, error.node) from error
 
-    def _send_event(self, message: Message, exchange: str, routing_key: str, key: str) -> None:
+    def _send_event(
+        self, message: Message, exchange: str, routing_key: str, publication: Publication
+    ) -> None:
         """A worker must not wait for the cluster in its event loop, where it ignores SIGTERM."""
         namespace, is_heartbeat = self._prompt.briefly(), routing_key.startswith("worker.")
         with contextlib.suppress(*OUTAGES):
             try:
                 if is_heartbeat or not namespace.is_down:
-                    return self._route(namespace, message, exchange, routing_key, key)
+                    return self._route(namespace, message, exchange, routing_key, publication)
             except Full:
                 return warn_once("Monitors miss events while the cluster is full.")
         if not is_heartbeat:
@@ -248,7 +270,12 @@ class RoutingChannel(virtual.Channel):
             raise ParleyError("The cluster is unavailable.")
 
     def _route(
-        self, namespace: Namespace, message: Message, exchange: str, routing_key: str, key: str
+        self,
+        namespace: Namespace,
+        message: Message,
+        exchange: str,
+        routing_key: str,
+        publication: Publication,
     ) -> None:
         bindings = Bindings(namespace, exchange)
         matching = [each for each in bindings.read() if self._matches(exchange, each, routing_key)]
@@ -271,7 +298,7 @@ class RoutingChannel(virtual.Channel):
         requests = []
         for queue, *_ in recipients:
             limit = _MAX_UNREAD if queue in subscribers else None
-            requests.append(self._job_request(queue, message, key, limit))
+            requests.append(self._job_request(queue, message, publication, limit))
         answers = namespace.send_all(requests)
         if any(each.is_temporary for each in recipients):
             namespace.run(bindings.remove_expired, recipients)
