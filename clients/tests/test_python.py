@@ -489,7 +489,7 @@ def test_a_room_has_each_message_once_and_in_order(
 def test_an_upload_resumes_where_it_stopped(proxy: Proxy, proxied: Parley, tmp_path: Path) -> None:
     (path := tmp_path / "käfer.png").write_bytes(content := os.urandom(2_500_000))
     steps = []
-    for marker in [b"201", b"Upload-Offset: 1048576", b"Upload-Offset: 1048576", b"206"]:
+    for marker in [b"1.1 201", b"Upload-Offset: 1048576", b"Upload-Offset: 1048576", b"1.1 206"]:
         proxy.lose(marker)
     image = proxied.upload(path, progress=lambda *step: steps.append(step), piece_size=1 << 20)
     assert steps == [(done, 2_500_000) for done in (1 << 20, 2 << 20, 2_500_000)]

@@ -249,18 +249,18 @@ def test_an_interrupted_thread_leaves_nothing(
                 raise error
 
         def holds(step: int, _: bytes) -> bool:
-            # The first two steps open a connection, so that a lone call stays on its thread.
-            if step == point + 2:
+            # The first four steps fetch a position, so that a lone call stays on its thread.
+            if step == point + 4:
                 run.hide_fence()
                 # A signal that comes just before a thread blocks does not wake it.
                 while not is_over.wait(0.005):
                     signal.pthread_kill(caller, signal.SIGUSR1)
-            return step == point + 2
+            return step == point + 4
 
         is_over, proxy.holds = threading.Event(), holds
         signal.signal(signal.SIGUSR1, interrupt)
         with Parley(proxy.url) as parley:
-            parley.call("node.health")
+            parley.cache.delete(run.name)
             try:
                 with pytest.raises(StopIteration):
                     getattr(run, call)(parley).send(None)
@@ -287,7 +287,7 @@ def test_an_interrupted_thread_leaves_nothing(
 @pytest.mark.parametrize("call", ["exclusive_lock", "acquire", "receive", "upload"])
 def test_a_call_that_times_out_leaves_nothing(runs: Runs, call: str, is_lost: bool) -> None:
     _, run, proxy = next(runs)
-    proxy.holds = lambda _, data: data.startswith(b"HTTP/")
+    proxy.holds = lambda _, data: data.startswith(b"HTTP/1.1 2")
     with Parley(proxy.url, timeout=1) as parley:
         with pytest.raises((OutcomeUnknown, Unavailable)):
             getattr(run, call)(parley).send(None)
@@ -302,7 +302,7 @@ def test_a_named_owner_keeps_a_lock_of_unknown_outcome(
     runs: Runs, cluster: Cluster, in_batch: bool
 ) -> None:
     _, run, proxy = next(runs)
-    proxy.holds = lambda _, data: data.startswith(b"HTTP/")
+    proxy.holds = lambda _, data: data.startswith(b"HTTP/1.1 2")
     options: dict[str, Any] = {"owner": "ann", "ttl": HOUR}
     with Parley(proxy.url, timeout=1) as parley:
         with pytest.raises(OutcomeUnknown):
@@ -377,6 +377,8 @@ def test_a_completed_change_and_a_grant_with_the_callers_key_stay(
 def test_canceled_waits_end_at_the_node(runs: Runs, cluster: Cluster) -> None:
     async def main() -> None:
         async with AsyncParley(proxy.url, batching=False) as parley:
+            # With a position, each wait is one request.
+            await parley.cache.delete(run.name)
             waits = asyncio.gather(
                 parley.call("queue.receive", run.name, wait=HOUR),
                 parley.call("lock.get", run.name, index=index, wait=HOUR),

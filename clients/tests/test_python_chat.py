@@ -206,14 +206,16 @@ def test_a_lost_response_does_not_publish_or_edit_twice(cluster: Cluster, name: 
 
 
 def test_an_older_node_serves_text_and_refuses_the_rest_clearly(
-    gateway: Gateway, name: str
+    cluster: Cluster, gateway: Gateway, name: str
 ) -> None:
+    cluster.call("POST", "/rooms", {"room_name": name, "creator_id": "ann"})
     gateway.rewrite = lambda data: data.replace(b'"revision"', b'"whatever"')
     gateway.intercept = lambda request: (
         problem(404, "No such resource") if request.path.startswith("/rooms") else None
     )
     with Parley(gateway.url) as parley, parley.room(name, "ann") as room:
         uses: list[Any] = [lambda: room.send("a", 1), lambda: room.signal("typing"), room.history]
+        uses.append(lambda: parley.room(f"{name}-new", "ann"))
         for use in uses:
             with pytest.raises(ParleyError, match=r"too old.*501 from"):
                 use()

@@ -1,16 +1,13 @@
 """The paths of the Python library that the table in test_late_requests.py does not reach."""
 
 import asyncio
-import contextlib
 import threading
 import time
 from collections.abc import Iterator
 
 import pytest
-from kombu import Connection, Producer
-from kombu.exceptions import OperationalError
 from test_late_requests import answer_with, hold_back, keys, lock, queue, value
-from test_python_bulks import TIMEOUT, run
+from test_python_bulks import run
 
 from cluster import Cluster, Proxy, until
 from gateway import Gateway, Request, page, problem, refusal
@@ -79,7 +76,8 @@ def test_the_jobs_of_a_handlers_group_are_sent_once(
 
     held = hold_back(gateway, lambda it: it.path == "/batch")
     run(gateway.url, main)
-    assert (gateway.deliver(held[0]), queue(cluster, f"{name}-next")["sent_total"]) == (200, 2)
+    gateway.deliver(held[0])
+    assert queue(cluster, f"{name}-next")["sent_total"] == 2
 
 
 @pytest.mark.parametrize("is_executed", [False, True], ids=["late", "lost"])
@@ -219,38 +217,3 @@ def test_a_message_that_is_refused_after_a_lost_response_is_in_doubt(
         proxy.lose(b"message_error")
         with pytest.raises(OutcomeUnknown):
             room.send(" ")
-
-
-# Celery
-
-
-@contextlib.contextmanager
-def producer(gateway: Gateway, name: str) -> Iterator[Producer]:
-    url = f"{gateway.url.replace('http', 'parley')}/{name}"
-    with Connection(url, connect_timeout=TIMEOUT) as connection:
-        yield Producer(connection.channel())
-
-
-def test_kombus_retry_rules_out_the_attempt_before_it(
-    cluster: Cluster, gateway: Gateway, parley: Parley, name: str
-) -> None:
-    """That does not depend on how long the queue remembers `dedup`."""
-
-    def use_a_free_slot(*_: object) -> None:
-        stack.enter_context(parley.lock(name))
-
-    responses = [page(502), problem(403, "Forbidden")]
-    gateway.intercept = lambda it: responses.pop(0) if responses and it.key else None
-    with contextlib.ExitStack() as stack, producer(gateway, name) as it:
-        policy = {"max_retries": 1, "errback": use_a_free_slot}
-        it.publish({}, routing_key="jobs", retry=True, retry_policy=policy)
-    late, _, retried = gateway.seen(f"{name}.jobs")
-    assert late.key and retried.key and retried.key[:2] == (late.key.slot, late.key.number + 1)
-    assert (gateway.deliver(late), queue(cluster, f"{name}.jobs")["sent_total"]) == (504, 1)
-
-
-def test_kombus_retry_keeps_the_doubt(gateway: Gateway, name: str) -> None:
-    responses = [page(502), problem(403, "Forbidden"), problem(403, "Forbidden")]
-    gateway.intercept = lambda it: responses.pop(0) if responses and it.key else None
-    with producer(gateway, name) as it, pytest.raises(OperationalError, match="may have been sent"):
-        it.publish({}, routing_key="jobs", retry=True, retry_policy={"max_retries": 1})

@@ -36,7 +36,8 @@ def patient(monkeypatch: pytest.MonkeyPatch) -> float:
 
 
 def connected(parley: Parley) -> Parley:
-    parley.call("node.health")
+    """Only the background loop opens a connection, and fetches a position."""
+    parley.cache.delete("never set")
     return parley
 
 

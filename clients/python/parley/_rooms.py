@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from ._arguments import flag, log, warn_once
 from ._calls import new_key
-from ._chat_calls import get_room
+from ._chat_calls import explain, get_room
 from ._cluster import Cluster
 from ._errors import AttemptError, ParleyError, outdated_error
 from ._jobs import record
@@ -239,8 +239,11 @@ class Membership(Subscription):
         """Over HTTP, where it has a key. A late attempt could bring back a deleted room."""
         body = {"room_name": self._name, "creator_id": self.user}
         answer = await self.cluster.send(build_request("room.create", None, body), retry)
-        is_taken = answer.problem.get("error_code") == "NAME_TAKEN"
-        return (answer.problem if is_taken else answer.json()).get("room_id")
+        if answer.problem.get("error_code") == "NAME_TAKEN":
+            return answer.problem.get("room_id")
+        if answer.status >= 400:
+            raise explain(answer.error(), "room.create")
+        return str(answer.json()["room_id"])
 
     def _on_event(self, kind: str, data: Data) -> None:
         is_ours = data.get("username") == self.user and not self._is_watching
