@@ -22,6 +22,16 @@ def parley(gateway: Gateway) -> Iterator[Parley]:
         yield client
 
 
+def test_a_late_deletion_spares_a_later_value(
+    cluster: Cluster, gateway: Gateway, parley: Parley, name: str
+) -> None:
+    parley.cache.set(name, "old")
+    held = hold_back(gateway, lambda it: it.method == "DELETE")
+    parley.cache.delete(name)
+    cluster.call("POST", f"/cache/{name}", {"data": "new"})
+    assert (gateway.deliver(held[0]), value(cluster, name)) == (200, "new")
+
+
 # Bulks
 
 
@@ -128,21 +138,17 @@ def test_a_lone_call_replaces_an_old_position(
     assert parley.cache.get(name) == 2
 
 
-def test_every_ending_of_a_call_frees_its_slot(gateway: Gateway, name: str) -> None:
-    def fail(*responses: bytes) -> None:
+def test_every_ending_of_a_call_frees_its_slot(gateway: Gateway, parley: Parley, name: str) -> None:
+    for responses in [[problem(403, "Forbidden")], [page(502), problem(403, "Forbidden")]]:
         answer_with(gateway, *responses)
         with pytest.raises(ParleyError):
             parley.cache.set(name, 1)
-
-    with Parley(gateway.url) as parley:
-        fail(problem(403, "Forbidden"))
-        fail(page(502), problem(403, "Forbidden"))
-        with parley.lock(name, wait=0):
-            pass
-        parley.send_many(name, [{}])
-        parley.call("queue.receive", name)
-        parley.upload(b"a")
-        parley.cache.delete(name)
+    with parley.lock(name, wait=0):
+        pass
+    parley.send_many(name, [{}])
+    parley.call("queue.receive", name)
+    parley.upload(b"a")
+    parley.cache.delete(name)
     assert len({key.slot for key in keys(gateway)}) == 1
 
 
