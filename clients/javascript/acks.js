@@ -2,15 +2,16 @@
 // operation, which costs the leader far less.
 
 import { STALE } from "./lease.js";
-import { toOperation } from "./many.js";
+import { toPart } from "./many.js";
 import { build } from "./request.js";
 import { now } from "./time.js";
 
 /**
  * @typedef {import("./client.js").Answer} Answer
  *
- * @typedef {object} HeldAck An acknowledgment that waits for the next receive.
- * @property {import("./bulk.js").Encoded} operation
+ * @typedef {import("./many.js").Part & Held} HeldAck One that waits for the next receive.
+ *
+ * @typedef {object} Held
  * @property {string | undefined} receipt Set if the operation carries nothing else.
  * @property {(isAnswered: boolean) => void} resolve If false, it is sent again by itself.
  */
@@ -20,25 +21,32 @@ const UNSUPPORTED_TIME = 60;
 const OUTCOMES = ["acknowledged", "stale"];
 
 export class AckPacker {
+  #client;
   #queue;
   #singleUntil = 0;
 
-  /** @param {string} queue */
-  constructor(queue) {
+  /**
+   * @param {import("./client.js").Client} client
+   * @param {string} queue
+   */
+  constructor(client, queue) {
+    this.#client = client;
     this.#queue = queue;
   }
 
   /**
-   * Returns the operations, and a function that resolves all of `acks` from their answers.
+   * Returns the parts, and a function that resolves all of `acks` from their answers.
    * @param {HeldAck[]} acks At most 100.
    */
   pack(acks) {
     const plain = now() < this.#singleUntil ? [] : acks.filter(({ receipt }) => receipt);
     const body = { receipts: plain.map(({ receipt }) => receipt) };
-    const list = plain.length > 1 && toOperation(build("queue.ackMany", this.#queue, { body }));
+    const part = plain.length > 1 &&
+      toPart(this.#client, build("queue.ackMany", this.#queue, { body }));
+    const list = part && part.operation ? part : undefined;
     const single = list ? acks.filter(({ receipt }) => !receipt) : acks;
     return {
-      operations: single.map(({ operation }) => operation).concat(list || []),
+      parts: list ? [...single, list] : single,
       /** @param {(Answer | undefined)[]} answers */
       resolve: (answers) => {
         for (const [index, { resolve }] of single.entries()) {

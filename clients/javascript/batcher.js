@@ -2,6 +2,7 @@
 // attempt, and sees the response that it would have got alone.
 
 import { countFitting, decodeBulk, encodeBulk, encodeOperation, isShareable } from "./bulk.js";
+import { POSITION_REQUIRED } from "./slots.js";
 import { after, now, onAbort, Scope } from "./time.js";
 
 /**
@@ -33,6 +34,8 @@ const SLOW_AFTER = 0.1;
 /** An older node or cluster, or a proxy that does not know the route. */
 const UNSUPPORTED = [403, 404, 405, 501];
 const UNSUPPORTED_FOR = 60;
+/** Sending the operations singly would not avoid these. */
+const CALLERS_REFUSALS = [401, POSITION_REQUIRED, 429];
 
 export class Batcher {
   #isEnabled;
@@ -90,7 +93,7 @@ export class Batcher {
       return undefined;
     }
     // One operation may have made the bulk too deep, or too large for a proxy.
-    const isMalformed = status >= 400 && status < 500 && status !== 401 && status !== 429;
+    const isMalformed = status >= 400 && status < 500 && !CALLERS_REFUSALS.includes(status);
     return isMalformed ? undefined : decodeBulk(bulk, incoming, operations.length);
   }
 

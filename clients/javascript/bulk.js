@@ -59,6 +59,15 @@ export function encodeOperation({ method, path, headers, bytes }) {
 /** @typedef {NonNullable<ReturnType<typeof encodeOperation>>} Encoded */
 
 /**
+ * @param {Encoded} operation One without a key.
+ * @param {string | undefined} key
+ */
+export function addKey(operation, key) {
+  if (key === undefined) return operation;
+  return { ...operation, text: `{"idempotency_key":"${key}",${operation.text.slice(1)}` };
+}
+
+/**
  * How many of the first items fit into one bulk.
  * @param {{operation: Encoded | undefined}[]} items
  */
@@ -94,7 +103,7 @@ export function encodeBulk(operations, authorization) {
 export function decodeBulk(bulk, incoming, count) {
   const json = decode(incoming);
   if (incoming.status >= 400 && isFromNode(bulk, incoming, json)) {
-    return Array(count).fill(incoming);
+    return Array(count).fill({ ...incoming, isOfBulk: true });
   }
   const responses = incoming.status === 200 && json?.responses;
   const isComplete = Array.isArray(responses) && responses.length === count &&

@@ -4,7 +4,7 @@ import { kindOf } from "./arguments.js";
 import { MAX_WAIT } from "./client.js";
 import { LeaseLost, refusal } from "./errors.js";
 import { requestGrants } from "./grants.js";
-import { build, readParameters } from "./request.js";
+import { build, readParameters, toBatchOperation, withKey } from "./request.js";
 import { routes } from "./routes.js";
 import { checkSeconds, now } from "./time.js";
 
@@ -29,17 +29,17 @@ export async function call(client, id, name, options) {
   const { wait: given = parameters.index === undefined ? 0 : 60, ...others } = parameters;
   // Each attempt adds the remaining wait time to the query.
   const wait = routes[id]?.query?.includes("wait") ? checkSeconds("wait", Number(given ?? 0)) : 0;
-  const request = build(id, name, wait > 0 ? others : parameters);
-  const isMutation = !["GET", "HEAD"].includes(request.method) || id === "queue.take";
-  const needsKey = routes[id].takesKey && wait === 0;
+  const built = build(id, name, wait > 0 ? others : parameters);
+  const request = wait === 0 && routes[id].headers.includes("Idempotency-Key")
+    ? withKey(built)
+    : built;
   if (id.startsWith("image.") && request.body) Object.assign(request.headers, IMAGE_BYTES);
   const end = now() + wait;
   for (;;) {
     const remaining = Math.max(0, end - now());
     const isLast = remaining <= MAX_WAIT;
-    const policy = {
-      signal, timeout, isMutation, needsKey, wait: remaining, once: isMutation && !needsKey,
-    };
+    // The caller would never learn what an attempt without an answer was granted.
+    const policy = { signal, timeout, wait: remaining, once: request.retry === "attempt" };
     const isJob = id === "queue.job";
     const expected = isLast || isJob ? [304] : [404, 423];
     const answer = await requestGrants(client, request, policy, expected);
@@ -54,7 +54,8 @@ export async function call(client, id, name, options) {
  * @param {Client} client
  * @param {readonly Operation[]} operations
  * @param {CallOptions} options
- * @param {Operation} [guard] Runs first and checks a lease. It is hidden from the caller.
+ * @param {import("./request.js").Request} [guard] Runs first and checks a lease. It is hidden from
+ *   the caller.
  * @param {import("./headroom.js").JobContext} [job] The job that `guard` acknowledges.
  * @returns {Promise<import("./index.js").Json[]>}
  */
@@ -64,10 +65,9 @@ export async function batch(client, operations, { signal, timeout }, guard, job)
   }
   if (operations.length === 0 && !guard) return [];
   const request = build("batch", undefined, {
-    body: { operations: guard ? [guard, ...operations] : operations },
+    body: { operations: guard ? [toBatchOperation(guard), ...operations] : operations },
   });
-  const policy = { signal, timeout, isMutation: true, needsKey: true };
-  const answer = await requestGrants(client, { ...request, job }, policy, [409]);
+  const answer = await requestGrants(client, { ...request, job }, { signal, timeout }, [409]);
   const { status, node, json } = answer;
   if (status < 300) return json.answers.slice(guard ? 1 : 0);
   if (guard && json.operation === 0 && [404, 409].includes(json.answer.status)) {

@@ -3,6 +3,7 @@
 import { probeInterval } from "./client.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { unsupported } from "./messages.js";
+import { nodeProcess } from "./platform.js";
 import { statuses } from "./routes.js";
 import { after, Condition, now, onAbort, race, Scope, sleep } from "./time.js";
 
@@ -50,6 +51,8 @@ const PONG_TIMEOUT = 1;
 const silentCounts = new WeakMap();
 
 export class Channel {
+  /** Only HTTP has keys. But nodes that require no tokens may refuse it to a page. */
+  allowsHTTP = nodeProcess !== undefined;
   #client;
   #listener;
   #scope;
@@ -262,6 +265,7 @@ export class Channel {
     if (!token) return;
     try {
       const answer = await this.request("authenticate", { token }, this.signal);
+      this.allowsHTTP ||= Boolean(answer.user ?? answer.expires_in);
       this.#scheduleRenewal(answer.expires_in);
     } catch (error) {
       // Let the next room try again.

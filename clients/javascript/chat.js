@@ -228,9 +228,7 @@ function messageMethods(client) {
     },
 
     async markRead(room, user, sequence, given) {
-      const options = client.check("chat.markRead", given);
-      const body = { username: user, sequence_number: sequence, epoch: options.epoch };
-      return toReadPosition(await request(client, "room.markRead", room, { body }, options));
+      return await markRead(client, room, user, sequence, client.check("chat.markRead", given));
     },
   };
 }
@@ -247,9 +245,7 @@ function signalMethods(client) {
    * @param {CallOptions} options
    */
   async function send(id, target, body, { signal, timeout }) {
-    // Nodes do not deduplicate signals, so a retry could deliver one twice.
-    const policy = { signal, timeout, isMutation: true, once: true };
-    await client.request(build(id, target, { body }), policy).catch(explain(id));
+    await client.request(build(id, target, { body }), { signal, timeout }).catch(explain(id));
   }
 
   return {
@@ -328,6 +324,18 @@ export async function edit(client, room, sequence, content, options) {
   const body = { username: options.user, content, data: options.data, epoch: options.epoch };
   const parameters = { sequence_number: sequence, body };
   return toChange(await request(client, "room.edit", room, parameters, options));
+}
+
+/**
+ * @param {Client} client
+ * @param {string} room
+ * @param {string | undefined} username
+ * @param {number} sequence
+ * @param {CallOptions & {epoch?: number}} options
+ */
+export async function markRead(client, room, username, sequence, options) {
+  const body = { username, sequence_number: sequence, epoch: options.epoch };
+  return toReadPosition(await request(client, "room.markRead", room, { body }, options));
 }
 
 /**

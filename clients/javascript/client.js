@@ -10,7 +10,7 @@ import { isExposed, Nodes } from "./nodes.js";
 import { getEnv, nodeProcess } from "./platform.js";
 import { build, isBytes } from "./request.js";
 import { decode, foreignError, isFromNode, retryableError } from "./responses.js";
-import { takeKey } from "./slots.js";
+import { Call, Position, POSITION_REQUIRED } from "./slots.js";
 import { after, backoff, checkSeconds, now, race, Scope, Semaphore, sleep } from "./time.js";
 import { Token } from "./token.js";
 
@@ -22,31 +22,26 @@ import { Token } from "./token.js";
  * @property {AbortSignal} [signal]
  * @property {number} [timeout]
  * @property {number} [wait] Added to `timeout`, as long as a node is alive.
- * @property {boolean} [isMutation] A lost response leaves the outcome unknown.
- * @property {boolean} [needsKey] All attempts share an `Idempotency-Key`, generated if missing.
+ * @property {Call} [call] The change that the attempts belong to. `request` begins one by itself.
+ * @property {import("./slots.js").Slot} [slot] The one that `request` uses for that.
  * @property {boolean} [once] An attempt that may have arrived is not retried.
  * @property {AbortSignal} [until] Ends the call like a timeout. Defaults to `closing`.
  * @property {boolean} [hasChannel] Uses a WebSocket, which selects and monitors its own node.
- * @property {number} [inDoubtSince] When an earlier attempt was sent that may have been applied.
- * @property {(since: number) => void} [onDoubt] Called after each such attempt.
  * @property {import("./unclaimed.js").Unclaimed<import("./index.js").Json>} [unclaimed] Guards the
- *   attempts of `request` and `tryBulk`.
+ *   attempts of `request`.
  *
  * @typedef {import("./platform.js").Incoming & {
- *   node: string, json: import("./index.js").Json, sentAt: number
- * }} Answer
+ *   node: string, json: import("./index.js").Json, sentAt: number, mayBeStored?: boolean
+ * }} Answer If it may be the stored answer of an earlier attempt, `sentAt` is the time of that.
  */
 
 const LOCAL_NODES = "127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003";
 /** Browsers and proxies time out a request after five minutes. */
 export const MAX_WAIT = 240;
-/** A node remembers `dedup` for five minutes. A later retry could be applied twice. */
-const MAX_IN_DOUBT_TIME = 240;
 /** Further calls are queued. Each may need a socket, and a burst must leave some for renewals. */
 const MAX_CONCURRENT_CALLS = 64;
 /** A long poll that stayed open for this many seconds was probably accepted by a node. */
 const ACCEPTED_AFTER = 1;
-const DEDUP = /([?&])dedup=[^&]*&|[?&]dedup=[^&]*$/;
 const PROBE_TIMEOUT = 2;
 export const CLOSE_TIMEOUT = 2;
 
@@ -54,6 +49,7 @@ export class Client {
   #ca;
   #closing = new Scope();
   #closed = new Scope();
+  #position = new Position();
   #permits = new Semaphore(MAX_CONCURRENT_CALLS);
   /** @type {Set<Promise<unknown>>} */
   #tasks = new Set();
@@ -124,6 +120,21 @@ export class Client {
   }
 
   /**
+   * Begins the call that sends `request`, unless that is a read.
+   * @param {Request} request
+   * @param {import("./slots.js").Slot} [slot]
+   */
+  begin({ retry, headers }, slot) {
+    if (retry === "repeat") return undefined;
+    return new Call("Idempotency-Key" in headers ? "own" : retry, this.#position, slot);
+  }
+
+  /** Begins a call whose requests identify themselves, so that it has no slot to free. */
+  beginOwn() {
+    return new Call("own", this.#position);
+  }
+
+  /**
    * Retries a request until a node gives a final response. Throws if that is an error, unless its
    * status is in `expected`.
    * @param {Request} request
@@ -134,34 +145,28 @@ export class Client {
     const body = encode(request.body);
     const headers = { ...request.headers };
     if (body && body !== request.body) headers["Content-Type"] = "application/json";
-    /** @type {ReturnType<typeof takeKey> | undefined} */
-    let slot;
+    const call = policy.call ?? this.begin(request, policy.slot);
+    const once = policy.once || request.retry === "never";
     // A caller's bytes may not be JSON. A retry goes alone, in case the bulk was the problem.
-    let bulkAttempts = policy.wait || policy.once || isBytes(request.body) ? 0 : 1;
+    let bulkAttempts = policy.wait || once || isBytes(request.body) ? 0 : 1;
     /** @param {Attempt} attempt */
     const action = async (attempt) => {
-      // Each `dedup` would take headroom for five minutes, while a slot is used again.
-      const dropsDedup = request.hasOwnDedup && attempt.wasRefused;
-      if (dropsDedup) request = { ...request, path: request.path.replace(DEDUP, "$1") };
-      // Take the key only now, or every queued call would occupy a slot.
-      if (policy.needsKey || dropsDedup) headers["Idempotency-Key"] ??= (slot = takeKey()).key;
       // A request that gets only one attempt should not waste it on a dead node.
-      if (policy.once && !await this.#isAlive(attempt, probeTimeout(this.timeout))) {
+      if (once && !await this.#isAlive(attempt, probeTimeout(this.timeout))) {
         throw new AttemptError("no answer to /health");
       }
-      return this.send(attempt, { ...request, headers, body }, expected, bulkAttempts-- > 0);
+      return this.send(attempt, { ...request, headers, body, call }, expected, bulkAttempts-- > 0);
     };
     try {
-      return await this.withRetries(policy, policy.unclaimed?.guard(action) ?? action);
+      const guarded = policy.unclaimed?.guard(action) ?? action;
+      return await this.withRetries({ ...policy, call, once }, guarded);
     } finally {
-      // The key may be needed again, to find out what to give back.
-      if (slot && policy.unclaimed) policy.unclaimed.defer(slot.release);
-      else slot?.release();
+      if (!policy.call) call?.end();
     }
   }
 
   /**
-   * Performs one HTTP exchange within an attempt.
+   * Sends a request within an attempt, and again if it needs a newer position.
    * @param {Attempt} attempt
    * @param {Request} request
    * @param {number[]} [expected]
@@ -170,29 +175,59 @@ export class Client {
    */
   async send(attempt, request, expected = [], mayShare = false) {
     const [platform, token] = await Promise.all([this.platform(), this.token.get()]);
+    const { call } = request;
+    let answer = await this.#exchange(platform, token, attempt, request, mayShare);
+    while (answer.status === POSITION_REQUIRED && call) {
+      attempt.sent = false;
+      const next = call.onPositionRequired(answer.json.position);
+      if (next === "refused" && !answer.isOfBulk) break;
+      if (attempt.abandoned?.aborted || (next === "stalled" && !answer.isOfBulk)) {
+        throw new AttemptError("the node accepts no position", { status: 503, refused: true });
+      }
+      mayShare &&= next === "resend";
+      answer = await this.#exchange(platform, token, attempt, request, mayShare);
+    }
+    call?.onAnswer(answer);
+    if (answer.status < 300) return answer;
+    // The caller would take it for the outcome. Only those who wait for a grant try again.
+    const isMisleading = call?.isInDoubt && call.retry !== "attempt";
+    if (expected.includes(answer.status) && !isMisleading) return answer;
+    const job = request.job ?? platform.currentJob?.getStore();
+    if (needsRoom(answer, job)) throw new NoRoom(answer, job);
+    throw retryableError(answer) ?? this.onRefusal(attempt, answer, token);
+  }
+
+  /**
+   * Performs one HTTP exchange. Throws unless the response is a node's.
+   * @param {import("./platform.js").Platform} platform
+   * @param {string | undefined} token
+   * @param {Attempt} attempt
+   * @param {Request} request
+   * @param {boolean} mayShare
+   * @returns {Promise<Answer>}
+   */
+  async #exchange(platform, token, attempt, request, mayShare) {
     attempt.signal.throwIfAborted();
-    let { path } = request;
+    let { path, call } = request;
     /** @type {Record<string, string>} */
-    const headers = { Accept: "application/json", ...request.headers };
+    const headers = { Accept: "application/json", ...request.headers, ...call?.nextHeader() };
     if (token) headers.Authorization = `Bearer ${token}`;
     // An acknowledgment names its job by itself.
     if (attempt.ackToken && !request.job) headers["Parley-Job"] = attempt.ackToken;
     if (attempt.wait > 0) path += `${path.includes("?") ? "&" : "?"}wait=${attempt.wait}`;
+    const earlierAt = call?.retry === "key" ? call.inDoubtSince : undefined;
     const sentAt = now();
     const outgoing = { method: request.method, path, headers, bytes: encode(request.body) };
     const incoming = await (mayShare
       ? this.batcher.exchange(platform, attempt, outgoing)
       : platform.exchange(attempt, outgoing));
-    const answer = { ...incoming, node: attempt.node, json: decode(incoming), sentAt };
-    if (!isFromNode({ ...request, headers }, incoming, answer.json)) {
-      if (answer.status === 401) this.token.onRefused(token);
+    const json = decode(incoming);
+    if (!isFromNode({ ...request, headers }, incoming, json)) {
+      if (incoming.status === 401) this.token.onRefused(token);
       throw foreignError(incoming, hasWaited(attempt, sentAt));
     }
-    if (answer.status < 300 || expected.includes(answer.status)) return answer;
-    if (request.isExpected?.(answer)) return answer;
-    const job = request.job ?? platform.currentJob?.getStore();
-    if (needsRoom(answer, job)) throw new NoRoom(answer, job);
-    throw retryableError(answer) ?? this.onRefusal(attempt, answer, token);
+    const mayBeStored = earlierAt !== undefined;
+    return { ...incoming, node: attempt.node, json, sentAt: earlierAt ?? sentAt, mayBeStored };
   }
 
   /**
@@ -218,11 +253,9 @@ export class Client {
   withRetries(policy, action) {
     return this.#withPermit(policy, action).catch((error) => {
       if (!(error instanceof NoRoom)) throw error;
-      const claim = { ackToken: error.job.ackToken, wasRefused: error.inDoubtSince === undefined };
-      /** @param {number | undefined} inDoubtSince */
-      const retry = (inDoubtSince) =>
-        this.#withPermit({ ...policy, inDoubtSince }, (at) => action(Object.assign(at, claim)));
-      return waitForRoom(error, retry, policy.signal, policy.until ?? this.closing);
+      const claim = { ackToken: error.job.ackToken };
+      const retry = () => this.#withPermit(policy, (at) => action(Object.assign(at, claim)));
+      return waitForRoom(error, retry, policy.call, policy.signal, policy.until ?? this.closing);
     });
   }
 
@@ -233,14 +266,13 @@ export class Client {
    * @returns {Promise<T>}
    */
   async #withPermit(policy, action) {
-    const { signal, timeout = this.timeout } = policy;
-    const retryUntil = (policy.inDoubtSince ?? Infinity) + MAX_IN_DOUBT_TIME;
-    const deadline = Math.min(now() + checkSeconds("timeout", timeout), retryUntil);
+    const { signal, timeout = this.timeout, call } = policy;
+    const deadline = Math.min(now() + checkSeconds("timeout", timeout), call?.deadline ?? Infinity);
     // A long poll would hold a permit for minutes. Calls with `until` serve a lease or a room.
     if (policy.wait || policy.until) return this.#tryNodes(policy, action, deadline);
     if (!await this.#permits.acquire(timeout - minAttemptTime(timeout), signal, this.closing)) {
       signal?.throwIfAborted();
-      if (policy.inDoubtSince !== undefined) {
+      if (call?.isInDoubt) {
         throw new OutcomeUnknown("The change may have been applied, and could not be retried.");
       }
       this.closing.throwIfAborted();
@@ -257,13 +289,13 @@ export class Client {
    * @returns {Promise<T>}
    */
   async #tryNodes(policy, action, deadline) {
-    const { signal, timeout = this.timeout, wait = 0, until: end = this.closing } = policy;
+    const { signal, timeout = this.timeout, wait = 0, until: end = this.closing, call } = policy;
     const waitUntil = now() + wait;
     // A connection to a healthy node can die silently. Leave time for another attempt.
     const attemptTimeout = policy.once || policy.hasChannel
       ? Infinity
       : Math.max(3, timeout * 2 / 3);
-    let [inDoubtSince, wasUnauthorized] = [policy.inDoubtSince, false];
+    let wasUnauthorized = false;
     /** @type {{cause: string, node?: string, status?: number}} */
     let last = { cause: "timed out" };
     const onAlive = () => deadline = Math.max(deadline, Math.min(now(), waitUntil) + timeout);
@@ -279,6 +311,7 @@ export class Client {
       try {
         return await race(this.#attempt(attempt, scope, policy, action, onAlive), scope.signal);
       } catch (error) {
+        if (signal?.aborted && attempt.sent) call?.onDoubt(startedAt);
         signal?.throwIfAborted();
         failure = end.aborted ? new AttemptError("closed", { keepNode: true }) : error;
       } finally {
@@ -295,15 +328,14 @@ export class Client {
         if (isAfterWait) onAlive();
         continue;
       }
-      if (!(failure instanceof AttemptError)) throw withDoubt(failure, inDoubtSince);
+      if (!(failure instanceof AttemptError)) throw call ? call.explain(failure) : failure;
       // If the deadline cut this attempt short, the previous failure is more informative.
       if (attempts === 1 || now() < deadline) {
         last = { cause: failure.message, node: attempt.node, status: failure.status };
       }
-      if (policy.isMutation && attempt.sent && !failure.refused) {
-        inDoubtSince ??= startedAt;
-        policy.onDoubt?.(startedAt);
-        deadline = policy.once ? 0 : Math.min(deadline, startedAt + MAX_IN_DOUBT_TIME);
+      if (call && attempt.sent && !failure.refused) {
+        call.onDoubt(startedAt);
+        deadline = policy.once ? 0 : Math.min(deadline, call.deadline);
       }
       if (!failure.keepNode && !policy.hasChannel) this.nodes.failOver(attempt);
       // A proxy that cuts off long polls says nothing about the node behind it.
@@ -323,7 +355,7 @@ export class Client {
     }
     signal?.throwIfAborted();
     const cause = end.aborted ? describe(end.reason) : last.cause;
-    throw inDoubtSince !== undefined
+    throw call?.isInDoubt
       ? new OutcomeUnknown(`The change may have been applied: ${cause}`, last)
       : new Unavailable(`No node could serve the request: ${cause}`, last);
   }
@@ -427,24 +459,4 @@ function minAttemptTime(timeout) {
 export function encode(body) {
   if (body === undefined || isBytes(body)) return body;
   return new TextEncoder().encode(toJSON(body));
-}
-
-/**
- * @param {unknown} error
- * @param {number | undefined} inDoubtSince
- */
-function withDoubt(error, inDoubtSince) {
-  if (error instanceof NoRoom) error.inDoubtSince = inDoubtSince;
-  return inDoubtSince === undefined ? error : asOutcomeUnknown(error);
-}
-
-/**
- * The node sends these refusals before it checks whether an earlier attempt was applied.
- * @template T
- * @param {T} error
- */
-export function asOutcomeUnknown(error) {
-  const isEarly = error instanceof ParleyError && [401, 403, 429, 507].includes(error.status ?? 0);
-  if (!isEarly) return error;
-  return new OutcomeUnknown(`An earlier attempt may have been applied. ${error.detail}`, error);
 }

@@ -104,12 +104,13 @@ export class Feed {
   /**
    * Runs `action` while subscribed, with retries.
    * @template T
-   * @param {CallOptions & {isMutation?: boolean, earlier?: Promise<unknown>}} options `earlier`
-   *   must settle before `action` runs.
+   * @param {CallOptions & {isChange?: boolean, once?: boolean, earlier?: Promise<unknown>}} options
+   *   `earlier` must settle before `action` runs.
    * @param {(subscription: Subscription, attempt: Attempt) => Promise<T>} action
    */
-  async use({ signal, timeout = this.#timeout, isMutation, earlier }, action) {
-    const policy = { signal, timeout, isMutation, until: this.signal, hasChannel: true };
+  async use({ signal, timeout = this.#timeout, isChange, once, earlier }, action) {
+    const call = isChange ? this.#client.beginOwn() : undefined;
+    const policy = { signal, timeout, call, once, until: this.signal, hasChannel: true };
     try {
       return await this.#client.withRetries(policy, async (attempt) => {
         await race(earlier, attempt.signal);

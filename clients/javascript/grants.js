@@ -36,19 +36,22 @@ export async function requestGrants(client, request, policy, expected) {
   const operation = inspect(request);
   const all = flatten(operation);
   if (!all.some(({ kind }) => kind)) return await client.request(request, policy, expected);
+  const call = client.begin(request);
   // A repetition must not make a change that the caller has canceled, such as completing an image.
-  const isRepeatable = policy.needsKey && all.every((each) => each.kind && !each.mayComplete);
+  const isRepeatable = call?.retry === "key" && all.every((each) => each.kind && !each.mayComplete);
   /** @type {Unclaimed<Answer>} */
-  const unclaimed = new Unclaimed(client, async (answers, isInDoubt, limits) => {
-    const answer = answers.at(-1) ?? (isInDoubt && isRepeatable && await unclaimed.repeat(limits));
+  const unclaimed = new Unclaimed(client, async (answers, _, limits) => {
+    const answer = answers.at(-1) ?? (isRepeatable && await unclaimed.repeat(call, limits));
     if (!answer || answer.status >= 300) return;
     if (operation.kind !== "upload") return giveBack(client, operation, answer.json, limits);
     const id = imageId(answer);
     const isComplete = answer.header("upload-offset") === request.headers["Upload-Length"];
     if (id && !isComplete) await client.request(build("image.delete", id), limits, [404]);
   });
+  // The key may be needed again, to find out what to give back.
+  unclaimed.defer(() => call?.end());
   try {
-    const answer = await client.request(request, { ...policy, unclaimed }, expected);
+    const answer = await client.request(request, { ...policy, call, unclaimed }, expected);
     unclaimed.claim();
     return answer;
   } catch (error) {

@@ -57,9 +57,6 @@ export class JobContext {
 
 /** A node has refused a job's request for lack of room. Callers of the library never see this. */
 export class NoRoom {
-  /** @type {number | undefined} When an earlier attempt was sent that may have been applied. */
-  inDoubtSince;
-
   /**
    * @param {import("./client.js").Answer} answer
    * @param {JobContext} job
@@ -85,18 +82,19 @@ export function needsRoom(answer, job) {
  * Calls `retry` at once, and then with a backoff, until it no longer throws `NoRoom`.
  * @template T
  * @param {NoRoom} first
- * @param {(inDoubtSince: number | undefined) => Promise<T>} retry
+ * @param {() => Promise<T>} retry
+ * @param {import("./slots.js").Call | undefined} call
  * @param {(AbortSignal | undefined)[]} signals Those that make `retry` fail.
  */
-export async function waitForRoom({ job, answer, inDoubtSince }, retry, ...signals) {
+export async function waitForRoom({ job, answer }, retry, call, ...signals) {
   let pauses = 0;
   try {
     while (!job.signal?.aborted || answer.status === 503) {
       try {
-        return await retry(inDoubtSince);
+        return await retry();
       } catch (error) {
         if (!(error instanceof NoRoom)) throw error;
-        ({ answer, inDoubtSince } = error);
+        answer = error.answer;
         if (pauses === 0) job.beginWait(refusal(answer));
       }
       await sleep(Math.min(MAX_PAUSE, backoff(pauses++) / 2), job.signal, ...signals);
@@ -104,6 +102,6 @@ export async function waitForRoom({ job, answer, inDoubtSince }, retry, ...signa
   } finally {
     if (pauses > 0) job.endWait();
   }
-  if (inDoubtSince === undefined) throw job.signal.reason;
+  if (!call?.isInDoubt) throw job.signal.reason;
   throw new OutcomeUnknown("The change may have been applied, and there was no room to retry it.");
 }

@@ -8,7 +8,6 @@ import { camelCase, pages } from "./jobs.js";
 import { unsupported } from "./messages.js";
 import { Pace } from "./pace.js";
 import { build } from "./request.js";
-import { takeKey } from "./slots.js";
 import { blobSource, bytesSource, isStream, openStream, readingAhead } from "./streams.js";
 import { now } from "./time.js";
 import { Unclaimed } from "./unclaimed.js";
@@ -112,8 +111,8 @@ class Transfer {
   #read;
   #pace;
   #options;
-  /** The last attempt to begin has an idempotency key. */
-  #hasKey = false;
+  /** @type {import("./slots.js").Call | undefined} Set while the last `begin` has a key. */
+  #beginning;
   /** The last piece that was sent would complete the image. */
   #isCompleting = false;
 
@@ -130,11 +129,13 @@ class Transfer {
     this.#pace = pace;
     this.#options = options;
     /** @type {Unclaimed<Answer | number | undefined>} The answer of `begin`, and then offsets. */
-    this.unclaimed = new Unclaimed(client, (...state) => this.#deleteUnfinished(...state));
+    this.unclaimed = new Unclaimed(client, (results, _, policy) => {
+      return this.#deleteUnfinished(results, policy);
+    });
   }
 
   /**
-   * Creates the image, with its first bytes if the cluster takes a key.
+   * Creates the image, with its first bytes. Open nodes take no key from a page of another site.
    * @param {Request} request
    */
   async begin(request) {
@@ -144,7 +145,8 @@ class Transfer {
     const created = triesKey && await this.#beginWithKey(request);
     if (created) return created;
     // After a lost response, this starts another upload. The cluster removes the unused one.
-    const answer = await client.request(request, { ...this.#options, unclaimed: this.unclaimed });
+    const action = this.unclaimed.guard((attempt) => client.send(attempt, request));
+    const answer = await client.withRetries(this.#options, action);
     // Only now is it certain that the key was the reason.
     if (triesKey) client.refusesUploadKeysUntil = now() + KEYLESS_TIME;
     return answer;
@@ -156,33 +158,24 @@ class Transfer {
    */
   async #beginWithKey(request) {
     const piece = this.#size > 0 ? await this.#read(0, this.#pace.size) : undefined;
-    let [isInDoubt, refusals] = [false, 0];
-    /** @type {ReturnType<typeof takeKey> | undefined} */
-    let slot;
+    const call = this.#beginning = this.#client.begin(request);
+    this.unclaimed.defer(() => call?.end());
     /** @type {import("./client.js").Attempt[]} */
     const attempts = [];
-    // Only a complete image is visible, and has a job.
-    const isMutation = (piece?.length ?? 0) === this.#size;
-    const policy = { ...this.#options, isMutation, onDoubt: () => isInDoubt = true };
-    /** @param {Answer} answer */
-    const isExpected = (answer) => refusesKey(answer) && (!isInDoubt || answer.status === 400);
-    this.unclaimed.defer(() => slot?.release());
-    this.#hasKey = true;
-    const created = await this.#client.withRetries(policy, this.unclaimed.guard(async (attempt) => {
-      const keyed = withHeaders(request, { "Idempotency-Key": (slot ??= takeKey()).key });
+    const action = this.unclaimed.guard(async (attempt) => {
       // The bytes may be stored, or be the cause. The response says where to continue.
       const body = attempts.some(({ sent }) => sent) ? undefined : piece;
       attempts.push(attempt);
-      const answer = await this.#send(attempt, { ...keyed, isExpected }, body);
-      if (answer.status < 300) return answer;
-      // While an older node is a member, no node accepts a key. But this one may be a former
-      // member, so the others get their turn.
-      if (!isInDoubt || ++refusals >= this.#client.nodes.count) return undefined;
-      throw new AttemptError(answer.json.detail, { status: answer.status, refused: true });
-    }));
-    this.#hasKey = created !== undefined;
-    slot?.release();
-    slot = undefined;
+      try {
+        return await this.#send(attempt, { ...request, call }, body);
+      } catch (error) {
+        if (error instanceof ParleyError && error.status === 400 && !call?.isBoundToKey) return;
+        throw error;
+      }
+    });
+    const created = await this.#client.withRetries({ ...this.#options, call }, action);
+    if (!created) this.#beginning = undefined;
+    call?.end();
     return created;
   }
 
@@ -196,7 +189,7 @@ class Transfer {
     const piece = await this.#read(offset, this.#pace.size);
     const request = build("image.append", id, { uploadOffset: offset });
     let isRetry = false;
-    const policy = { ...this.#options, isMutation: true };
+    const policy = { ...this.#options, call: client.beginOwn() };
     return client.withRetries(policy, this.unclaimed.guard(async (attempt) => {
       if (isRetry) {
         const { durable } = await getProgress(client, attempt, id);
@@ -216,16 +209,15 @@ class Transfer {
    * Without its ID, the caller cannot resume the upload, and it would count against the quota for a
    * day. A complete image stays, because others may have seen it.
    * @param {(Answer | number)[]} results
-   * @param {boolean} isInDoubt
    * @param {import("./client.js").Policy} policy
    */
-  async #deleteUnfinished(results, isInDoubt, policy) {
+  async #deleteUnfinished(results, policy) {
     const client = this.#client;
     // The image could become complete between the lookup and the deletion. A second call follows.
     if (this.#isCompleting && this.unclaimed.isPending) return;
     // Repeating the request for an empty image would complete it.
-    const mayRepeat = isInDoubt && this.#hasKey && this.#size > 0;
-    const created = results[0] ?? (mayRepeat ? await this.unclaimed.repeat(policy) : undefined);
+    const call = this.#size > 0 ? this.#beginning : undefined;
+    const created = results[0] ?? await this.unclaimed.repeat(call, policy);
     const id = typeof created === "object" && imageId(created);
     if (!id) return;
     const { durable } = await client.withRetries(policy, (at) => getProgress(client, at, id));
@@ -256,15 +248,6 @@ class Transfer {
       throw error;
     }
   }
-}
-
-/**
- * An older node responds with 400, and a newer one in the same cluster with 503.
- * @param {Answer} answer
- */
-function refusesKey({ status, json }) {
-  if (status === 429) return json.title === "Too many keys";
-  return [400, 503].includes(status) && !json.limit;
 }
 
 /**
@@ -328,7 +311,7 @@ async function* list(client, parameters) {
  * @param {import("./index.js").CallOptions} options
  */
 export async function deleteImage(client, id, { signal, timeout }) {
-  await client.request(build("image.delete", id), { signal, timeout, isMutation: true }, [404]);
+  await client.request(build("image.delete", id), { signal, timeout }, [404]);
 }
 
 /**

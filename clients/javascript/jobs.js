@@ -1,8 +1,8 @@
 // Sends, looks up, lists and cancels jobs, and manages schedules and sources.
 
 import { call } from "./call.js";
-import { Full, ParleyError } from "./errors.js";
-import { build, readParameters, uniqueId } from "./request.js";
+import { ParleyError } from "./errors.js";
+import { build, readParameters } from "./request.js";
 import { checkSeconds } from "./time.js";
 
 /**
@@ -16,7 +16,7 @@ import { checkSeconds } from "./time.js";
  * @param {string} queue
  * @param {object} data
  * @param {import("./index.js").SendOptions} options
- * @param {"send" | "submit"} method Only the latter detects duplicates.
+ * @param {"send" | "submit"} method
  * @returns {Promise<import("./index.js").Submission>}
  */
 export async function send(client, queue, data, options, method) {
@@ -24,20 +24,9 @@ export async function send(client, queue, data, options, method) {
   // `dedup: isRetry && id` gives false for no key, and an older node would refuse `replace=false`.
   const [dedup, key, replace] = [given.dedup, given.key, given.replace]
     .map((value) => value === false ? undefined : value ?? undefined);
-  // A node checks `dedup` before `key`, so a retry cannot replace a job that was sent later.
-  const parameters = { ...given, key, replace, dedup: dedup ?? uniqueId(), body: data };
-  const request = build("queue.send", queue, parameters);
-  request.hasOwnDedup = (dedup ?? key) === undefined;
-  // With an idempotency key, a retry gets the first response, and so is not a duplicate.
-  const needsKey = method === "submit" && (dedup ?? key) !== undefined;
-  const policy = { signal, timeout, isMutation: true };
-  let mayMatchItself = false;
-  const { json } = await client.request(request, { ...policy, needsKey }).catch((error) => {
-    if (!(error instanceof Full) || error.answer?.title !== "Too many keys") throw error;
-    // Unlike these keys, `dedup` has no limit.
-    return client.request(request, { ...policy, onDoubt: () => mayMatchItself = true });
-  });
-  const duplicate = needsKey && !mayMatchItself && json.duplicate === true;
+  const request = build("queue.send", queue, { ...given, key, replace, dedup, body: data });
+  const { json } = await client.request(request, { signal, timeout });
+  const duplicate = json.duplicate === true;
   return { id: json.id, duplicate, ...json.replaced && { replaced: json.replaced } };
 }
 
@@ -138,8 +127,7 @@ export function createSchedules(client) {
       const query = toQuery({ start_at: startAt, end_at: endAt, paused, overlap });
       const request = build("queue.schedule", queue, { id, body });
       request.path += query && `?${query}`;
-      const policy = { signal, timeout, isMutation: true, needsKey: true };
-      return toSchedule((await client.request(request, policy)).json);
+      return toSchedule((await client.request(request, { signal, timeout })).json);
     },
 
     async get(queue, id, options) {

@@ -10,6 +10,7 @@ import { after, now, onAbort, Scope, sleep } from "./time.js";
  * @property {string} what Used in messages, such as 'lock "report"'.
  * @property {number} seconds
  * @property {import("./request.js").Request} renewal
+ * @property {import("./slots.js").Slot} [slot] For the renewals, so that none follows a later call.
  * @property {() => number} [deadline] The lease is lost then, however often it is renewed.
  */
 
@@ -25,10 +26,15 @@ export const STALE = [404, 409];
  * @param {number} sentAt
  * @param {import("./client.js").Policy} policy
  */
-export async function confirm(client, { seconds, renewal }, sentAt, policy) {
-  if (now() - sentAt < seconds / 3) return sentAt;
-  const answer = await client.request(renewal, policy, STALE);
-  return answer.status < 300 ? answer.sentAt : undefined;
+export async function confirm(client, { seconds, renewal, slot }, sentAt, policy) {
+  while (now() - sentAt >= seconds / 3) {
+    const answer = await client.request(renewal, { ...policy, slot }, STALE);
+    if (answer.status >= 300) return undefined;
+    sentAt = answer.sentAt;
+    // A retry does not renew the lease a second time, so little may be left of it.
+    if (!answer.mayBeStored) break;
+  }
+  return sentAt;
 }
 
 export class Lease {
@@ -110,7 +116,7 @@ export class Lease {
 
   async #keepRenewing() {
     const { signal } = this.#renewals;
-    const { seconds, renewal } = this.#spec;
+    const { seconds, renewal, slot } = this.#spec;
     let cancel = () => {};
     this.#renewals.defer(() => cancel());
     while (!signal.aborted) {
@@ -121,7 +127,7 @@ export class Lease {
       try {
         // Half of the remaining time, so that one lost response does not use it all.
         const timeout = Math.max(1, (this.#expiresAt - now()) / 2);
-        const policy = { signal, timeout, until: this.#client.closed };
+        const policy = { signal, timeout, slot, until: this.#client.closed };
         const answer = await this.#client.request(renewal, policy, STALE);
         if (answer.status < 300) {
           this.#expiresAt = answer.sentAt + seconds;

@@ -6,6 +6,7 @@ import { AttemptError, LeaseLost, Locked, refusal } from "./errors.js";
 import { releaseLock } from "./grants.js";
 import { confirm, Lease, STALE } from "./lease.js";
 import { build, uniqueId } from "./request.js";
+import { Slot } from "./slots.js";
 import { backoff, checkSeconds, now, sleep } from "./time.js";
 import { Unclaimed } from "./unclaimed.js";
 
@@ -31,12 +32,32 @@ const MAX_DIRECT_TTL = 30;
 export async function withLock(client, name, body, given) {
   checkFunction("lock", body);
   const options = client.check("lock", given);
+  // With one slot for all requests, a late one can neither take the lock again nor shorten `keep`.
+  const slot = new Slot();
+  try {
+    return await hold(client, name, body, options, slot);
+  } finally {
+    slot.release();
+  }
+}
+
+/**
+ * @template T
+ * @param {Client} client
+ * @param {string} name
+ * @param {(lock: import("./index.js").Lock) => T} body
+ * @param {LockOptions} options
+ * @param {Slot} slot
+ * @returns {Promise<Awaited<T>>}
+ */
+async function hold(client, name, body, options, slot) {
   const { ttl = 30, keep = 0, signal, timeout = client.timeout } = options;
   // The node would only refuse it after the work is done.
   if (checkSeconds("keep", keep) > 0 && (keep < 0.1 || keep > 86_400)) {
     throw new TypeError(`keep must be between 0.1 seconds and a day, not ${keep}.`);
   }
-  const { fence, since, spec } = await acquire(client, name, checkSeconds("ttl", ttl), options);
+  checkSeconds("ttl", ttl);
+  const { fence, since, spec } = await acquire(client, name, ttl, slot, options);
   const lease = new Lease(client, spec, since, signal);
 
   /** @param {unknown} error */
@@ -44,20 +65,15 @@ export async function withLock(client, name, body, given) {
   const release = async () => {
     const request = build("lock.release", name, { token: fence });
     // After `ttl` the lock is free anyway.
-    const policy = { timeout: Math.min(timeout, Math.max(1, ttl)), until: client.closed };
-    let attempts = 0;
-    const answer = await client.withRetries(policy, (attempt) => {
-      attempts += 1;
-      return client.send(attempt, request, STALE);
-    }).catch(report);
-    // A retry may be refused because the first attempt released the lock.
-    if (answer && answer.status >= 300 && attempts === 1) {
+    const policy = { timeout: Math.min(timeout, Math.max(1, ttl)), until: client.closed, slot };
+    const answer = await client.request(request, policy, STALE).catch(report);
+    if (answer && answer.status >= 300) {
       throw new LeaseLost(`The ${spec.what} was lost before its release.`, answer);
     }
   };
   const extend = async () => {
     const request = build("lock.renew", name, { token: fence, ttl: keep });
-    const policy = { timeout, until: client.closed, isMutation: true };
+    const policy = { timeout, until: client.closed, slot };
     const answer = await client.request(request, policy, STALE);
     if (answer.status >= 300) throw new LeaseLost(answer.json.detail, answer);
   };
@@ -101,13 +117,14 @@ export async function withLock(client, name, body, given) {
  * @param {Client} client
  * @param {string} name
  * @param {number} ttl
+ * @param {Slot} slot
  * @param {LockOptions} options
  */
-async function acquire(client, name, ttl, { wait = Infinity, shared, signal, timeout }) {
+async function acquire(client, name, ttl, slot, { wait = Infinity, shared, signal, timeout }) {
   const end = now() + checkSeconds("wait", wait);
   /** @type {Set<string>} The owners of unanswered attempts. Each attempt has a unique owner. */
   const unanswered = new Set();
-  const id = uniqueId();
+  const [id, call] = [uniqueId(), client.begin(build("lock.acquire", name), slot)];
   let [attempts, losses] = [0, 0];
   // The node refuses more than a day, and should do so before a wait.
   let isDirect = (ttl > PROVISIONAL_TTL && ttl <= MAX_DIRECT_TTL) || ttl > 86_400;
@@ -127,7 +144,7 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
     const lockType = shared ? "shared" : undefined;
     // A slow cluster needs a longer lease to confirm a grant.
     const seconds = isDirect ? ttl : Math.min(ttl, PROVISIONAL_TTL * 2 ** losses);
-    const request = build("lock.acquire", name, { owner, ttl: seconds, lockType });
+    const request = { ...build("lock.acquire", name, { owner, ttl: seconds, lockType }), call };
     unanswered.add(owner);
     const answer = await client.send(attempt, request, [409, 423]).catch((error) => {
       if (error instanceof AttemptError && (error.refused || !attempt.sent)) {
@@ -152,11 +169,11 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
   let grant;
   try {
     for (;;) {
-      const policy = { signal, timeout, wait: isDirect ? 0 : Math.max(0, end - now()) };
+      const policy = { signal, timeout, call, wait: isDirect ? 0 : Math.max(0, end - now()) };
       grant = await client.withRetries(policy, unclaimed.guard(take));
       isDirect = false;
       if (!grant) continue;
-      const held = grant !== "ended" && await confirmGrant(client, name, ttl, grant, policy);
+      const held = grant !== "ended" && await confirmGrant(client, name, ttl, slot, grant, policy);
       if (held) {
         unclaimed.claim();
         return held;
@@ -170,7 +187,7 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
     const released = unclaimed.giveBack();
     // The program may exit next. But a call that has found no node must keep to its timeout.
     if (grant || signal?.aborted || client.closing.aborted) await released;
-    throw error;
+    throw call && !signal?.aborted ? call.explain(error) : error;
   }
 }
 
@@ -179,12 +196,13 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
  * @param {Client} client
  * @param {string} name
  * @param {number} ttl
+ * @param {Slot} slot
  * @param {Grant} grant
  * @param {import("./client.js").Policy} policy
  */
-async function confirmGrant(client, name, ttl, { fence, sentAt }, { signal, timeout }) {
+async function confirmGrant(client, name, ttl, slot, { fence, sentAt }, { signal, timeout }) {
   const renewal = build("lock.renew", name, { token: fence, ttl });
-  const spec = { what: `lock "${name}"`, seconds: ttl, renewal };
+  const spec = { what: `lock "${name}"`, seconds: ttl, renewal, slot };
   // With `until`, it does not queue behind the client's other calls.
   const since = await confirm(client, spec, sentAt, { signal, timeout, until: client.closing });
   return since === undefined ? undefined : { fence, since, spec };

@@ -1,12 +1,13 @@
 // Calls that send their own bulks: `sendMany`, `getMany`, `badgeCounts` and acknowledgments.
 
 import { findOption, kindOf, warnOnce } from "./arguments.js";
-import { countFitting, encodeBulk, encodeOperation, MAX_OPERATIONS } from "./bulk.js";
-import { asOutcomeUnknown, encode } from "./client.js";
+import { addKey, countFitting, encodeBulk, encodeOperation, MAX_OPERATIONS } from "./bulk.js";
+import { encode } from "./client.js";
 import { OutcomeUnknown, ParleyError, refusal } from "./errors.js";
 import { needsRoom } from "./headroom.js";
-import { build, readParameters, uniqueId } from "./request.js";
+import { build, readParameters } from "./request.js";
 import { decode, retryableError } from "./responses.js";
+import { POSITION_REQUIRED } from "./slots.js";
 import { checkSeconds, now } from "./time.js";
 
 /**
@@ -15,58 +16,110 @@ import { checkSeconds, now } from "./time.js";
  * @typedef {import("./client.js").Policy} Policy
  * @typedef {import("./request.js").Request} Request
  *
- * @typedef {object} Item One message of `sendMany`.
+ * @typedef {object} Part A request that may travel in a bulk.
  * @property {Request} request
- * @property {import("./bulk.js").Encoded | undefined} operation
- * @property {string | ParleyError} [result]
- * @property {number} [inDoubtSince]
+ * @property {import("./bulk.js").Encoded | undefined} operation Undefined if it is too large.
+ * @property {import("./slots.js").Call} [call] Undefined for a read.
+ *
+ * @typedef {Part & {result?: string | ParleyError}} Item One message of `sendMany`.
  */
 
 const MAX_BATCH_OPERATIONS = 64;
 
 /**
- * Returns undefined if the request is too large for a bulk.
+ * End the call of a change when that is no longer sent.
+ * @param {Client} client
  * @param {Request} request
+ * @returns {Part}
  */
-export function toOperation({ method, path, headers, body }) {
-  return encodeOperation({ method, path, headers, bytes: encode(body) });
+export function toPart(client, request) {
+  const { method, path, headers, body } = request;
+  // A caller's bytes may not be JSON.
+  const operation = ArrayBuffer.isView(body)
+    ? undefined
+    : encodeOperation({ method, path, headers, bytes: encode(body) });
+  return { request, operation, call: client.begin(request) };
 }
 
 /**
  * Makes one attempt with a bulk. The caller sends singly whatever gets no final answer, so that the
  * rules for retries exist only once.
  * @param {Client} client
- * @param {import("./bulk.js").Encoded[]} operations
+ * @param {Part[]} parts
  * @param {Policy} policy
  * @returns {Promise<Answer[]>} Empty if the attempt failed.
  */
-export async function tryBulk(client, operations, policy) {
-  if (operations.length < 2 || !client.batcher.canUse(client.nodes.current)) return [];
-  /** @param {import("./client.js").Attempt} attempt */
-  const send = async (attempt) => {
-    const [platform, token] = await Promise.all([client.platform(), client.token.get()]);
-    attempt.signal.throwIfAborted();
-    const [{ node }, sentAt] = [attempt, now()];
-    const responses =
-      await client.batcher.sendBulk(platform, attempt, operations, token && `Bearer ${token}`);
-    return responses?.map((each) => ({ ...each, json: decode(each), node, sentAt })) ?? [];
-  };
-  const action = policy.unclaimed?.guard(send) ?? send;
+export async function tryBulk(client, parts, policy) {
+  if (parts.length < 2 || !client.batcher.canUse(client.nodes.current)) return [];
+  const call = parts[0].call && client.beginOwn();
   let attempts = 0;
-  return await client.withRetries(policy, async (at) => ++attempts > 1 ? [] : await action(at));
+  return await together(parts, call, () =>
+    client.withRetries({ ...policy, call }, async (attempt) => {
+      return ++attempts > 1 ? [] : await sendBulk(client, attempt, parts);
+    }));
+}
+
+/**
+ * @param {Client} client
+ * @param {import("./client.js").Attempt} attempt
+ * @param {Part[]} parts
+ * @returns {Promise<Answer[]>}
+ */
+async function sendBulk(client, attempt, parts) {
+  const [platform, token] = await Promise.all([client.platform(), client.token.get()]);
+  attempt.signal.throwIfAborted();
+  const operations = parts.flatMap(({ operation, call }) =>
+    operation ? addKey(operation, call?.nextHeader()["Idempotency-Key"]) : []
+  );
+  const [{ node }, sentAt] = [attempt, now()];
+  const responses =
+    await client.batcher.sendBulk(platform, attempt, operations, token && `Bearer ${token}`) ?? [];
+  attempt.signal.throwIfAborted();
+  const answers = responses.map((each) => ({ ...each, json: decode(each), node, sentAt }));
+  if (answers[0]?.status === POSITION_REQUIRED) {
+    attempt.sent = false;
+    const next = parts.map(({ call }) => call?.onPositionRequired(answers[0].json.position));
+    return next.includes("resend") ? await sendBulk(client, attempt, parts) : [];
+  }
+  for (const [index, answer] of answers.entries()) {
+    parts[index].call?.onAnswer(answer);
+    if (retryableError(answer)?.refused === false) parts[index].call?.onDoubt(sentAt);
+  }
+  return answers;
 }
 
 /**
  * Like `tryBulk`, but all operations are applied or none.
  * @type {typeof tryBulk}
  */
-async function tryBatch(client, operations, policy) {
-  if (operations.length < 2) return [];
+async function tryBatch(client, parts, policy) {
+  if (parts.length < 2) return [];
+  const operations = parts.flatMap(({ operation }) => operation ?? []);
   const { headers, bytes: body } = encodeBulk(operations, undefined);
-  const request = { method: "POST", path: "/batch", headers, body };
-  const answer = await client.request(request, policy, [400, 403, 409, 413, 503, 507]);
-  if (answer.status >= 500) return operations.map(() => answer);
+  const request = { ...build("batch"), headers, body };
+  const call = client.begin(request);
+  const expected = [400, 403, 409, 413, 503, 507];
+  const answer =
+    await together(parts, call, () => client.request(request, { ...policy, call }, expected));
+  if (answer.status >= 500) return parts.map(() => answer);
   return answer.json.answers?.map((/** @type {unknown} */ json) => ({ ...answer, json })) ?? [];
+}
+
+/**
+ * Runs and ends a call that carries several parts, which inherit its doubt.
+ * @template T
+ * @param {Part[]} parts
+ * @param {import("./slots.js").Call | undefined} call
+ * @param {() => Promise<T>} run
+ */
+async function together(parts, call, run) {
+  try {
+    return await run();
+  } finally {
+    const since = call?.inDoubtSince;
+    if (since !== undefined) for (const part of parts) part.call?.onDoubt(since);
+    call?.end();
+  }
 }
 
 /**
@@ -81,10 +134,10 @@ export async function getMany(client, keys, { signal, timeout }) {
   const found = new Map();
   for (let first = 0; first < unique.length;) {
     const items = requests.slice(first, first + MAX_OPERATIONS)
-      .map((request) => ({ request, operation: toOperation(request) }));
+      .map((request) => toPart(client, request));
     items.length = Math.max(1, countFitting(items));
     const limits = limitsFromNow(client, { signal, timeout });
-    const answers = await tryBulk(client, operationsOf(items), limits());
+    const answers = await tryBulk(client, items, limits());
     const results = await Promise.all(items.map(({ request }, index) => {
       const isFinal = [200, 404].includes(answers[index]?.status);
       return isFinal ? answers[index] : client.request(request, limits(), [404]);
@@ -105,8 +158,7 @@ export async function getMany(client, keys, { signal, timeout }) {
  */
 export async function badgeCounts(client, users, { signal, timeout, prefix }) {
   const reads = [...new Set(toArray("users", users))].map((user) => {
-    const request = build("user.badge", user, { prefix });
-    return { user, request, operation: toOperation(request), count: -1 };
+    return { ...toPart(client, build("user.badge", user, { prefix })), user, count: -1 };
   });
   /** @param {typeof reads} some */
   const unserved = (some) => some.filter(({ count }) => count < 0);
@@ -114,7 +166,7 @@ export async function badgeCounts(client, users, { signal, timeout, prefix }) {
     const bulk = unserved(reads.slice(first, first + limit));
     bulk.length = Math.max(1, countFitting(bulk));
     const limits = limitsFromNow(client, { signal, timeout });
-    const answers = await tryBulk(client, operationsOf(bulk), limits());
+    const answers = await tryBulk(client, bulk, limits());
     answers.forEach(({ status, json }, index) => {
       if (status === 200) bulk[index].count = json.badge_count;
     });
@@ -146,27 +198,25 @@ export async function sendMany(client, queue, messages, options) {
     if (Reflect.get(parameters, name) === undefined && !findOption(parameters, [name])) continue;
     throw new TypeError(`sendMany takes no ${name}, because all items would count as one.`);
   }
-  const prefix = uniqueId();
   /** @type {Item[]} Encoded first, so that nothing is sent if one of them is invalid. */
-  const items = toArray("items", messages).map((data, index) => {
-    const dedup = `${prefix}-${index}`;
-    const request = build("queue.send", queue, { ...parameters, dedup, body: data });
-    request.hasOwnDedup = true;
-    const operation = ArrayBuffer.isView(data) ? undefined : toOperation(request);
-    return { request, operation };
-  });
+  const items = toArray("items", messages)
+    .map((body) => toPart(client, build("queue.send", queue, { ...parameters, body })));
   const job = (await client.platform()).currentJob?.getStore();
   // In a bulk, a small job could overtake one that lacks room, and so fail the handler.
   const [tryTogether, limit] = job && findOption(parameters, ["group"])
     ? [tryBatch, MAX_BATCH_OPERATIONS]
     : [tryBulk, MAX_OPERATIONS];
-  for (let first = 0; first < items.length;) {
-    const unsent = items.slice(first, first + limit).filter(({ result }) => !result);
-    const next = unsent.slice(0, Math.max(1, countFitting(unsent)));
-    await sendSome(client, next, { signal, timeout }, tryTogether);
-    const failure = next.find(({ result }) => result instanceof ParleyError)?.result;
-    if (failure instanceof ParleyError) throw withResults(failure, items);
-    while (items[first]?.result) first += 1;
+  try {
+    for (let first = 0; first < items.length;) {
+      const unsent = items.slice(first, first + limit).filter(({ result }) => !result);
+      const next = unsent.slice(0, Math.max(1, countFitting(unsent)));
+      await sendSome(client, next, { signal, timeout }, tryTogether);
+      const failure = next.find(({ result }) => result instanceof ParleyError)?.result;
+      if (failure instanceof ParleyError) throw withResults(failure, items);
+      for (; items[first]?.result; first++) items[first].call?.end();
+    }
+  } finally {
+    for (const { call } of items) call?.end();
   }
   const ids = items.map(({ result }) => String(result));
   if (isAscending(ids)) return ids;
@@ -194,14 +244,10 @@ function isAscending(ids) {
  */
 async function sendSome(client, items, options, tryTogether) {
   const limits = limitsFromNow(client, options);
-  /** @param {number} since */
-  const onDoubt = (since) => items.forEach((item) => item.inDoubtSince ??= since);
   /** @type {Item | undefined} */
   let first = items[0];
   try {
-    // The nodes may have forgotten the `dedup` of an item that has been in doubt for long.
-    const policy = { ...limits(), isMutation: true, onDoubt, inDoubtSince: first.inDoubtSince };
-    const answers = await tryTogether(client, operationsOf(items), policy);
+    const answers = await tryTogether(client, items, limits());
     const job = (await client.platform()).currentJob?.getStore();
     answers.forEach((answer, index) => needsRoom(answer, job) || record(items[index], answer));
     first = items.find(({ result }) => typeof result !== "string");
@@ -211,13 +257,13 @@ async function sendSome(client, items, options, tryTogether) {
     const isFull = answers.some((answer) => needsRoom(answer, job));
     const unsent = items.filter(({ result }) => !result);
     for (const item of isFull ? unsent : unsent.slice(0, 1)) {
-      const { request, inDoubtSince } = first = item;
-      const alone = { ...(isFull ? options : limits()), isMutation: true, inDoubtSince };
+      const { request, call } = first = item;
+      const alone = { ...(isFull ? options : limits()), call };
       item.result = (await client.request(request, alone)).json.id;
     }
   } catch (error) {
     if (!(error instanceof ParleyError) || !first) throw error;
-    first.result = error;
+    first.result = first.call?.explain(error);
   }
 }
 
@@ -226,14 +272,10 @@ async function sendSome(client, items, options, tryTogether) {
  * @param {Answer} answer
  */
 function record(item, answer) {
-  const retryable = retryableError(answer);
   if (answer.status < 300) {
     item.result = answer.json.id;
-  } else if (retryable) {
-    if (!retryable.refused) item.inDoubtSince ??= answer.sentAt;
-  } else if (answer.status !== 401) {
-    const error = refusal(answer);
-    item.result = item.inDoubtSince === undefined ? error : asOutcomeUnknown(error);
+  } else if (!retryableError(answer) && answer.status !== 401) {
+    item.result = item.call?.explain(refusal(answer));
   }
 }
 
@@ -245,8 +287,8 @@ function withResults(failure, items) {
   const inDoubt = new OutcomeUnknown("The item may have been sent.", { node: failure.node });
   const Kind = /** @type {typeof ParleyError} */ (failure.constructor);
   const error = new Kind(failure.detail, failure);
-  error.results = items.map(({ result, inDoubtSince }) => {
-    return result ?? (inDoubtSince === undefined ? undefined : inDoubt);
+  error.results = items.map(({ result, call }) => {
+    return result ?? (call?.isInDoubt ? inDoubt : undefined);
   });
   return error;
 }
@@ -260,11 +302,6 @@ function withResults(failure, items) {
 function limitsFromNow(client, { signal, timeout = client.timeout }) {
   const end = now() + checkSeconds("timeout", timeout);
   return () => ({ signal, timeout: Math.max(0, end - now()) });
-}
-
-/** @param {{operation: import("./bulk.js").Encoded | undefined}[]} items */
-function operationsOf(items) {
-  return items.flatMap(({ operation }) => operation ?? []);
 }
 
 /**

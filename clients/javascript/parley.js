@@ -11,7 +11,7 @@ import {
 } from "./jobs.js";
 import { withLock } from "./lock.js";
 import { sendMany } from "./many.js";
-import { build, isBytes, readParameters } from "./request.js";
+import { build, isBytes, readParameters, toBatchOperation } from "./request.js";
 import { Room } from "./room.js";
 import { listRooms } from "./room-list.js";
 import { version } from "./routes.js";
@@ -73,7 +73,7 @@ export class Parley {
    * @returns {Operation}
    */
   operation(id, name, parameters) {
-    const operation = build(id, name, readParameters("operation", parameters));
+    const operation = toBatchOperation(build(id, name, readParameters("operation", parameters)));
     // Bytes hold encoded JSON, as for `call`. Inside a batch they would become {"0": 123, ...}.
     if (isBytes(operation.body)) {
       operation.body = JSON.parse(new TextDecoder().decode(operation.body));

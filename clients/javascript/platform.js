@@ -13,7 +13,6 @@
  * @property {boolean} sent The node may have received the request.
  * @property {number} wait How long the node may wait for a lock or a message.
  * @property {string} [ackToken] Names the job that lets it use the headroom.
- * @property {boolean} [wasRefused] It lacked room, and no attempt before that is in doubt.
  *
  * @typedef {Target & Progress} Attempt One attempt at one node.
  *
@@ -29,6 +28,7 @@
  * @property {(name: string) => string | undefined} header Takes a lowercase name.
  * @property {Uint8Array} bytes
  * @property {import("./index.js").Json} [json] In place of `bytes`, for an operation of a bulk.
+ * @property {boolean} [isOfBulk] It refuses the whole bulk, perhaps for another operation.
  *
  * @typedef {object} SocketEvents
  * @property {() => void} open

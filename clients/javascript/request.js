@@ -9,11 +9,10 @@ import { routes } from "./routes.js";
  * @property {string} path with the query
  * @property {Record<string, string>} headers
  * @property {unknown} [body]
+ * @property {import("./routes.js").Route["retry"]} retry
+ * @property {import("./slots.js").Call} [call] Set while a change is being sent.
  * @property {boolean} [acceptsInvalidJSON] A success with invalid JSON still counts as a node's.
  * @property {import("./headroom.js").JobContext} [job] The job that it acknowledges.
- * @property {boolean} [hasOwnDedup] Its `dedup` only guards retries, so a key can take its place.
- * @property {(answer: import("./client.js").Answer) => boolean} [isExpected] True for an error of a
- *   node that the caller handles.
  */
 
 const ALL_PARAMETERS = [...new Set(["signal", "timeout", "body", "accept"].concat(
@@ -71,7 +70,25 @@ export function build(id, name, { body, ...parameters } = {}) {
     return segment(kind === second ? secondValue : name);
   });
   const search = query.length > 0 ? `?${query.join("&")}` : "";
-  return { method: route.method, path: path + search, headers, body };
+  return { method: route.method, path: path + search, headers, body, retry: route.retry };
+}
+
+/**
+ * A request for a lock or jobs that does not wait can have a key. A retry then gets its grant.
+ * @param {Request} request
+ * @returns {Request}
+ */
+export function withKey(request) {
+  return { ...request, retry: "key" };
+}
+
+/**
+ * A request as a part of a batch.
+ * @param {Request} request
+ * @returns {import("./index.js").Operation}
+ */
+export function toBatchOperation({ method, path, headers, body }) {
+  return { method, path, headers, body };
 }
 
 /**

@@ -50,7 +50,7 @@ export function decode(incoming) {
 }
 
 /**
- * @param {Request} request
+ * @param {Omit<Request, "retry">} request
  * @param {Incoming} incoming
  * @param {import("./index.js").Json} json
  */

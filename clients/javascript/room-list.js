@@ -4,7 +4,7 @@ import { findOption } from "./arguments.js";
 import { Channel } from "./channel.js";
 import { AttemptError, Conflict, ParleyError } from "./errors.js";
 import { removal, toRoomInfo } from "./messages.js";
-import { onAbort } from "./time.js";
+import { onAbort, race } from "./time.js";
 
 /** @typedef {import("./index.js").Json} Json */
 
@@ -28,9 +28,11 @@ export function listRooms(client, { signal, timeout, stale, user }) {
  * @param {string} name
  * @param {import("./index.js").RoomOptions} options
  * @param {AbortSignal} signal
+ * @param {(body: Json) => Promise<Json>} post Creates the room over HTTP, where the request has a
+ *   key. Without one, an attempt that arrives late could bring back a deleted room.
  * @returns {Promise<string>}
  */
-export async function findRoom(channel, name, options, signal) {
+export async function findRoom(channel, name, options, signal, post) {
   const { user, description, watch, create = true } = options;
   const { node } = channel;
   // Look it up first: a read-only token cannot create rooms.
@@ -48,7 +50,9 @@ export async function findRoom(channel, name, options, signal) {
   }
   try {
     const fields = { room_name: name, creator_id: user, description };
-    return (await channel.request("create_room", fields, signal)).room_id;
+    const created =
+      channel.allowsHTTP ? post(fields) : channel.request("create_room", fields, signal);
+    return (await race(created, signal)).room_id;
   } catch (error) {
     if (error instanceof ParleyError && error.answer?.room_id) return error.answer.room_id;
     throw error;

@@ -2,7 +2,7 @@
 
 import { warnOnce } from "./arguments.js";
 import { call } from "./call.js";
-import { edit, publish } from "./chat.js";
+import { edit, markRead, publish } from "./chat.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { emitChange, Feed } from "./feed.js";
 import {
@@ -10,6 +10,7 @@ import {
 } from "./messages.js";
 import { uniqueId } from "./request.js";
 import { findRoom } from "./room-list.js";
+import { race } from "./time.js";
 
 /**
  * @typedef {import("./index.js").CallOptions} CallOptions
@@ -50,6 +51,8 @@ export class Room {
   #lastSend = Promise.resolve();
   /** @type {Promise<unknown>} */
   #lastEdit = Promise.resolve();
+  /** @type {Promise<Json> | undefined} It outlasts an attempt to join, so that it is one call. */
+  #creation;
   #hasJoined = false;
   #hasGap = false;
   /** The node in use knows `data`, changes and signals. */
@@ -151,6 +154,7 @@ export class Room {
   }
 
   /**
+   * A deletion is final, so an attempt that arrives after a success can do nothing.
    * @param {number} sequence
    * @param {CallOptions} [given]
    */
@@ -166,12 +170,19 @@ export class Room {
   }
 
   /**
+   * Without a key, it is not retried: a late attempt could mark messages that came afterwards.
    * @param {number} sequence
    * @param {CallOptions} [given]
    */
   async markRead(sequence, given) {
-    const options = this.#client.check("room.markRead", given);
-    return toReadPosition(await this.#request("mark_read", this.#reference(sequence), options));
+    const { user, timeout: usual } = this.#options;
+    const { signal, timeout = usual } = this.#client.check("room.markRead", given);
+    const [fields, options] = [this.#reference(sequence), { signal, timeout }];
+    if (await this.#feed.use(options, ({ channel }) => Promise.resolve(channel.allowsHTTP))) {
+      const limits = { ...options, epoch: fields.epoch };
+      return await markRead(this.#client, String(this.id), user, sequence, limits);
+    }
+    return toReadPosition(await this.#request("mark_read", fields, { ...options, once: true }));
   }
 
   /**
@@ -228,7 +239,12 @@ export class Room {
    * @param {AbortSignal} signal
    */
   async #join(subscription, signal) {
-    this.#id ??= await findRoom(subscription.channel, this.name, this.#options, signal);
+    const limits = { signal: this.#feed.signal, timeout: this.#options.timeout };
+    /** @param {Json} body */
+    const post = (body) =>
+      this.#creation = call(this.#client, "room.create", undefined, { body, ...limits });
+    await race(this.#creation?.catch(() => {}), signal);
+    this.#id ??= await findRoom(subscription.channel, this.name, this.#options, signal, post);
     if (this.#expectedId && this.#expectedId !== this.id) {
       warnOnce(this.#client.log, `The position is of another room, so "${this.name}" starts over.`);
       this.#expectedId = this.#epoch = this.#revision = undefined;
@@ -264,11 +280,11 @@ export class Room {
   /**
    * @param {string} type
    * @param {Json} fields
-   * @param {CallOptions & {earlier?: Promise<unknown>}} options
+   * @param {CallOptions & {once?: boolean, earlier?: Promise<unknown>}} options
    * @returns {Promise<Json>}
    */
-  #request(type, fields, { signal, timeout, earlier }) {
-    const options = { signal, timeout, earlier, isMutation: type !== "get_history" };
+  #request(type, fields, { signal, timeout, once, earlier }) {
+    const options = { signal, timeout, once, earlier, isChange: type !== "get_history" };
     return this.#feed.use(options, ({ channel }, attempt) => {
       // An older node would store the message without it.
       if (fields.data !== undefined && !this.#hasUpdates) throw unsupported("data", channel.node);

@@ -1,14 +1,147 @@
-// Idempotency keys. The cluster remembers only the latest sequence number of a slot, so a process
-// costs it one key per concurrent call, however many calls it makes.
+// Makes a call take effect at most once, and never after it has returned a definite answer.
+//
+// Each change names a slot, a number and a position. The cluster remembers the latest number of a
+// slot with its answer, and executes no lower one. The position is a point of the log that precedes
+// the call. It lets the cluster refuse a call that it may have executed and forgotten.
 
+import { OutcomeUnknown, ParleyError } from "./errors.js";
 import { uniqueId } from "./request.js";
+import { now } from "./time.js";
 
-/** @type {{name: string, sequence: number}[]} */
+/** The status of a request that has done nothing, because it needs a newer position. */
+export const POSITION_REQUIRED = 428;
+/** In seconds. The cluster would accept an older position, but perhaps not for the retries too. */
+const MAX_POSITION_AGE = 120;
+/** A node forgets a caller's own keys and message IDs. A later retry could be applied twice. */
+const MAX_IN_DOUBT_TIME = 240;
+
+/** @type {{name: string, number: number}[]} A process needs one for each concurrent call. */
 const free = [];
 
-/** Returns a key for one call and its retries. Always release it when the call ends. */
-export function takeKey() {
-  const slot = free.pop() ?? { name: uniqueId(), sequence: 0 };
-  slot.sequence += 1;
-  return { key: `parley-slot/${slot.name}/${slot.sequence}`, release: () => void free.push(slot) };
+/** Carries one call at a time. Each makes the cluster ignore what is left of the earlier ones. */
+export class Slot {
+  /** @type {typeof free[0] | undefined} Taken late, or every queued call would occupy one. */
+  #taken;
+
+  next() {
+    this.#taken ??= free.pop() ?? { name: uniqueId().slice(0, 16), number: 0 };
+    return `${this.#taken.name}/${++this.#taken.number}`;
+  }
+
+  release() {
+    if (this.#taken) free.push(this.#taken);
+    this.#taken = undefined;
+  }
+}
+
+/** The latest position that a client has got from its cluster. */
+export class Position {
+  #value = 0;
+  #receivedAt = 0;
+
+  /** 0 asks for a new one, and is never executed. */
+  get value() {
+    return now() - this.#receivedAt > MAX_POSITION_AGE ? 0 : this.#value;
+  }
+
+  set value(value) {
+    this.#value = value;
+    this.#receivedAt = now();
+  }
+}
+
+/** What all attempts of one change share. Always `end` it. */
+export class Call {
+  /** @type {number | undefined} When the first attempt began that may have been applied. */
+  inDoubtSince;
+  #latest;
+  #slot;
+  #ownsSlot;
+  /** @type {string | undefined} The slot and the number. */
+  #id;
+  /** @type {number | undefined} */
+  #position;
+
+  /**
+   * @param {"key" | "attempt" | "never" | "own"} retry That of the route, or "own" if the request
+   *   identifies itself: by the caller's key, a message ID or an offset.
+   * @param {Position} latest
+   * @param {Slot} [slot] One that outlives the call.
+   */
+  constructor(retry, latest, slot) {
+    this.retry = retry;
+    this.#latest = latest;
+    this.#slot = slot ?? new Slot();
+    this.#ownsSlot = !slot;
+  }
+
+  get isInDoubt() {
+    return this.inDoubtSince !== undefined;
+  }
+
+  /** An attempt in doubt may have been executed, so the call must keep its key. */
+  get isBoundToKey() {
+    return this.retry === "key" && this.isInDoubt && this.#position !== 0;
+  }
+
+  /** No attempt may begin after this time. */
+  get deadline() {
+    return this.retry === "own" ? (this.inDoubtSince ?? Infinity) + MAX_IN_DOUBT_TIME : Infinity;
+  }
+
+  /**
+   * The header for the next request.
+   * @returns {Record<string, string>}
+   */
+  nextHeader() {
+    if (this.retry !== "key" && this.retry !== "attempt") return {};
+    this.#position ??= this.#latest.value;
+    return this.retry === "key"
+      ? { "Idempotency-Key": `parley-call/${this.#id ??= this.#slot.next()}/${this.#position}` }
+      : { "Parley-Attempt": `${this.#slot.next()}/${this.#position}` };
+  }
+
+  /** @param {number} since When an attempt began that has no answer. */
+  onDoubt(since) {
+    this.inDoubtSince ??= since;
+  }
+
+  /** @param {import("./client.js").Answer} answer */
+  onAnswer({ status, json }) {
+    if (status < 400 || status === 504 || json?.definite !== true) return;
+    // The key would only yield this refusal again, so a wait for room needs another one.
+    this.inDoubtSince = this.#id = undefined;
+  }
+
+  /**
+   * Takes the position that a node offers, if that is safe.
+   * @param {number} offered
+   * @returns {"resend" | "stalled" | "refused"} "stalled" if the offer is no better.
+   */
+  onPositionRequired(offered) {
+    if (this.#position === undefined || !Number.isSafeInteger(offered)) return "refused";
+    const isHigher = offered > this.#position;
+    this.#latest.value = offered;
+    if (this.isBoundToKey) return isHigher ? "refused" : "stalled";
+    this.#position = offered;
+    if (this.retry === "key") this.inDoubtSince = undefined;
+    return isHigher ? "resend" : "stalled";
+  }
+
+  /**
+   * Returns the error to end the call with. While an attempt is in doubt, no other is definite.
+   * @template T
+   * @param {T} error
+   */
+  explain(error) {
+    const isMisleading = error instanceof ParleyError && !(error instanceof OutcomeUnknown);
+    if (!isMisleading || !this.isInDoubt) return error;
+    const { detail, status, node } = error;
+    const message = `An earlier attempt may have been applied. ${detail}`;
+    return new OutcomeUnknown(message, { status, node });
+  }
+
+  end() {
+    if (this.#ownsSlot) this.#slot.release();
+  }
 }

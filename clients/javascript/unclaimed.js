@@ -5,7 +5,7 @@
 // may have reached a node outlives its call for some seconds.
 
 import { CLOSE_TIMEOUT } from "./client.js";
-import { AttemptError, ParleyError, Unavailable } from "./errors.js";
+import { AttemptError, OutcomeUnknown, ParleyError, Unavailable } from "./errors.js";
 import { NoRoom } from "./headroom.js";
 import { after, onAbort, race, Scope, sleep } from "./time.js";
 
@@ -92,11 +92,13 @@ export class Unclaimed {
   }
 
   /**
-   * Runs the last action again. With an idempotency key, that yields the lost response.
+   * Runs the last action again if its response is lost. The key of the call yields that response.
+   * @param {import("./slots.js").Call | undefined} call
    * @param {Policy} policy
    */
-  async repeat(policy) {
-    return this.#action && await this.#client.withRetries(policy, this.#action);
+  async repeat(call, policy) {
+    if (!this.#action || this.#unanswered === 0 || !call?.isInDoubt) return undefined;
+    return await this.#client.withRetries({ ...policy, call }, this.#action);
   }
 
   /** The caller gets the result, or can find it. */
@@ -126,7 +128,7 @@ export class Unclaimed {
       await this.#release([...this.#results], this.#unanswered > 0, policy);
       return false;
     } catch (error) {
-      return error instanceof Unavailable;
+      return error instanceof Unavailable || error instanceof OutcomeUnknown;
     }
   }
 }

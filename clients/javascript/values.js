@@ -69,10 +69,9 @@ export function createCache(client) {
     if (found) return found.data;
     const data = await loader();
     if (data === undefined) throw new TypeError(`The loader for "${key}" returned undefined.`);
-    // No Idempotency-Key is needed: a retry conflicts with the first write, and reads its value.
     const request = build("cache.set", key, { body: { data }, ttl: options.ttl, ifNoneMatch: "*" });
     try {
-      return (await client.request(request, { ...options, isMutation: true })).json.new_data;
+      return (await client.request(request, options)).json.new_data;
     } catch (error) {
       if (!(error instanceof Conflict)) throw error;
       return (await read(client, "cache.get", key, options) ?? { data }).data;
@@ -133,7 +132,5 @@ async function read(client, id, key, { signal, timeout } = {}) {
 async function write(client, id, key, parameters, { version, signal, timeout }, expected) {
   const condition = version === 0 ? { ifNoneMatch: "*" } : { ifMatch: version };
   const request = build(id, key, { ...parameters, ...condition });
-  // Without a key, the retry of a conditional write would conflict with its first attempt.
-  const policy = { signal, timeout, isMutation: true, needsKey: version !== undefined };
-  return (await client.request(request, policy, expected)).json;
+  return (await client.request(request, { signal, timeout }, expected)).json;
 }

@@ -6,12 +6,12 @@ import { checkFunction } from "./arguments.js";
 import { countFitting } from "./bulk.js";
 import { MAX_WAIT, CLOSE_TIMEOUT } from "./client.js";
 import { Delivery } from "./delivery.js";
-import { LeaseLost, ParleyError, Unavailable } from "./errors.js";
+import { LeaseLost, OutcomeUnknown, ParleyError, Unavailable } from "./errors.js";
 import { postponement } from "./failures.js";
 import { refundJobs } from "./grants.js";
-import { toOperation, tryBulk } from "./many.js";
+import { toPart, tryBulk } from "./many.js";
 import { onTerminate } from "./platform.js";
-import { build } from "./request.js";
+import { build, withKey } from "./request.js";
 import {
   after, backoff, checkSeconds, Condition, now, onAbort, race, Scope, sleep,
 } from "./time.js";
@@ -72,7 +72,7 @@ export class Worker {
     }
     this.#client = client;
     this.#queue = queue;
-    this.#packer = new AckPacker(queue);
+    this.#packer = new AckPacker(client, queue);
     this.#handler = handler;
     this.#concurrency = concurrency;
     this.#lease = checkSeconds("lease", lease);
@@ -149,7 +149,8 @@ export class Worker {
         this.#releaseAcks();
         await sleep(backoff(undecodable++), signal);
       } catch (error) {
-        if (!(error instanceof Unavailable) || isFirst || signal.aborted) throw error;
+        const isOutage = error instanceof Unavailable || error instanceof OutcomeUnknown;
+        if (!isOutage || isFirst || signal.aborted) throw error;
         this.#client.log(`Parley cannot receive from "${this.#queue}", and is retrying.`, error);
         mayHaveMore = false;
         this.#releaseAcks();
@@ -214,21 +215,22 @@ export class Worker {
    * @param {number} max
    */
   async #acknowledgeAndFetch(acks, max) {
-    const receive = toOperation(this.#receiveRequest(max)) ?? [];
-    const { operations, resolve } = this.#packer.pack(acks);
-    /** @type {Unclaimed<Answer[]>} */
-    const unclaimed = new Unclaimed(
-      this.#client,
-      ([late], _, limits) => refundJobs(this.#client, late?.[operations.length]?.json, limits),
-    );
-    const policy = { timeout: this.#timeout, until: this.#requests.signal, unclaimed };
-    /** @type {(Answer | undefined)[]} */
-    const answers = await tryBulk(this.#client, operations.concat(receive), policy).catch(() => []);
-    resolve(answers);
-    const answer = answers[operations.length];
-    if (answer) unclaimed.claim();
-    else unclaimed.giveBack();
-    return answer?.status === 200 || answer?.status === 404 ? answer : undefined;
+    const receive = toPart(this.#client, withKey(this.#receiveRequest(max)));
+    const { parts, resolve } = this.#packer.pack(acks);
+    const policy = { timeout: this.#timeout, until: this.#requests.signal };
+    try {
+      /** @type {(Answer | undefined)[]} */
+      const answers = await tryBulk(this.#client, [...parts, receive], policy).catch(() => []);
+      for (const { call } of parts) call?.end();
+      resolve(answers);
+      const [answer, { request, call }] = [answers[parts.length], receive];
+      if (answer?.status === 200 || answer?.status === 404) return answer;
+      if (!call?.isInDoubt) return undefined;
+      // The cluster keeps what the key was granted, so ask for that.
+      return await this.#client.request(request, { ...policy, call }, [404]);
+    } finally {
+      receive.call?.end();
+    }
   }
 
   /** @param {number} max */
@@ -244,9 +246,9 @@ export class Worker {
    */
   #hold(request, receipt) {
     return new Promise((resolve) => {
-      const operation = this.#held && toOperation(request);
-      if (!operation) return resolve(false);
-      this.#held?.push({ operation, receipt, resolve });
+      const part = this.#held && toPart(this.#client, request);
+      if (!part?.operation) return resolve(false);
+      this.#held?.push({ ...part, receipt, resolve });
       this.#jobEnded.notify();
     });
   }

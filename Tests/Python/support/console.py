@@ -39,6 +39,8 @@ class Console:
         # logs it.
         self.allowed = [
             r"^Failed to load resource: .* status of 50[34] ",
+            # The first change of a page fetches a position.
+            r"^Failed to load resource: .* status of 428 ",
             r"WebSocket is closed before the connection is established",
         ]
         self.page.set_default_timeout(TIMEOUT_MS)

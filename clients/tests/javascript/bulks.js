@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
 import {
-  connect, control, fails, logged, mockNode, name, proxy, reply, until, urls,
+  connect, control, fails, forward, logged, mockNode, name, proxy, reply, until,
 } from "./tools.js";
 
 /** @typedef {import("./tools.js").Json} Json */
@@ -15,6 +15,7 @@ const numbers = (/** @type {number} */ length) => Array.from({ length }, (_, n) 
 
 /**
  * A proxy that records each request as the list of its operations' paths, without their queries.
+ * It leaves out those that only fetch a position.
  * @param {(operations: Json[] | undefined, response: Json) => unknown} [intercept] Returns true if
  *   it has responded. Only a bulk has operations.
  */
@@ -26,14 +27,15 @@ async function spy(intercept) {
     const operations = request.url === "/bulk" ? JSON.parse(String(body)).operations : undefined;
     /** @type {{path: string}[]} */
     const parts = operations ?? [{ path: request.url }];
-    if (request.url !== "/health") seen.push(parts.map(({ path }) => path.split("?")[0]));
-    if (await intercept?.(operations, response)) return;
+    const lacksPosition = /[0-9a-f]{16}\/\d+\/0"/.test(JSON.stringify(request.headers) + body);
+    if (!lacksPosition) {
+      if (request.url !== "/health") seen.push(parts.map(({ path }) => path.split("?")[0]));
+      if (await intercept?.(operations, response)) return;
+    }
     const stop = new AbortController();
     response.on("close", () => stop.abort());
-    const options = { method: request.method, body, signal: stop.signal };
-    const answer = await fetch(urls[0] + request.url, options).catch(() => undefined);
-    const headers = { "Content-Type": answer?.headers.get("content-type") ?? "" };
-    response.writeHead(answer?.status ?? 502, headers).end(await answer?.text());
+    const answer = await forward(request, body, stop.signal).catch(() => undefined);
+    response.writeHead(answer?.status ?? 502, answer?.headers).end(answer?.body);
   });
   return { url, seen, sizes: () => seen.splice(0).map(({ length }) => length) };
 }
@@ -286,6 +288,18 @@ export async function aListWhoseResponseIsLostIsRepeatedSingly() {
   stop.abort();
   await working;
   assert.deepEqual([await control("lost"), runs, (await stats()).in_flight, logged], [1, 2, 0, []]);
+}
+
+export async function theJobsOfALostBulkAreNotLost() {
+  const stop = new AbortController();
+  await other.sendMany(name, numbers(2).map((n) => ({ n })));
+  await control("lose", '"responses"');
+  /** @type {number[][]} */
+  const runs = [];
+  await connect(proxy).work(name, ({ data, deliveries }) => {
+    if (runs.push([data.n, deliveries]) === 2) stop.abort();
+  }, { lease: 600, signal: stop.signal });
+  assert.deepEqual([await control("lost"), runs, logged], [1, [[0, 1], [1, 1]], []]);
 }
 
 export async function aWaitingReceiveDoesNotDelayAnAcknowledgment() {

@@ -167,7 +167,7 @@ export async function errorsShowWhetherTheOutcomeIsUnknown() {
     fails(parley.room(name, { user: "ann" }).send("hello"), "Unavailable", cause),
     fails(parley.rooms(), "Unavailable", cause),
     fails(connect(silent.url, shortTimeout).send(name, {}), "OutcomeUnknown", /no answer/),
-    fails(connect(silent.url, shortTimeout).lock(name, () => {}), "Unavailable", /no answer/),
+    fails(connect(silent.url, shortTimeout).lock(name, () => {}), "OutcomeUnknown", /no answer/),
     fails((await answering(503)).send(name, {}), "Unavailable", /503/),
     fails((await answering(504)).send(name, {}), "OutcomeUnknown", /504/),
     fails((await answering(507)).send(name, {}), "Full"),
@@ -251,19 +251,4 @@ export async function anUploadIsNotForgottenAfter423() {
   const id = await parley.upload(bytes, { pieceSize: 32_768 });
   assert.deepEqual([methods, parley.node], [["HEAD"], urls[1]]);
   assert.deepEqual(await parley.download(id), bytes);
-}
-
-export async function submitWorksWhenIdempotencyKeysAreUsedUp() {
-  let losesResponse = false;
-  const full = await mockNode((request, response) => {
-    if (request.url === "/health") return reply(response, 200);
-    if (request.headers["idempotency-key"]) return reply(response, 429, { title: "Too many keys" });
-    if (losesResponse) reply(response, 504);
-    else reply(response, 200, { queue: name, id: "7", duplicate: true });
-    losesResponse = false;
-  });
-  const submit = () => connect(full.url).submit(name, {}, { dedup: "a" });
-  assert.deepEqual(await submit(), { id: "7", duplicate: true });
-  losesResponse = true;
-  assert.deepEqual(await submit(), { id: "7", duplicate: false });
 }

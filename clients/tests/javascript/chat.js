@@ -26,6 +26,8 @@ async function events(room, count) {
 
 export async function allRoomsShareOneSocket() {
   const parley = connect(proxy);
+  // Creating them would take an HTTP connection.
+  for (const n of [0, 1, 2, 3]) await chat.createRoom(`${name}-${n}`, { creator: "ann" });
   const rooms = [0, 1, 2, 3].map((n) => parley.room(`${name}-${n}`, { user: "ann" }));
   const signals = parley.chat.signals(name);
   await Promise.all([signals.listening(), ...rooms.map((room) => room.send(room.name))]);
@@ -186,7 +188,7 @@ export async function aRetriedDeletionOrReadPositionChangesNothing() {
   await room.send("one");
   await control("lose", "delete_message_success");
   assert.equal((await room.deleteMessage(1)).revision, 1);
-  await control("lose", "read_position");
+  await control("lose", "read_sequence_number");
   assert.deepEqual([(await room.markRead(1)).readSequence, await control("lost")], [1, 2]);
 }
 

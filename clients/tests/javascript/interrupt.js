@@ -185,15 +185,16 @@ export async function interruptAt(point, scenario) {
 }
 
 /**
- * Aborts the call after each of the microtasks in which it handles its first response.
+ * Aborts the call after each of the microtasks in which it handles its first answer.
  * @param {Scenario} scenario
  */
 export async function abortAfterEachMicrotask(scenario) {
   const channel = "http.client.response.finish";
   // No response passes through more promises than this.
-  for (let count = 0; count < 40; count++) {
+  for (let count = 0; count < 45; count++) {
     await runOnce(scenario, "abort", -1, (abort) => {
       const onResponse = (/** @type {Json} */ { response }) => {
+        if (response.statusCode === 428) return;
         unsubscribe(channel, onResponse);
         response.on("end", async () => {
           for (let n = 0; n < count; n++) await undefined;

@@ -125,7 +125,20 @@ export async function mockNode(handler) {
     server.closeAllConnections();
   };
   cleanups.push(close);
-  return { url: `http://127.0.0.1:${server.address().port}`, close };
+  return { url: `http://127.0.0.1:${server.address().port}`, server, close };
+}
+
+/**
+ * Passes a request on to the first node.
+ * @param {{method: string, url: string, headers: Record<string, string>}} request
+ * @param {string | undefined} body
+ * @param {AbortSignal} [signal]
+ */
+export async function forward({ method, url, headers: all }, body, signal) {
+  const headers = Object.entries(all).filter(([name]) => /^(idempotency|parley|if)-/.test(name));
+  const answer = await fetch(urls[0] + url, { method, headers, body, signal });
+  const type = answer.headers.get("content-type") ?? "";
+  return { status: answer.status, headers: { "Content-Type": type }, body: await answer.text() };
 }
 
 /**
