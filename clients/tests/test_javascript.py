@@ -11,6 +11,7 @@ import threading
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 import pytest
 from browsers import launch
@@ -115,8 +116,8 @@ def test_the_recipe_of_the_readme_runs_on_one_of_three_hosts(cluster: Cluster, n
     assert sorted(printed) == ["", "", output]
 
 
-def test_a_page_on_plain_http_uses_every_service(closed_cluster: Cluster) -> None:
-    closed_cluster.kill(1)
+def in_page(function: str, **argument: object) -> Any:
+    """Calls a function of page.js in a page of another site."""
     files = functools.partial(http.server.SimpleHTTPRequestHandler, directory=ROOT / "clients")
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), files) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -126,12 +127,22 @@ def test_a_page_on_plain_http_uses_every_service(closed_cluster: Cluster) -> Non
             with launch(alias, "--no-proxy-server") as browser:
                 page = browser.new_page()
                 page.goto(f"http://page.test:{server.server_port}/tests/javascript/")
-                seen = page.evaluate(
-                    "async (cluster) => (await import('/tests/javascript/page.js')).visit(cluster)",
-                    {"nodes": closed_cluster.urls, "token": closed_cluster.access},
-                )
+                module = "(await import('/tests/javascript/page.js'))"
+                return page.evaluate(f"async (it) => {module}.{function}(it)", argument)
         finally:
             server.shutdown()
+
+
+def test_a_page_of_another_site_chats_and_uploads_without_tokens(
+    cluster: Cluster, name: str
+) -> None:
+    seen = in_page("visitOpenNodes", nodes=cluster.urls, name=name)
+    assert seen == {"readSequence": 1, "revision": 1, "image": "GIF89a", "deleted": 404}
+
+
+def test_a_page_on_plain_http_uses_every_service(closed_cluster: Cluster) -> None:
+    closed_cluster.kill(1)
+    seen = in_page("visit", nodes=closed_cluster.urls, token=closed_cluster.access)
     assert seen.pop("node") in closed_cluster.urls[1:]
     assert seen == {
         "isSecureContext": False,

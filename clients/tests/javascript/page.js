@@ -43,3 +43,21 @@ export async function visit({ nodes, token }) {
   await parley.close();
   return seen;
 }
+
+/**
+ * Without tokens, a page of another site may only chat over WebSocket and use images.
+ * @param {{nodes: string[], name: string}} cluster
+ */
+export async function visitOpenNodes({ nodes, name }) {
+  const parley = new Parley(nodes, { shuffle: false });
+  const room = parley.room(name, { user: "ann" });
+  const { readSequence } = await room.markRead(await room.send("hello"));
+  const { revision } = await room.deleteMessage(1);
+  await room.delete();
+  const id = await parley.upload(new Blob(["GIF89a"]));
+  const image = await (await parley.downloadBlob(id)).text();
+  await parley.deleteImage(id);
+  const deleted = await parley.download(id).catch((error) => error.status);
+  await parley.close();
+  return { readSequence, revision, image, deleted };
+}
