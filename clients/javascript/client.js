@@ -61,8 +61,6 @@ export class Client {
   closed = this.#closed.signal;
   /** @type {Set<{name: string}>} Rooms that have not joined, whose `id` the program has read. */
   roomsReadEarly = new Set();
-  /** Until this time, uploads begin without an idempotency key, and so without bytes. */
-  refusesUploadKeysUntil = -Infinity;
 
   /**
    * @param {string | readonly string[] | undefined} nodes

@@ -21,8 +21,6 @@ import { Unclaimed } from "./unclaimed.js";
  */
 
 const MIN_PIECE_SIZE = 32 << 10;
-/** For this many seconds after a refused key, uploads begin with an empty request. */
-const KEYLESS_TIME = 10;
 
 /**
  * @param {Client} client
@@ -111,7 +109,7 @@ class Transfer {
   #read;
   #pace;
   #options;
-  /** @type {import("./slots.js").Call | undefined} Set while the last `begin` has a key. */
+  /** @type {import("./slots.js").Call | undefined} */
   #beginning;
   /** The last piece that was sent would complete the image. */
   #isCompleting = false;
@@ -128,53 +126,29 @@ class Transfer {
     this.#read = readingAhead(source);
     this.#pace = pace;
     this.#options = options;
-    /** @type {Unclaimed<Answer | number | undefined>} The answer of `begin`, and then offsets. */
+    /** @type {Unclaimed<Answer | number>} The answer of `begin`, and then offsets. */
     this.unclaimed = new Unclaimed(client, (results, _, policy) => {
       return this.#deleteUnfinished(results, policy);
     });
   }
 
   /**
-   * Creates the image, with its first bytes. Open nodes take no key from a page of another site.
+   * Creates the image, with its first bytes.
    * @param {Request} request
    */
   async begin(request) {
-    const client = this.#client;
-    // An empty image is complete at once, so it needs the key, and a refusal costs little.
-    const triesKey = this.#size === 0 || client.refusesUploadKeysUntil <= now();
-    const created = triesKey && await this.#beginWithKey(request);
-    if (created) return created;
-    // After a lost response, this starts another upload. The cluster removes the unused one.
-    const action = this.unclaimed.guard((attempt) => client.send(attempt, request));
-    const answer = await client.withRetries(this.#options, action);
-    // Only now is it certain that the key was the reason.
-    if (triesKey) client.refusesUploadKeysUntil = now() + KEYLESS_TIME;
-    return answer;
-  }
-
-  /**
-   * Returns undefined if the cluster takes no key, and no attempt can have completed an image.
-   * @param {Request} request
-   */
-  async #beginWithKey(request) {
     const piece = this.#size > 0 ? await this.#read(0, this.#pace.size) : undefined;
     const call = this.#beginning = this.#client.begin(request);
     this.unclaimed.defer(() => call?.end());
     /** @type {import("./client.js").Attempt[]} */
     const attempts = [];
-    const action = this.unclaimed.guard(async (attempt) => {
+    const action = this.unclaimed.guard((attempt) => {
       // The bytes may be stored, or be the cause. The response says where to continue.
       const body = attempts.some(({ sent }) => sent) ? undefined : piece;
       attempts.push(attempt);
-      try {
-        return await this.#send(attempt, { ...request, call }, body);
-      } catch (error) {
-        if (error instanceof ParleyError && error.status === 400 && !call?.isBoundToKey) return;
-        throw error;
-      }
+      return this.#send(attempt, { ...request, call }, body);
     });
     const created = await this.#client.withRetries({ ...this.#options, call }, action);
-    if (!created) this.#beginning = undefined;
     call?.end();
     return created;
   }

@@ -79,11 +79,6 @@ export class Call {
     return this.inDoubtSince !== undefined;
   }
 
-  /** An attempt in doubt may have been executed, so the call must keep its key. */
-  get isBoundToKey() {
-    return this.retry === "key" && this.isInDoubt && this.#position !== 0;
-  }
-
   /** No attempt may begin after this time. */
   get deadline() {
     return this.retry === "own" ? (this.inDoubtSince ?? Infinity) + MAX_IN_DOUBT_TIME : Infinity;
@@ -122,7 +117,9 @@ export class Call {
     if (this.#position === undefined || !Number.isSafeInteger(offered)) return "refused";
     const isHigher = offered > this.#position;
     this.#latest.value = offered;
-    if (this.isBoundToKey) return isHigher ? "refused" : "stalled";
+    // An attempt in doubt may have been executed, unless it had no position.
+    const isBound = this.retry === "key" && this.isInDoubt && this.#position !== 0;
+    if (isBound) return isHigher ? "refused" : "stalled";
     this.#position = offered;
     if (this.retry === "key") this.inDoubtSince = undefined;
     return isHigher ? "resend" : "stalled";
