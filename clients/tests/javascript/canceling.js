@@ -194,7 +194,8 @@ export async function jobsFromCallAreReturned() {
 export async function aBatchGivesBackItsGrantsAndKeepsItsChanges() {
   /** @type {(isShared: boolean) => Scenario} */
   const batching = (isShared) => ({
-    prepare: (id) => fill(id),
+    // With a position, the first request of the batch is executed.
+    prepare: (id, parley) => Promise.all([fill(id), parley.cache.delete(id)]),
     async call(id, parley, signal) {
       const batch = parley.batch([
         parley.operation("lock.acquire", id, { ttl: 600 }),
