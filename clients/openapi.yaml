@@ -6,6 +6,8 @@ info:
     Chat, locks, queues, cache, registers and images. Any node answers any request.
     The length of a string counts its bytes in UTF-8, unless it has `x-unit`.
     Any JSON response may have `ignored`, which lists the request's fields that had no effect.
+    `x-retry` says how a request is retried after a lost response: `repeat` it, use the same `key`,
+    make a new `attempt`, or `never` retry it.
 # An open node needs no token.
 security: [{bearer: []}, {}]
 x-error-statuses:
@@ -69,6 +71,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -110,6 +113,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -166,6 +170,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -211,6 +216,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -252,6 +258,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -291,6 +298,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -320,6 +328,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -413,6 +422,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -461,6 +471,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -484,6 +495,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -512,6 +524,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -567,6 +580,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -597,6 +611,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -631,6 +646,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -659,6 +675,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -688,6 +705,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -717,6 +735,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -749,6 +768,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -780,6 +800,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -822,6 +843,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -858,6 +880,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -889,6 +912,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -933,6 +957,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -975,6 +1000,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1009,6 +1035,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1046,6 +1073,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1082,6 +1110,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1117,6 +1146,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1173,6 +1203,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1206,6 +1237,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1240,6 +1272,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1274,6 +1307,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1304,6 +1338,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1332,6 +1367,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1368,6 +1404,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1401,6 +1438,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1435,6 +1473,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1469,6 +1508,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1512,6 +1552,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1558,6 +1599,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1599,6 +1641,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1629,6 +1672,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1670,6 +1714,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1699,6 +1744,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1726,6 +1772,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1746,6 +1793,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1790,6 +1838,7 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1834,6 +1883,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1872,6 +1922,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1901,6 +1952,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1950,6 +2002,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -1988,6 +2041,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2012,6 +2066,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2044,6 +2099,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2079,6 +2135,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2111,6 +2168,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2135,6 +2193,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2169,6 +2228,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2198,6 +2258,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2225,6 +2286,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2262,6 +2324,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2293,6 +2356,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2324,6 +2388,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2359,6 +2424,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2395,6 +2461,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2431,6 +2498,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2464,6 +2532,7 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2514,6 +2583,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2556,6 +2626,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2598,6 +2669,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2644,6 +2716,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2690,6 +2763,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2728,6 +2802,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2769,6 +2844,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2810,6 +2886,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2857,6 +2934,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2898,6 +2976,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2925,6 +3004,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2950,6 +3030,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -2999,6 +3080,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3029,6 +3111,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3072,6 +3155,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -3112,6 +3196,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3158,6 +3243,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3211,6 +3297,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3252,6 +3339,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3293,6 +3381,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3312,6 +3401,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3331,6 +3421,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3350,6 +3441,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3369,6 +3461,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3388,6 +3481,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3407,6 +3501,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3427,6 +3522,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3452,6 +3548,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3471,6 +3568,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3490,6 +3588,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3515,6 +3614,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3540,6 +3640,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3559,6 +3660,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3578,6 +3680,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3604,6 +3707,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
         "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
@@ -3617,6 +3721,7 @@ components:
     TooLarge: {description: "the body or one of its fields is too large", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
     Unsupported: {description: "the body is compressed, or has another type", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
     KeyReused: {description: "the Idempotency-Key came with another request", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+    NoPosition: {description: "the call needs this position; nothing was done", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
     Limited: {description: "a rate or another limit is exceeded; nothing was done", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
     Unavailable: {description: "nothing was done; ask again, here or at another node", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
     Unknown: {description: "it may or may not have been done", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
@@ -3629,7 +3734,7 @@ components:
     Job: {type: object, required: [id, queue, state, message, deliveries, attempts, priority, group, schedule, scheduled_at, age, started_ago, finished_ago, due_in, error, progress, result, history], properties: {id: {description: "The ID of the job.", type: string}, queue: {description: "The name of the queue.", type: string}, state: {description: "Only a lookup that waits can see `canceled`.", type: string, enum: ["ready","delayed","active","dead","done","canceled"]}, message: {description: "The data of the job, as it was sent."}, deliveries: {description: "The attempts used so far.", type: integer, format: int64}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000}, priority: {description: "Jobs with a higher priority are delivered first.", type: integer, format: int64, minimum: 0, maximum: 9}, group: {description: "The jobs of a group are delivered one at a time, in order.", type: [string, "null"], x-converts: true, minLength: 1, maxLength: 255}, key: {description: "Names the job until it is done, dead or canceled. Another send with it adds nothing.", type: string, x-converts: true, minLength: 1, maxLength: 255}, at: {description: "The time until which the job is delayed.", type: string, format: date-time}, schedule: {description: "The schedule that created the job.", type: [string, "null"]}, scheduled_at: {description: "The time at which that schedule was due.", type: [string, "null"], format: date-time}, age: {description: "Seconds since the job was sent.", type: number}, started_ago: {description: "Seconds since its last delivery.", type: [number, "null"]}, finished_ago: {description: "Seconds since it became done or dead.", type: [number, "null"]}, due_in: {description: "Seconds until its delay, its lease or its `keep` ends.", type: [number, "null"]}, error: {description: "The last error that a worker reported.", type: [string, "null"]}, progress: {description: "The last progress that a worker reported."}, result: {description: "The result that the worker reported."}, result_dropped: {description: "The result could not be stored.", type: boolean}, history: {description: "The last 5 failed deliveries.", type: array, items: {type: object, required: [delivery, ago, outcome, error], properties: {delivery: {description: "The number of the delivery, from 1.", type: integer, format: int64}, ago: {description: "Seconds since it failed.", type: number}, outcome: {description: "The worker reported a failure, its lease expired, or `time_limit` was reached.", type: string, enum: ["failed","expired","timed_out"]}, error: {description: "The error that the worker reported.", type: [string, "null"]}, worker: {description: "The worker's host and process.", type: string}, trace: {description: "The stack trace of the error.", type: string}}}}}}
     Message: {type: object, required: [message_id, room_id, username, content, sequence_number, timestamp], properties: {message_id: {description: "The ID of the message.", type: string}, room_id: {description: "The ID of the room.", type: string}, username: {description: "The sender.", type: string}, content: {description: "The text; empty once it is deleted.", type: string}, sequence_number: {description: "Counts a room's messages from 1, without gaps.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, timestamp: {description: "When the message was sent.", type: string, format: date-time}, data: {description: "The application's data."}, revision: {description: "The room's revision at the message's last change.", type: integer, format: int64}, edited_at: {description: "When the message was last edited.", type: string, format: date-time}, changed_by: {description: "Who edited or deleted it, if that was not its sender.", type: string}, deleted: {description: "Present if the message is deleted.", type: boolean}, lost: {description: "Present, with `deleted`, if it was lost to disk damage.", type: boolean}}}
     Operation: {type: object, required: [method, path], properties: {method: {description: "The method, such as `POST`.", type: string}, path: {description: "The path, with its query.", type: string}, body: {description: "The body of the request.", type: object}, headers: {description: "Its header fields.", type: object}, query: {description: "Parameters, besides those in the path.", type: object}, idempotency_key: {description: "In a bulk: the operation's `Idempotency-Key`.", type: string}}}
-    Problem: {type: object, required: [type, title, status, detail], properties: {type: {description: "Always `about:blank`.", type: string}, title: {description: "A summary that is the same for every occurrence.", type: string}, status: {description: "The status of the response.", type: integer, format: int64}, detail: {description: "What is wrong with this request, and what to do.", type: string}, error_code: {description: "The error code, as over WebSocket.", type: string}, limit: {description: "The name of the limit that refused the request, such as `caller_rate`.", type: string}, no_room: {description: "With `limit`: true if freeing memory or disk space in the cluster lifts it.", type: boolean}, cause: {description: "Why the user is refused: `banned`, `muted` or `revoked`.", type: string}, restricted_at: {description: "When the mute or ban was imposed.", type: string, format: date-time}, restricted_until: {description: "When it ends by itself.", type: string, format: date-time}, restriction_reason: {description: "The moderator's reason.", type: string}, node_time: {description: "If a token is refused for its times: the node's clock.", type: string, format: date-time}, token_expired_at: {description: "The token's `exp`, if it has passed.", type: string, format: date-time}, token_valid_from: {description: "The token's `nbf`, if it is ahead.", type: string, format: date-time}, operation: {description: "The index, from 0, of the operation that failed a batch.", type: integer, format: int64}, answer: {description: "The error of that operation."}, room_id: {description: "The room that already has the name, if you may see it.", type: string}, cycle: {description: "The owners in a deadlock.", type: array, items: {type: string}}, owners: {description: "The first holders of the lock.", type: array, items: {type: string}}, owner_count: {description: "The number of the lock's holders.", type: integer, format: int64}, waiters: {description: "The first owners who wait for the lock, in order.", type: array, items: {type: string}}, waiter_count: {description: "The number of requests that wait for the lock.", type: integer, format: int64}, fence: {description: "The fence of the last of `owners`.", type: [integer, "null"], format: int64}, expires_in: {description: "Seconds until the last of their leases ends.", type: [number, "null"]}}}
+    Problem: {type: object, required: [type, title, status, detail], properties: {type: {description: "Always `about:blank`.", type: string}, title: {description: "A summary that is the same for every occurrence.", type: string}, status: {description: "The status of the response.", type: integer, format: int64}, detail: {description: "What is wrong with this request, and what to do.", type: string}, error_code: {description: "The error code, as over WebSocket.", type: string}, limit: {description: "The name of the limit that refused the request, such as `caller_rate`.", type: string}, no_room: {description: "With `limit`: true if freeing memory or disk space in the cluster lifts it.", type: boolean}, cause: {description: "Why the user is refused: `banned`, `muted` or `revoked`.", type: string}, position: {description: "With 428: the position for the next calls.", type: integer, format: int64}, restricted_at: {description: "When the mute or ban was imposed.", type: string, format: date-time}, restricted_until: {description: "When it ends by itself.", type: string, format: date-time}, restriction_reason: {description: "The moderator's reason.", type: string}, node_time: {description: "If a token is refused for its times: the node's clock.", type: string, format: date-time}, token_expired_at: {description: "The token's `exp`, if it has passed.", type: string, format: date-time}, token_valid_from: {description: "The token's `nbf`, if it is ahead.", type: string, format: date-time}, operation: {description: "The index, from 0, of the operation that failed a batch.", type: integer, format: int64}, answer: {description: "The error of that operation."}, room_id: {description: "The room that already has the name, if you may see it.", type: string}, cycle: {description: "The owners in a deadlock.", type: array, items: {type: string}}, owners: {description: "The first holders of the lock.", type: array, items: {type: string}}, owner_count: {description: "The number of the lock's holders.", type: integer, format: int64}, waiters: {description: "The first owners who wait for the lock, in order.", type: array, items: {type: string}}, waiter_count: {description: "The number of requests that wait for the lock.", type: integer, format: int64}, fence: {description: "The fence of the last of `owners`.", type: [integer, "null"], format: int64}, expires_in: {description: "Seconds until the last of their leases ends.", type: [number, "null"]}, definite: {description: "The log has refused the call, so no attempt of it takes effect.", type: boolean}}}
     Queue: {type: object, required: [queue, depth, in_flight, delayed, dead_letters, waiting_consumers, oldest_age, bytes, oldest_ready_age, done, paused, rate, per, schedules, sources, sent_total, completed_total, failed_total, node], properties: {queue: {description: "The name of the queue.", type: string}, depth: {description: "The jobs that wait for a worker, or for earlier jobs of their group.", type: integer, format: int64}, in_flight: {description: "The jobs that workers have now.", type: integer, format: int64}, delayed: {description: "The jobs that wait for a delay or a backoff to end.", type: integer, format: int64}, dead_letters: {description: "The jobs that have failed for good.", type: integer, format: int64}, waiting_consumers: {description: "The requests that wait for a job.", type: integer, format: int64}, oldest_age: {description: "Seconds since the oldest job was sent.", type: number}, bytes: {description: "The estimated memory use.", type: integer, format: int64}, oldest_ready_age: {description: "Seconds for which the oldest ready job has waited.", type: number}, done: {description: "The acknowledged jobs that are still kept.", type: integer, format: int64}, paused: {description: "No jobs are delivered. They can still be sent.", type: boolean}, rate: {description: "The most deliveries in one period, to all workers together. Null means no limit.", type: [integer, "null"], format: int64, minimum: 1, maximum: 1000000}, per: {description: "The period of `rate` in seconds. A delivery may wait 1/64 of it longer than necessary.", type: number, minimum: 0.001, maximum: 604800}, schedules: {description: "The number of schedules.", type: integer, format: int64}, sources: {description: "The number of sources.", type: integer, format: int64}, sent_total: {description: "Counts the jobs that were sent.", type: integer, format: int64}, completed_total: {description: "Counts the jobs that were acknowledged.", type: integer, format: int64}, failed_total: {description: "Counts the deliveries that failed.", type: integer, format: int64}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}}}
     Restriction: {type: object, required: [restriction], properties: {restriction: {description: "The user's restriction.", type: string, enum: ["muted","banned"]}, restricted_by: {description: "The moderator who imposed it.", type: string}, restricted_at: {description: "When the mute or ban was imposed.", type: string, format: date-time}, restricted_until: {description: "When it ends by itself.", type: string, format: date-time}, restriction_reason: {description: "The moderator's reason.", type: string}}}
     Room: {type: object, required: [room_id, room_name, description, creator_id, member_count, admin_node, private, last_sequence_number, revision], properties: {room_id: {description: "The ID of the room.", type: string}, room_name: {description: "The name of the room.", type: string}, description: {description: "What the room is for.", type: [string, "null"]}, creator_id: {description: "The user who created it.", type: [string, "null"]}, member_count: {description: "The number of users who have joined it and are online.", type: integer, format: int64}, admin_node: {description: "The node at which it was created.", type: string}, private: {description: "Only the room's users and moderators may use it.", type: boolean}, last_sequence_number: {description: "The number of the room's latest message, or 0.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, revision: {description: "Counts the room's edits and deletions.", type: integer, format: int64}, read_sequence_number: {description: "The last message that the user has read.", type: integer, format: int64}, unread_count: {description: "The number of messages after that one.", type: integer, format: int64}, badge_count: {description: "How many of those are still in the history and not deleted.", type: integer, format: int64}, closed: {description: "Present while the room is closed.", type: boolean}, role: {description: "The role of the acting user, unless it is `editor`.", type: string, enum: ["reader","poster","editor"]}, subscribed: {description: "Present if the acting user is a subscriber.", type: boolean}, restriction: {description: "Present if the acting user is restricted.", type: string, enum: ["muted","banned"]}, restricted_at: {description: "When the mute or ban was imposed.", type: string, format: date-time}, restricted_until: {description: "When it ends by itself.", type: string, format: date-time}, restriction_reason: {description: "The moderator's reason.", type: string}, data: {description: "The application's data."}, sort_key: {description: "In an inbox: the rooms are in descending order of this ASCII string.", type: string}, last_message: {description: "In an inbox: the latest message.", anyOf: [{$ref: "#/components/schemas/Message"}, {type: "null"}]}, last_readable_message: {description: "The latest message that is not deleted, if that is not `last_message`.", anyOf: [{$ref: "#/components/schemas/Message"}, {type: "null"}]}}}

@@ -23,6 +23,7 @@ extension Promises {
         custody: No message is lost, redelivered after its acknowledgement, or held by two workers at once.
         deletion: Each request to delete a room gets exactly one final answer, and that answer is correct.
         disk-space: A node whose data fits on its disk has space for its writes, and does not report a full disk.
+        durable-first: A node votes, acknowledges and counts itself only for what its disk has confirmed (Raft, figure 2).
         edge: Runs single client connections against the edge, without a cluster behind it.
         election-safety: A term has at most one leader (Raft section 5.2).
         endless: Virtual time advances: nothing asks to be woken at the same instant forever.
@@ -50,6 +51,7 @@ extension Promises {
         members: A removed member never returns under the same ID, each ID belongs to one incarnation, and all nodes compute quorums from the agreed membership. `World.checkRemovals` verifies that a member leaves only when no data depends on it.
         memory: Every queue, buffer and log stays within its limit.
         mirror: A mirror has the messages of its host's room in the same order, and a private room has no mirror.
+        one-change: A leader changes one voter at a time, and only once the previous change and an entry of its own term are committed (section 4.1 of Ongaro's thesis, and its correction of 2015).
         peer-fault: A node accepts the messages of a correct member, and rejects forged ones.
         presence: Only members and watchers of a room receive its messages, and an idle member is removed once and not too early.
         ready: A load balancer can rely on what the nodes say about their readiness:
