@@ -29,6 +29,8 @@ struct ImageTransfer: Equatable, Sendable {
     struct Creation: Equatable, Sendable {
         let response: HTTPResponse
         let length: UInt64
+        /// The request has an idempotency key.
+        let hasKey: Bool
     }
 
     private enum Work: Equatable, Sendable {
@@ -52,6 +54,9 @@ struct ImageTransfer: Equatable, Sendable {
     private let hasChecksum: Bool
     /// Set if this request has created the upload.
     private(set) var creation: Creation?
+    /// An earlier attempt with the same idempotency key has created it.
+    private var isRepetition = false
+    private var hasReceivedBytes = false
 
     /// The status of the only refusal that does not come from the node.
     static let checksumMismatch = HTTPStatus(460)
@@ -95,9 +100,12 @@ struct ImageTransfer: Equatable, Sendable {
         self.creation = creation
         // A repetition gets the first answer again, with the first attempt's ID and lease. That attempt
         // may still be sending, so it needs a lease of its own.
-        guard exchange(&id, with: answer.key) == answer.key,
-            case .taken(let lease)? = answer.answer(of: Images.self)
-        else { return [.sendRequest(.append(id: id, at: 0, hasChecksum: hasChecksum))] }
+        isRepetition = exchange(&id, with: answer.key) != answer.key
+        guard !isRepetition, case .taken(let lease)? = answer.answer(of: Images.self) else {
+            let request = ImageRequest.append(
+                id: id, at: 0, hasChecksum: hasChecksum, isRepetition: isRepetition)
+            return [.sendRequest(request)]
+        }
         return [.sendRequest(.appendFirst(id: id, lease, hasChecksum: hasChecksum))]
     }
 
@@ -107,6 +115,7 @@ struct ImageTransfer: Equatable, Sendable {
         // Growing a long piece step by step would copy it twice.
         if bytes.count >= Self.readAhead { bytes.reserveCapacity(pieceSize + Self.readAhead) }
         bytes += part
+        if !part.isEmpty { hasReceivedBytes = true }
         return advance()
     }
 
@@ -199,6 +208,7 @@ struct ImageTransfer: Equatable, Sendable {
         case (.upload, .safe(let offset, let isComplete)):
             isFinished = true
             return [.stored(offset, isComplete: isComplete)]
+        case (.upload, .failed(let error)) where mustStoreBody: return end(refusal(ofPost: error))
         // The upload was created, so the response tells the client where to resume.
         case (.upload, .wrongOffset(let offset)) where creation != nil:
             isFinished = true
@@ -222,6 +232,29 @@ struct ImageTransfer: Equatable, Sendable {
         case (_, .failed(let error)): return end(HTTPProblem(error))
         default: return end(HTTPProblem(.outcomeUnknown))
         }
+    }
+
+    /// Another attempt with the same key may store other bytes. So the client must not get the
+    /// image's path unless its own bytes are there, or it would continue after the others.
+    private var mustStoreBody: Bool {
+        creation?.hasKey == true && (hasReceivedBytes || !isBodyComplete)
+    }
+
+    private func refusal(ofPost error: RequestError) -> HTTPProblem {
+        guard error != .invalidContent else {
+            return HTTPProblem(
+                HTTPStatus(422), "Key used before",
+                "The Idempotency-Key came with other bytes in the last ten minutes.")
+        }
+        // An ordinary refusal would say that nothing was done, although there is a new upload.
+        let cause = HTTPProblem(error)
+        guard error == .unavailable || !isRepetition && cause.status.code >= 500 else {
+            return cause
+        }
+        var problem = HTTPProblem(.outcomeUnknown)
+        problem.detail =
+            "The upload has begun, but its bytes may not be stored. Repeat the request with its key."
+        return problem
     }
 
     private mutating func end(_ problem: HTTPProblem, offset: UInt64? = nil) -> [Step] {

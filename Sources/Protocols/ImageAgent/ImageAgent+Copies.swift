@@ -19,6 +19,9 @@ extension ImageAgent {
         let known = node.state.images[piece.id]
         let lease = max(copies[TextKey(piece.id)]?.lease ?? 0, known?.lease ?? 0)
         guard piece.lease >= lease, known?.isComplete != true else { return }
+        // Safe bytes never shrink, so a new lease that starts within them is for a new image with
+        // the same ID. The local file still has the old one.
+        guard piece.lease == known?.lease || piece.leaseStart >= known?.offset ?? 0 else { return }
         // This node may have missed a whole lease, which replaced what it wrote beyond the bytes
         // that it knows to be safe.
         let trusted = min(piece.leaseStart, known?.offset ?? 0)
@@ -59,7 +62,7 @@ extension ImageAgent {
         listFiles(&node)
         pendingWriteBytes += bytes.count
         performFileStep(
-            .write(id: id, offset: offset, bytes),
+            .write(id: id, offset: offset, bytes, lease: lease),
             for: .copy(
                 id: id, lease: lease, offset..<offset + UInt64(bytes.count), writer: writer), &node)
     }
@@ -90,9 +93,11 @@ extension ImageAgent {
             copy.writeFailures = 0
             copy.retryAt = .zero
         } else {
-            node.mark(.imageDiskFailed)
+            if result != .fenced {
+                node.mark(.imageDiskFailed)
+                copy.writeFailures += 1
+            }
             copy.written = copy.synced
-            copy.writeFailures += 1
             copy.retryAt = node.now + node.imageStallTimeout
         }
         copies[TextKey(id)] = copy
@@ -169,10 +174,10 @@ extension ImageAgent {
             repairs.remove(key)
             _ = damage.remove(key)
             // This node may not yet have applied the entry that began the upload.
-            let applied = node.state.epoch << 40 + node.state.applied.index.rawValue
+            let applied = node.appliedPosition
             guard copies[key]?.lease ?? 0 <= applied else { return }
             if copies.removeValue(forKey: key) != nil || hasListed {
-                performFileStep(.remove(id: key.text), &node)
+                removeFile(of: key.text, &node)
             }
             return
         }

@@ -4,15 +4,19 @@ extension ImageAgent {
         _ request: ImageRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) {
         switch request {
-        case .append(let id, let offset, let hasChecksum):
-            guard var upload = newUpload(id, at: offset, hasChecksum, connection, &node) else {
+        case .append(let id, let offset, let hasChecksum, let isRepetition):
+            let kind: Upload.Kind = isRepetition ? .repetition : .append
+            guard var upload = newUpload(id, kind, at: offset, hasChecksum, connection, &node)
+            else {
                 return
             }
             upload.request = submit(
                 .take, id, for: .lease(connection), by: node.caller(of: connection), &node)
             uploads[connection] = upload
         case .appendFirst(let id, let lease, let hasChecksum):
-            guard let upload = newUpload(id, at: 0, hasChecksum, connection, &node) else { return }
+            guard let upload = newUpload(id, .first, at: 0, hasChecksum, connection, &node) else {
+                return
+            }
             uploads[connection] = upload
             onLease(.taken(lease), for: connection, &node)
         case .piece(let bytes, let hash): add(bytes, hash, from: connection, &node)
@@ -32,8 +36,8 @@ extension ImageAgent {
 
     /// Nil if a limit refuses the upload, which the client is then told.
     private func newUpload(
-        _ id: String, at offset: UInt64, _ hasChecksum: Bool, _ connection: ConnectionID,
-        _ node: inout AgentContext
+        _ id: String, _ kind: Upload.Kind, at offset: UInt64, _ hasChecksum: Bool,
+        _ connection: ConnectionID, _ node: inout AgentContext
     ) -> Upload? {
         let caller = node.configuration.access == .closed ? node.caller(of: connection) : nil
         let budget = node.stateLimit
@@ -50,7 +54,7 @@ extension ImageAgent {
             error = node.reject(.limit(.uploads), connection)
         } else {
             return Upload(
-                id: id, offset: offset, hasChecksum: hasChecksum, caller: caller,
+                id: id, kind: kind, offset: offset, hasChecksum: hasChecksum, caller: caller,
                 requiredOwner: ImagePermissions(of: connection, node)?.requiredOwner(of: id),
                 lastProgressAt: node.now)
         }
@@ -99,6 +103,12 @@ extension ImageAgent {
             return end(connection, .failed(node.reject(rejection, connection)), &node)
         }
         switch answer {
+        case .taken(let lease)? where upload.kind == .repetition:
+            beginRepetition(under: lease, connection, &node)
+        case .state(let view)? where upload.kind == .repetition:
+            // A complete image grants no lease, and needs none.
+            let lease = UploadLease(number: 0, start: view.offset, length: view.length, epoch: 0)
+            beginRepetition(under: lease, connection, &node)
         case .taken(let lease)?:
             guard lease.start == upload.offset else {
                 return end(connection, .wrongOffset(lease.start), &node)
@@ -130,12 +140,13 @@ extension ImageAgent {
     }
 
     /// Lets the client send its next piece. The more uploads there are, the smaller the pieces.
-    private mutating func requestPiece(_ connection: ConnectionID, _ node: inout AgentContext) {
+    mutating func requestPiece(_ connection: ConnectionID, _ node: inout AgentContext) {
         uploads.update(connection) { $0.isThrottled = false }
         let sharers = min(max(sharerCount(of: connection), 8), ImageAgent.maxSharers)
         let count = ImageAgent.maxBufferedPieces * sharers
         let maxBytes = max(1, node.configuration.limits.imageBytes / count)
-        reply(.readyForPiece(maxBytes), to: connection, &node)
+        let length = lengthOfNextSafePiece(connection, node) ?? maxBytes
+        reply(.readyForPiece(length), to: connection, &node)
     }
 
     private mutating func add(
@@ -143,7 +154,7 @@ extension ImageAgent {
     ) {
         guard let upload = uploads[connection], let lease = upload.lease else { return }
         let offset = upload.pieces.last?.end ?? lease.start
-        let piece = Upload.Piece(
+        var piece = Upload.Piece(
             offset: offset, length: UInt64(bytes.count), hash: hash, bytes: bytes)
         guard !bytes.isEmpty, piece.end <= lease.length else {
             return end(connection, .failed(.invalidRequest), &node)
@@ -153,28 +164,35 @@ extension ImageAgent {
         if let rejection = ImagePermissions(of: connection, node)?.refusal(ofUpload: upload.id) {
             return end(connection, .failed(node.reject(rejection, connection)), &node)
         }
+        if hash.isEmpty {
+            piece.digestOperation = performFileStep(.digest(bytes), for: .digest(connection), &node)
+        }
         uploads.update(connection) {
             // Time spent waiting for the client does not count as a stall.
             if $0.bufferedCount == 0 { $0.lastProgressAt = node.now }
             $0.pieces.append(piece)
         }
-        if hash.isEmpty {
-            let purpose = FilePurpose.digest(connection, lease: lease.number, offset: offset)
-            performFileStep(.digest(bytes), for: purpose, &node)
-        }
-        // A member that is far behind gets an empty piece, which makes it report its progress. It
-        // fetches the bytes once they are safe.
-        let window = UInt64(node.configuration.limits.imageBytes / min(2 * uploads.count, 8))
-        for peer in node.connectedPeers {
-            let isNear = offset <= (upload.stored[peer] ?? upload.offset) + window
-            send(.store(stored(piece, of: upload, lease, isNear ? bytes : [])), to: peer, &node)
-        }
-        store(stored(piece, of: upload, lease, bytes), for: node.configuration.id, &node)
+        if offset >= upload.offset { replicate(piece, of: upload, lease, &node) }
         if upload.bufferedCount + 1 < ImageAgent.maxBufferedPieces {
             requestPiece(connection, &node)
         } else {
             uploads.update(connection) { $0.isThrottled = true }
         }
+        if upload.kind != .append { advanceUpload(connection, &node) }
+    }
+
+    private mutating func replicate(
+        _ piece: Upload.Piece, of upload: Upload, _ lease: UploadLease, _ node: inout AgentContext
+    ) {
+        // A member that is far behind gets an empty piece, which makes it report its progress. It
+        // fetches the bytes once they are safe.
+        let window = UInt64(node.configuration.limits.imageBytes / min(2 * uploads.count, 8))
+        for peer in node.connectedPeers {
+            let isNear = piece.offset <= (upload.stored[peer] ?? upload.offset) + window
+            let bytes = isNear ? piece.bytes : []
+            send(.store(stored(piece, of: upload, lease, bytes)), to: peer, &node)
+        }
+        store(stored(piece, of: upload, lease, piece.bytes), for: node.configuration.id, &node)
     }
 
     private func stored(
@@ -186,18 +204,15 @@ extension ImageAgent {
     }
 
     mutating func onDigest(
-        _ result: ImageFileResult, at offset: UInt64, under lease: UInt64,
-        for connection: ConnectionID, _ node: inout AgentContext
+        _ operation: UInt64, _ result: ImageFileResult, for connection: ConnectionID,
+        _ node: inout AgentContext
     ) {
-        guard case .bytes(_, let hash) = result, uploads[connection]?.lease?.number == lease else {
-            return
-        }
-        uploads.update(connection) { upload in
-            guard let index = upload.pieces.lastIndex(where: { $0.offset == offset }) else {
-                return
-            }
-            upload.pieces[index].hash = hash
-        }
+        guard case .bytes(_, let hash) = result,
+            let index = uploads[connection]?.pieces.lastIndex(where: {
+                $0.digestOperation == operation
+            })
+        else { return }
+        uploads.update(connection) { $0.pieces[index].hash = hash }
         advanceUpload(connection, &node)
     }
 
@@ -215,8 +230,8 @@ extension ImageAgent {
             }
         }
         // Resend only if the first missing piece is still in memory; later pieces are useless
-        // without it.
-        let next = upload.pieces.first { $0.offset == through }
+        // without it. A piece that is only compared must never be stored.
+        let next = upload.pieces.first { $0.offset == through && through >= upload.offset }
         if isBehind, member != node.configuration.id, next?.bytes.isEmpty == false {
             for piece in upload.pieces where piece.offset >= through {
                 send(.store(stored(piece, of: upload, lease, piece.bytes)), to: member, &node)
@@ -249,16 +264,18 @@ extension ImageAgent {
     /// Submits an entry for the pieces that a majority has on disk, or tells the client that
     /// everything is safe.
     mutating func advanceUpload(_ connection: ConnectionID, _ node: inout AgentContext) {
+        compareWithSafePieces(connection, &node)
         releaseStoredPieces(connection, &node)
         guard let upload = uploads[connection], let lease = upload.lease, !upload.isAdding else {
             return
         }
         guard !upload.pieces.isEmpty else {
-            if upload.isFinished {
-                end(connection, .safe(lease.start, isComplete: lease.start == lease.length), &node)
-            }
-            return
+            guard upload.isFinished else { return }
+            // A repetition without bytes asks how far the upload has come.
+            let offset = lease.start == 0 ? upload.offset : lease.start
+            return end(connection, .safe(offset, isComplete: offset == lease.length), &node)
         }
+        guard !isOvertaken(upload, node) else { return }
         guard !upload.hasChecksum || upload.isFinished else { return }
         let safe = upload.majorityOffset(node)
         let count = upload.pieces.prefix(Images.maxPiecesPerEntry)
@@ -296,6 +313,8 @@ extension ImageAgent {
             node.mark(.imageEpochPassed)
             uploads.update(connection) { $0.lease?.epoch = epoch }
             if epoch > 0 { advanceUpload(connection, &node) }
+        case .superseded? where uploads[connection].map({ isOvertaken($0, node) }) == true:
+            advanceUpload(connection, &node)
         case .absent?: end(connection, .notFound, &node)
         default: end(connection, .failed(.unavailable), &node)
         }

@@ -20,22 +20,33 @@ public struct ImageAgent: Equatable, Sendable {
             var hash: [UInt8]
             /// Empty once the hash is known and a majority has them on disk.
             var bytes: [UInt8]
+            /// The file operation that computes the hash.
+            var digestOperation: UInt64?
             var end: UInt64 { offset + length }
         }
 
+        enum Kind: Equatable, Sendable {
+            case append
+            /// The body of the request that has created the image.
+            case first
+            /// The body of a repetition of that request.
+            case repetition
+        }
+
         let id: String
+        let kind: Kind
         /// The command that requests the lease. The client may begin another upload on the same
         /// connection before it is answered. Nil if the client came with a lease.
         var request: UInt64?
-        /// The offset at which the client wants to resume.
-        let offset: UInt64
+        /// The offset from which pieces are stored. A repetition compares those before it.
+        var offset: UInt64
         /// No piece is added until the client has sent all of them and the checksum matches.
         let hasChecksum: Bool
         /// The client's identity, if access is `closed`.
         let caller: TextKey?
         /// The caller, if it may upload only to its own images.
         let requiredOwner: TextKey?
-        /// Nil until the node may add pieces.
+        /// Nil until the node may add pieces. Its start advances to the first of `pieces`.
         var lease: UploadLease?
         /// The consecutive pieces that are not yet in the log.
         var pieces: [Piece] = []
@@ -91,7 +102,7 @@ public struct ImageAgent: Equatable, Sendable {
         /// A write of bytes that `writer` received under this lease; `writer` is nil for fetched
         /// bytes.
         case copy(id: String, lease: UInt64, Range<UInt64>, writer: NodeID?)
-        case digest(ConnectionID, lease: UInt64, offset: UInt64)
+        case digest(ConnectionID)
         case client(Reader, start: UInt64)
         /// A read for a client that has been sent on to other members.
         case overdue(Reader, start: UInt64)
@@ -196,12 +207,20 @@ public struct ImageAgent: Equatable, Sendable {
         return number
     }
 
+    /// Returns the number of the operation.
+    @discardableResult
     mutating func performFileStep(
         _ step: ImageFileStep, for purpose: FilePurpose = .nothing, _ node: inout AgentContext
-    ) {
+    ) -> UInt64 {
         lastFileOperation += 1
         fileOperations[lastFileOperation] = purpose
         node.emit(.imageFile(lastFileOperation, step))
+        return lastFileOperation
+    }
+
+    /// Removes the file of an image that the local state lacks.
+    mutating func removeFile(of id: String, _ node: inout AgentContext) {
+        performFileStep(.remove(id: id, absentAt: node.appliedPosition), &node)
     }
 
     func send(_ message: ImageMessage, to peer: NodeID, _ node: inout AgentContext) {
@@ -312,8 +331,8 @@ public struct ImageAgent: Equatable, Sendable {
         case .orphan(let id):
             if outcome == nil {
                 orphanedFiles.append(id)
-            } else if answer == .absent, copies[TextKey(id)] == nil {
-                performFileStep(.remove(id: id), &node)
+            } else if answer == .absent, copies[TextKey(id)] == nil, node.state.images[id] == nil {
+                removeFile(of: id, &node)
             }
         case .loss(let id, let offset):
             onDamageReported(id, from: offset, isApplied: outcome != nil, &node)
@@ -349,8 +368,7 @@ public struct ImageAgent: Equatable, Sendable {
             if let bytes = verifiedBytes(result, of: reader.id, at: start, &node) {
                 serveReaders(of: reader.id, bytes, from: reader.offset, &node)
             }
-        case .digest(let connection, let lease, let offset)?:
-            onDigest(result, at: offset, under: lease, for: connection, &node)
+        case .digest(let connection)?: onDigest(number, result, for: connection, &node)
         case .member(let peer, let id, let offset)?: onRead(id, offset, result, for: peer, &node)
         case .scrub(let id, let start)?: onScrubbed(id, start, result, &node)
         case .missing(let id, let start)?:

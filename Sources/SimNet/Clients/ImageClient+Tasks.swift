@@ -51,7 +51,7 @@ extension ImageClient {
             begin(.creating, newImage(length, suffix: isShared ? "s" : ""))
             if isAttached { current.room = room }
             if settings.speaksHTTP, !isShared, prng.chance(2, in: 3) {
-                phase = .posting(drawProperties(), attempt: 0)
+                phase = .posting(drawProperties(), attempts: [])
             }
         }
     }
@@ -168,7 +168,7 @@ extension ImageClient {
     }
 
     private func isGivenUp(_ message: ServerMessage, _ probe: Probe) -> Bool {
-        guard case .images(.append(let id, _, _)) = probe.request else { return false }
+        guard case .images(.append(let id, _, _, _)) = probe.request else { return false }
         return message == .images(.notFound) && lostImages.contains(id)
     }
 

@@ -73,7 +73,7 @@ extension ImageClient {
             let limit = min(append.allowance, append.maxPiece)
             let count = min(left, prng.chance(1, in: 2) ? limit : prng.int(in: 1..<limit + 1))
             append.offset += UInt64(count)
-            var bytes = Array(imageContent(of: current.id, count: append.offset).suffix(count))
+            var bytes = Array(current.content(count: append.offset).suffix(count))
             if append.hasChecksum, append.isAbandoned { bytes[0] ^= 0xFF }
             send(.piece(bytes, hash: imageHash(of: bytes)))
         }
@@ -117,9 +117,7 @@ extension ImageClient {
             if !isAnswer || offset != append.offset || isComplete != (offset == current.length) {
                 reportUnexpected(reply)
             }
-            if !append.range.isEmpty {
-                confirmations.append(Confirmation(image: current.id, offset: offset))
-            }
+            if !append.range.isEmpty { confirm(offset, of: current) }
             onOffset(offset)
         case .wrongOffset(let offset):
             if offset == append.range.lowerBound { reportUnexpected(reply) }
@@ -131,6 +129,10 @@ extension ImageClient {
         case .failed(let error): onFailure(error, of: append)
         case .bytes: reportUnexpected(reply)
         }
+    }
+
+    mutating func confirm(_ offset: UInt64, of image: KnownImage) {
+        confirmations.append(Confirmation(image: image.id, offset: offset, isOther: image.isOther))
     }
 
     private mutating func onFailure(_ error: RequestError, of append: Append) {
@@ -163,7 +165,7 @@ extension ImageClient {
             let rest = min(range.upperBound, current.length)
             // A node ends its reply with the piece, but a response has the whole range.
             guard !bytes.isEmpty, settings.speaksHTTP ? end == rest : end <= rest,
-                imageContent(of: current.id, count: end).suffix(bytes.count).elementsEqual(bytes)
+                current.content(count: end).suffix(bytes.count).elementsEqual(bytes)
             else { return reportUnexpected(reply) }
             guard end == rest else { return proceed(to: .reading(end..<range.upperBound)) }
             hasVerifiedFinalImage = current.id == finalImage

@@ -1,9 +1,10 @@
 /// A client that uploads, downloads, lists and removes images, with one task at a time.
 ///
 /// After a failure, it queries the upload's offset and resumes there, on another node if necessary.
-/// It also pauses uploads, sends wrong bytes and discards them, continues the uploads of other
-/// clients, attaches images to their rooms, and makes invalid requests. It verifies the replies to
-/// transfers itself; the reference model verifies the answers to commands and queries.
+/// It also pauses uploads, sends wrong bytes and discards them, repeats a `POST` with another file,
+/// continues the uploads of other clients, attaches images to their rooms, and makes invalid requests.
+/// It verifies the replies to transfers itself; the reference model verifies the answers to commands
+/// and queries.
 public struct ImageClient: ClientMachine, Equatable, Sendable {
     /// What a client must know about its run.
     package struct Settings: Equatable, Sendable {
@@ -38,6 +39,12 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         package internal(set) var isComplete = false
         /// The room to attach it to. Such an image counts as shared, because the room may be deleted.
         var room: UniqueID?
+        /// The client has sent the other file; see `imageContent`.
+        var isOther = false
+
+        func content(count: UInt64) -> [UInt8] {
+            imageContent(of: id, count: count, isOther: isOther)
+        }
 
         /// Other clients may append to it and remove it.
         package var isShared: Bool { id.utf8.last == UInt8(ascii: "s") }
@@ -47,6 +54,8 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     package struct Confirmation: Equatable, Sendable {
         package let image: String
         package let offset: UInt64
+        /// The client was sending the other file.
+        package let isOther: Bool
     }
 
     /// The next or pending request.
@@ -56,7 +65,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         case queryingOffset
         case removing
         /// Creates the upload and sends its first bytes in one request, with an idempotency key.
-        case posting(NewImage, attempt: Int)
+        case posting(NewImage, attempts: [PostAttempt])
         case sending(Append)
         case reading(Range<UInt64>)
         /// A request that is sent once and changes nothing that the client relies on.
@@ -165,7 +174,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         sentAt = now
         switch phase {
         case .creating: send(.image(current.id, .make(drawProperties())))
-        case .posting(let new, let attempt): post(new, attempt: attempt)
+        case .posting(let new, let attempts): post(new, after: attempts)
         case .queryingOffset: send(.images(.state, current.id))
         case .removing: send(drawRemoval())
         case .sending(let append): continueAppend(append)
@@ -227,9 +236,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         // The last good copies of an older image may have been on lost disks.
         case .reading where current.id != finalImage: finishTask(keeps: true)
         case .probing: finishTask(keeps: false)
-        case .posting(let new, let attempt):
-            proceed(to: .posting(new, attempt: attempt + 1), after: 20..<300)
-        case .creating, .queryingOffset, .removing, .reading, .idle:
+        case .creating, .posting, .queryingOffset, .removing, .reading, .idle:
             proceed(to: phase, after: 20..<300)
         }
     }
@@ -245,7 +252,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
             onReply(reply, toReadOf: range)
         // A late reply to an append that the client has discarded.
         case (_, .images): break
-        case (.posting(_, let attempt), _) where sentAt != nil: onPosted(message, attempt: attempt)
+        case (.posting(_, let attempts), _) where sentAt != nil: onPosted(message, to: attempts)
         case (.removing, .answered(let answer)) where answer.service != Images.number:
             guard let part = answer.firstResult else { return onRefusal() }
             onMessage(.answered(part))
@@ -285,7 +292,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     }
 
     /// True if the current image may disappear, or begin again because of a delayed command.
-    private var mayVanish: Bool { current.isShared || settings.uploadsExpire || isLost }
+    var mayVanish: Bool { current.isShared || settings.uploadsExpire || isLost }
     var isLost: Bool { lostImages.contains(current.id) }
 
     mutating func onImageGone() {
@@ -296,7 +303,9 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
 
     /// Handles the confirmation that the image is safe up to this offset.
     mutating func onOffset(_ offset: UInt64) {
-        if offset > current.length || !current.isShared && offset > discardedFrom ?? .max {
+        // An abandoned `POST` may still add its body.
+        let mayGrow = current.isShared || isPostedImage(current.id) && offset <= PostAttempt.maxBody
+        if offset > current.length || !mayGrow && offset > discardedFrom ?? .max {
             reportUnexpected("offset \(offset)")
         }
         discardedFrom = nil

@@ -11,6 +11,10 @@ struct ImageFiles: Sendable {
     private(set) var names = OrderedMap<TextKey, String>()
     /// The synced contents of files that were removed.
     private(set) var removed = OrderedMap<TextKey, [UInt8]>()
+    /// Other hosts use the same directory. It is on a file server that never fails.
+    var isShared = false
+    /// The newest lease that has written to each shared file.
+    private var leases = OrderedMap<TextKey, UInt64>()
     /// The files with writes that were not synced.
     private var dirty: [TextKey] = []
     /// The removals since the directory was last synced.
@@ -36,8 +40,12 @@ struct ImageFiles: Sendable {
     mutating func perform(_ step: ImageFileStep, at now: Int64 = 0) -> ImageFileResult {
         switch step {
         case .write where isFull(for: step, at: now): return .failed
-        case .write(let id, let offset, let bytes):
-            write(bytes, to: TextKey(id), at: Int(offset))
+        case .write(let id, let offset, let bytes, let lease):
+            if admits(lease, to: TextKey(id)) {
+                write(bytes, to: TextKey(id), at: Int(offset))
+            } else if files[TextKey(id)]?.dropFirst(Int(offset)).starts(with: bytes) != true {
+                return .fenced
+            }
             synced.update(TextKey(id), default: []) { $0.overwrite(at: Int(offset), with: bytes) }
             return .done
         case .read(let id, let offset, let count):
@@ -63,7 +71,8 @@ struct ImageFiles: Sendable {
             guard files.contains(TextKey(id)) else { return .failed }
             names[TextKey(id)] = name
             return .done
-        case .remove(let id):
+        case .remove(let id, let position):
+            guard leases[TextKey(id)] ?? 0 <= position else { return .done }
             if files.contains(TextKey(id)) { unsyncedRemovals.append(TextKey(id)) }
             unlink(TextKey(id))
             return .done
@@ -75,7 +84,7 @@ struct ImageFiles: Sendable {
 
     /// True for a write that needs space, if there is none.
     func isFull(for step: ImageFileStep, at now: Int64) -> Bool {
-        guard case .write(let id, let offset, let bytes) = step else { return false }
+        guard case .write(let id, let offset, let bytes, _) = step else { return false }
         let growth = Int(offset) + bytes.count - (files[TextKey(id)]?.count ?? 0)
         guard growth > 0 else { return false }
         return now < fullUntil
@@ -84,12 +93,29 @@ struct ImageFiles: Sendable {
 
     /// Performs some or all of a write, without its sync. Other operations have no effect.
     mutating func interrupt(_ step: ImageFileStep, at now: Int64, from prng: inout Prng) {
-        guard case .write(let id, let offset, let bytes) = step, !isFull(for: step, at: now) else {
-            return
-        }
+        guard case .write(let id, let offset, let bytes, let lease) = step,
+            !isFull(for: step, at: now), admits(lease, to: TextKey(id))
+        else { return }
         let count = prng.chance(1, in: 2) ? bytes.count : prng.int(in: 0..<bytes.count + 1)
         write(Array(bytes.prefix(count)), to: TextKey(id), at: Int(offset))
         dirty.append(TextKey(id))
+    }
+
+    /// Takes over the contents of the shared directory after another host has changed them.
+    mutating func mirror(_ other: ImageFiles) {
+        files = other.files
+        synced = other.synced
+        names = other.names
+        removed = other.removed
+        leases = other.leases
+    }
+
+    /// Records the lease, unless a newer one has written to the file. See `LeaseFence`.
+    private mutating func admits(_ lease: UInt64, to key: TextKey) -> Bool {
+        guard isShared else { return true }
+        guard leases[key] ?? 0 <= lease else { return false }
+        leases[key] = lease
+        return true
     }
 
     private mutating func write(_ bytes: [UInt8], to key: TextKey, at offset: Int) {
@@ -103,6 +129,7 @@ struct ImageFiles: Sendable {
         }
         files.removeValue(forKey: key)
         names.removeValue(forKey: key)
+        leases.removeValue(forKey: key)
     }
 
     // MARK: Faults
@@ -112,7 +139,7 @@ struct ImageFiles: Sendable {
         if let step = operations.first?.step { interrupt(step, at: now, from: &prng) }
         operations.removeAll()
         digests.removeAll()
-        guard loss.isPowerLoss else { return }
+        guard loss.isPowerLoss, !isShared else { return }
         for key in exchange(&dirty, with: []) where files.contains(key) {
             files[key] = synced[key] ?? []
         }
@@ -121,7 +148,7 @@ struct ImageFiles: Sendable {
         }
     }
 
-    /// Replaces the disk by an empty one.
+    /// Replaces the disk by an empty one, which is not shared.
     mutating func wipe() {
         var empty = ImageFiles()
         empty.capacity = capacity

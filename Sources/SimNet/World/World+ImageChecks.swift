@@ -12,10 +12,20 @@ struct ImageChecks: Sendable {
     /// The fewest voters that the cluster has had since an image got its first file, if they have
     /// changed since.
     var fewestVoters = SortedMap<TextKey, Int>()
+    /// For an image that a `POST` has created: whether a client was told that it has the other file.
+    var isOther = SortedMap<TextKey, Bool>()
+
+    /// The bytes with which an image may begin. Until a client has been told, they may be those of any
+    /// attempt, but not a mix.
+    func contents(of id: String, count: UInt64) -> [[UInt8]] {
+        let files =
+            isPostedImage(id) ? isOther[TextKey(id)].map { [$0] } ?? [false, true] : [false]
+        return files.map { imageContent(of: id, count: count, isOther: $0) }
+    }
 }
 
 // Compares the image files with the log, and with what clients were told. The expected bytes follow
-// from an image's ID; see `imageContent`.
+// from an image's ID, and from which of its two files a client has sent; see `imageContent`.
 extension World {
     mutating func failImages(_ message: String) { fail(ImageChecker.name, message) }
 
@@ -44,13 +54,15 @@ extension World {
     /// Checks the file on which an operation has just completed.
     mutating func checkFile(after step: ImageFileStep, _ host: Int) {
         switch step {
-        case .write(let id, _, _), .remove(let id):
+        case .write(let id, _, _, _), .remove(let id, _):
             guard isSimulatedImage(id), let image = latestImages?[id] else { return }
             checkCopy(of: image, TextKey(id), host)
         case .assignName(let id, let name):
+            // In a shared directory, a late node may name a new image that has the same ID.
             guard isSimulatedImage(id), hosts[host].images.names[TextKey(id)] != nil,
-                !hosts[host].hasLost(id), let image = latestImages?[id],
-                name != image.name || !hosts[host].has(image.length, of: id)
+                !hosts[host].hasLost(id), !hosts[host].images.isShared,
+                let image = latestImages?[id],
+                name != image.name || !has(image.length, of: id, host)
             else { return }
             failImages("\(hosts[host].id) names \(id) '\(name)', which is wrong or too early")
         case .read, .readPart, .list, .hash, .probe, .digest: break
@@ -59,7 +71,7 @@ extension World {
 
     /// A node has synced all bytes for which the log lists it, unless a fault has destroyed them.
     private mutating func checkCopy(of image: Image, _ key: TextKey, _ host: Int) {
-        guard let held = image.holders[hosts[host].id], !hosts[host].has(held, of: key.text),
+        guard let held = image.holders[hosts[host].id], !has(held, of: key.text, host),
             !hosts[host].hasLost(key.text)
         else { return }
         failImages(
@@ -67,20 +79,48 @@ extension World {
                 + "them, or has other bytes")
     }
 
+    /// True if the first bytes of the image are synced and correct.
+    private func has(_ count: UInt64, of id: String, _ host: Int) -> Bool {
+        begins(hosts[host].images.synced[TextKey(id)] ?? [], with: count, of: id)
+    }
+
+    /// Like `has`, but also true if the file was removed or destroyed.
+    private func hasHad(_ count: UInt64, of id: String, _ host: Int) -> Bool {
+        has(count, of: id, host) || hosts[host].hasLost(id)
+            || hosts[host].images.removed[TextKey(id)].map { begins($0, with: count, of: id) }
+                == true
+    }
+
+    private func begins(_ file: [UInt8], with count: UInt64, of id: String) -> Bool {
+        imageChecks.contents(of: id, count: count).contains { file.starts(with: $0) }
+    }
+
     // MARK: Clients
+
+    /// From now on, the image must have the bytes that the client was told are safe.
+    mutating func check(_ confirmation: ImageClient.Confirmation) {
+        let id = confirmation.image
+        if confirmation.offset > firstDifference(of: id) {
+            guard imageChecks.isOther[TextKey(id)] != !confirmation.isOther else {
+                return failImages("two different files are reported safe as \(id)")
+            }
+            imageChecks.isOther[TextKey(id)] = confirmation.isOther
+        }
+        checkMajority(confirmation.offset, of: id)
+    }
 
     /// A majority of the members has synced the bytes that a client was told are safe.
     ///
     /// Copies that were destroyed or removed since then still count. The smallest membership
     /// applies that any node knows, or that the cluster has had during the upload.
-    mutating func checkMajority(_ count: UInt64, of id: String) {
-        let holders = hosts.filter { $0.hasHad(count, of: id) }
+    private mutating func checkMajority(_ count: UInt64, of id: String) {
+        let holders = hosts.indices.filter { hasHad(count, of: id, $0) }.map { hosts[$0].id }
         let members = hosts.indices.filter { environment.hosts[$0].status == .up }
             .map { nodes[$0].members.count }.filter { $0 > 0 }
         let fewest = min(
             members.min() ?? hosts.count, imageChecks.fewestVoters[TextKey(id)] ?? .max)
         guard holders.count <= fewest / 2 else { return }
-        failImages("\(count) bytes of \(id) are reported safe, but only on \(holders.map(\.id))")
+        failImages("\(count) bytes of \(id) are reported safe, but only on \(holders)")
     }
 
     /// Call it before `voters` changes.
@@ -126,11 +166,14 @@ extension World {
     /// or repair.
     func unfinishedImageWork(on members: [Int]) -> [String] {
         var work: [String] = []
+        // A late write may leave a file in a shared directory, which only that node knows of.
+        let isAttended = members.count == hosts.count && hosts.allSatisfy(\.images.isShared)
         for host in members where !imageChecks.clients.isEmpty {
             let id = hosts[host].id
             let disk = hosts[host].images
             let images = nodes[host].core.state.images
-            for (key, _) in disk.files where images[key.text] == nil {
+            for (key, _) in disk.files
+            where images[key.text] == nil && (!disk.isShared || isAttended) {
                 work.append("\(id) keeps the file of the removed image \(key.text)")
             }
             for (key, _) in images.table.values where images[key.text] == nil {
@@ -141,7 +184,7 @@ extension World {
                 && image.holders[id] == image.length
             {
                 if !isIntact(image, key.text, on: [host])
-                    || !hosts[host].has(image.length, of: key.text)
+                    || !has(image.length, of: key.text, host)
                 {
                     work.append("\(id) is listed as having \(key.text), but its file is damaged")
                 } else if disk.names[key] == nil {
@@ -170,22 +213,9 @@ extension World {
             where image.isComplete && !image.isShared && !imageChecks.givenUp.contains(image.id) {
                 try ImageChecker.require(
                     nodes[core[0]].state.images[image.id]?.isComplete == true
-                        && core.contains { hosts[$0].hasHad(image.length, of: image.id) },
+                        && core.contains { hasHad(image.length, of: image.id, $0) },
                     "image \(image.id) was complete, but no node has it any more")
             }
         }
-    }
-}
-
-extension Host {
-    /// True if the first bytes of the image are synced and correct.
-    fileprivate func has(_ count: UInt64, of id: String) -> Bool {
-        (images.synced[TextKey(id)] ?? []).starts(with: imageContent(of: id, count: count))
-    }
-
-    /// Like `has`, but also true if the file was removed or destroyed.
-    fileprivate func hasHad(_ count: UInt64, of id: String) -> Bool {
-        has(count, of: id) || hasLost(id)
-            || images.removed[TextKey(id)]?.starts(with: imageContent(of: id, count: count)) == true
     }
 }

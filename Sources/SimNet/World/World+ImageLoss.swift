@@ -3,12 +3,19 @@
 extension World {
     /// True if each safe piece can be read from one of these hosts.
     func isIntact(_ image: Image, _ id: String, on group: [Int]) -> Bool {
-        let content = imageContent(of: id, count: image.offset)
+        let contents = imageChecks.contents(of: id, count: image.offset)
         let files = group.compactMap { hosts[$0].images.files[TextKey(id)] }
         return image.pieces.indices.allSatisfy { index in
             let range =
                 Int(image.pieces.offset(of: index))..<Int(image.pieces.offset(of: index + 1))
-            return files.contains { $0.count >= range.upperBound && $0[range] == content[range] }
+            return contents.contains { content in
+                // While no client has been told, the pieces of an attempt that has lost are no copy.
+                (contents.count == 1
+                    || imageHash(of: Array(content[range])) == image.pieces[index].hash)
+                    && files.contains {
+                        $0.count >= range.upperBound && $0[range] == content[range]
+                    }
+            }
         }
     }
 
@@ -27,9 +34,11 @@ extension World {
             nodes[host].core.session != nil, let image = nodes[host].core.state.images[id],
             image.isComplete, image.holders[hosts[host].id] == image.length
         else { return nil }
-        let expected = imageContent(of: id, count: range.upperBound).suffix(range.count)
         let found = hosts[host].images.files[TextKey(id)]?.dropFirst(Int(range.lowerBound))
-        return found?.starts(with: expected) == true ? nil : id
+        let isCorrect = imageChecks.contents(of: id, count: range.upperBound).contains {
+            found?.starts(with: $0.suffix(range.count)) == true
+        }
+        return isCorrect ? nil : id
     }
 
     /// Fails the run unless the node now counts the image as damaged. Call it with the image from

@@ -40,6 +40,7 @@ extension World {
         } else {
             result = hosts[host].images.perform(step, at: now)
         }
+        shareImageFiles(of: host)
         checkFile(after: step, host)
         beginImageOperation(host)
         let revealed = damagedImage(revealedBy: step, host)
@@ -50,7 +51,16 @@ extension World {
     /// Applies a crash to the host's image files.
     mutating func crashImageFiles(_ host: Int, _ loss: Loss) {
         hosts[host].images.crash(loss, at: now, from: &environment.hosts[host].faultStream)
+        shareImageFiles(of: host)
         if !imageChecks.clients.isEmpty, fails(.imageLoss, host) { deleteImageFiles(host) }
+    }
+
+    private mutating func shareImageFiles(of host: Int) {
+        guard hosts[host].images.isShared else { return }
+        let changed = hosts[host].images
+        for other in hosts.indices where other != host && hosts[other].images.isShared {
+            hosts[other].images.mirror(changed)
+        }
     }
 
     // MARK: Damage
@@ -78,7 +88,7 @@ extension World {
     /// Damages a random file of the host; false if it has none.
     mutating func rotImage(_ host: Int, from prng: inout Prng) -> Bool {
         let files = hosts[host].images.files.filter { !$0.value.isEmpty }
-        guard !files.isEmpty else { return false }
+        guard !files.isEmpty, !options.sharesImages else { return false }
         let (key, bytes) = prng.pick(files)
         hosts[host].images.damage(key, at: prng.int(in: bytes.indices))
         removals.recordDamage(to: key, at: now)
@@ -108,7 +118,7 @@ extension World {
 
     /// The complete images of which all of at least three hosts have a copy that was never damaged.
     private func fullyReplicatedImages() -> [TextKey] {
-        guard hosts.count >= 3 else { return [] }
+        guard hosts.count >= 3, !options.sharesImages else { return [] }
         return hosts[0].images.names.map(\.key).filter { key in
             hosts.allSatisfy { $0.images.names.contains(key) && !$0.hasLost(key.text) }
         }

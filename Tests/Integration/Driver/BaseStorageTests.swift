@@ -306,7 +306,7 @@ struct BaseStorageTests {
         for number in UInt64(0)..<200 {
             // Every second write fails, because no file can have a byte at this offset.
             let offset = number % 2 == 0 ? 0 : UInt64(Int64.max)
-            store.perform(number, .write(id: "a", offset: offset, [1]))
+            store.perform(number, .write(id: "a", offset: offset, [1], lease: 1))
         }
         #expect(run(loop) { results.count == 200 })
         #expect(results.map(\.0) == Array(0..<200))

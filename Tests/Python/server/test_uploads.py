@@ -70,7 +70,7 @@ def test_a_repeated_post_yields_one_image_and_one_job(nodes: Cluster) -> None:
 def test_a_repeated_post_reports_how_far_the_first_one_came(nodes: Cluster) -> None:
     _, place, offset = post(nodes, b"abc", "part", length=5)
     assert offset == "3"
-    assert post(nodes, b"abcd", "part", node=2, length=5) == (201, place, "3")
+    assert post(nodes, b"abc", "part", node=2, length=5) == (201, place, "3")
     empty = send(nodes, "", "POST", "/images", Upload_Length="5", Idempotency_Key="part")[1]
     assert (empty["Location"], empty["Upload-Offset"]) == (place, "3")
 

@@ -17,6 +17,7 @@ final class ImageDirectory {
     private var descriptor: Int32
     /// Nil if no other node can be using the directory.
     private let markers: SharerMarkers?
+    private let fence: LeaseFence?
     /// The images that have files, each with the name of its human-readable link if it has one.
     private var names: [String: String?] = [:]
     /// Readable names that are not links to an internal file, by the ID with which they begin. A copy
@@ -44,6 +45,7 @@ final class ImageDirectory {
         }
         self.path = path
         markers = user.map { SharerMarkers(in: path, own: $0) }
+        fence = user == nil ? nil : LeaseFence(in: path)
     }
 
     private static func open(_ path: String) -> Int32 {
@@ -57,8 +59,8 @@ final class ImageDirectory {
     /// A write is durable only after the next `sync`. If it fails, `errno` says why.
     func perform(_ step: ImageFileStep) -> ImageFileResult {
         switch step {
-        case .write(let id, let offset, let bytes):
-            return write(bytes, to: id, at: Int(offset)) ? .done : .failed
+        case .write(let id, let offset, let bytes, let lease):
+            return write(bytes, to: id, at: Int(offset), under: lease)
         case .read(let id, let offset, let count):
             return read(image: id, offset, count).map { .bytes($0, hash: sha256($0)) } ?? .failed
         case .readPart(let id, let part, let piece, let start):
@@ -76,15 +78,8 @@ final class ImageDirectory {
             return .probed(
                 isPresent: isPresent, hasLostName: hasLostName, sharers: markers?.others() ?? [])
         case .assignName(let id, let name): return assignName(id, name) ? .done : .failed
-        case .remove(let id):
-            if let index = unsynced.firstIndex(where: { $0.id == id }) {
-                Glibc.close(unsynced.remove(at: index).descriptor)
-            }
-            let others = [
-                names.removeValue(forKey: id) ?? nil, separateFiles.removeValue(forKey: id),
-            ]
-            for case let name? in others { unlink("\(path)/\(name)") }
-            unlink(file(of: id))
+        case .remove(let id, let position):
+            remove(id, absentAt: position)
             return .done
         case .list:
             guard findFiles() else { return .failed }
@@ -117,19 +112,43 @@ final class ImageDirectory {
 
     // MARK: Writing
 
-    private func write(_ bytes: [UInt8], to id: String, at offset: Int) -> Bool {
+    private func write(_ bytes: [UInt8], to id: String, at offset: Int, under lease: UInt64)
+        -> ImageFileResult
+    {
         let size = status(of: file(of: id))?.st_size
         // A repair in place takes no space.
-        guard (size ?? 0) - bytes.count >= offset || hasFreeSpace else { return false }
+        guard (size ?? 0) - bytes.count >= offset || hasFreeSpace else { return .failed }
         var file = unsynced.first { $0.id == id }?.descriptor ?? -1
         if file < 0 {
             file = Glibc.open(self.file(of: id), O_RDWR | O_CREAT | O_CLOEXEC, 0o640)
-            guard file >= 0 else { return false }
+            guard file >= 0 else { return .failed }
             unsynced.append((id, file))
         }
         if size == nil || names[id] == nil { hasNewNames = true }
         if names[id] == nil { names[id] = .some(nil) }
-        return bytes.withUnsafeBytes { writer.write($0, to: file, at: offset) }
+        func writeBytes() -> Bool {
+            bytes.withUnsafeBytes { writer.write($0, to: file, at: offset) }
+        }
+        guard let fence else { return writeBytes() ? .done : .failed }
+        let shared = LeaseFence.File(id: id, path: self.file(of: id), descriptor: file)
+        let result = fence.write(bytes.count, to: shared, at: offset, under: lease, writeBytes)
+        // The slowest node often comes after the next request, with bytes that are safe by then.
+        guard result == .fenced, fence.hasLease(of: id, after: lease) else { return result }
+        return readAll(bytes.count, from: file, at: offset) == bytes ? .done : .fenced
+    }
+
+    private func remove(_ id: String, absentAt position: UInt64) {
+        if let index = unsynced.firstIndex(where: { $0.id == id }) {
+            Glibc.close(unsynced.remove(at: index).descriptor)
+        }
+        let others = [names.removeValue(forKey: id) ?? nil, separateFiles.removeValue(forKey: id)]
+        guard fence?.hasLease(of: id, after: position) != true else { return }
+        for case let name? in others { unlink("\(path)/\(name)") }
+        if let fence {
+            fence.remove(id, at: file(of: id), absentAt: position)
+        } else {
+            unlink(file(of: id))
+        }
     }
 
     /// Images must leave space for the log, which may be on the same disk. Admission control does not

@@ -37,7 +37,8 @@ final class ImageStore: @unchecked Sendable {
         onFailure: @escaping (String) -> Void,
         onResult: @escaping (UInt64, ImageFileResult) -> Void
     ) throws(StartError) {
-        directory = try ImageDirectory(path: path, user: path == dataPath + "/images" ? nil : user)
+        let isPrivate = Self.isPrivate(path, to: dataPath)
+        directory = try ImageDirectory(path: path, user: isPrivate ? nil : user)
         var own = stat()
         var data = stat()
         sharesDataDisk =
@@ -53,6 +54,17 @@ final class ImageStore: @unchecked Sendable {
             for (number, result) in done { onResult(number, result) }
         }
         thread = startThread("images") { self.run() }
+    }
+
+    /// True for the default directory, unless it is a link or a mount point, which others may share.
+    private static func isPrivate(_ path: String, to dataPath: String) -> Bool {
+        guard path == dataPath + "/images" else { return false }
+        var status = stat()
+        guard lstat(path, &status) == 0 else { return true }
+        // Unlike the device, this also reveals a bind mount. Linux compares the mounts before it
+        // refuses the name (rename(2)).
+        return status.st_mode & S_IFMT == S_IFDIR
+            && !(rename(path + "/.", dataPath + "/.") != 0 && errno == EXDEV)
     }
 
     /// Queues a step for the thread.
@@ -101,8 +113,9 @@ final class ImageStore: @unchecked Sendable {
     private func performNow(_ number: UInt64, _ step: ImageFileStep) {
         let result = directory.perform(step)
         var written: String?
-        if case .write(let id, _, _) = step {
-            if result == .done { written = id } else { record(errno) }
+        if case .write(let id, _, _, _) = step {
+            if result == .done { written = id }
+            if result == .failed { record(errno) }
         }
         guard written != nil || !held.isEmpty else { return report([(number, result)]) }
         held.append((number, result, written))

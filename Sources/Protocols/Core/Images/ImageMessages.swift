@@ -80,7 +80,10 @@ public struct StoredPiece: Wire {
 public enum ImageRequest: Wire {
     /// Starts a series of pieces at this offset. With `hasChecksum`, none of them is added to the
     /// image before `finish`.
-    case append(id: String, at: UInt64, hasChecksum: Bool)
+    ///
+    /// A repetition of a `POST` starts at 0, however many bytes are safe. Its pieces are compared with
+    /// those, and it fails with `invalidContent` if they differ.
+    case append(id: String, at: UInt64, hasChecksum: Bool, isRepetition: Bool = false)
     /// Like `append` at offset 0, under the lease that the same request has just got from `begin`.
     case appendFirst(id: String, UploadLease, hasChecksum: Bool)
     /// The next piece, with its SHA-256. Without that, the node computes it while it sends the piece on.
@@ -94,8 +97,8 @@ public enum ImageRequest: Wire {
 
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .append(let id, let offset, let hasChecksum):
-            writer.write(kind: 0, id, offset, hasChecksum)
+        case .append(let id, let offset, let hasChecksum, let isRepetition):
+            writer.write(kind: 0, id, offset, hasChecksum, isRepetition)
         case .piece(let bytes, let hash): writer.write(kind: 1, bytes, hash)
         case .finish: writer.write(byte: 2)
         case .read(let id, let offset, let count): writer.write(kind: 3, id, offset, count)
@@ -155,14 +158,22 @@ public enum ImageReply: Writable {
 }
 
 /// One operation on the files of images.
+///
+/// Nodes may share a directory, and a node may pause for any time before or during an operation. So
+/// the directory remembers the newest upload lease that has written to each file, and *fences* the
+/// changes that were decided without knowledge of that lease.
 public enum ImageFileStep: Writable {
     /// Write these bytes at the offset and make them durable. Creates the file if necessary.
-    case write(id: String, offset: UInt64, [UInt8])
+    ///
+    /// Once a newer lease has written to the file, this changes nothing. It still succeeds if the file
+    /// has these bytes already.
+    indirect case write(id: String, offset: UInt64, [UInt8], lease: UInt64)
     case read(id: String, offset: UInt64, count: UInt64)
     /// Give the file of a complete image its readable name, unless it already has it.
     case assignName(id: String, name: String)
-    /// Remove the file, if there is one.
-    case remove(id: String)
+    /// Remove the file, if there is one. The image was absent at this position of the log, so a file
+    /// with a later lease belongs to a new image with the same ID, and stays.
+    case remove(id: String, absentAt: UInt64)
     /// List the ids of all images that have files.
     case list
     /// Like `read`, but the result has only the hash.
@@ -177,10 +188,11 @@ public enum ImageFileStep: Writable {
 
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .write(let id, let offset, let bytes): writer.write(kind: 0, id, offset, bytes)
+        case .write(let id, let offset, let bytes, let lease):
+            writer.write(kind: 0, id, offset, bytes, lease)
         case .read(let id, let offset, let count): writer.write(kind: 1, id, offset, count)
         case .assignName(let id, let name): writer.write(kind: 2, id, name)
-        case .remove(let id): writer.write(kind: 3, id)
+        case .remove(let id, let position): writer.write(kind: 3, id, position)
         case .list: writer.write(byte: 4)
         case .hash(let id, let offset, let count): writer.write(kind: 5, id, offset, count)
         case .probe(let id, let length): writer.write(kind: 6, id, length)
@@ -204,6 +216,8 @@ public enum ImageFileResult: Wire {
     case failed
     /// `sharers` are the other nodes that have been seen to use the same directory.
     case probed(isPresent: Bool, hasLostName: Bool, sharers: [DirectorySharer])
+    /// Nothing was written, because another node's write to the shared file takes precedence.
+    case fenced
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -213,6 +227,7 @@ public enum ImageFileResult: Wire {
         case .failed: writer.write(byte: 3)
         case .probed(let isPresent, let hasLostName, let sharers):
             writer.write(kind: 4, isPresent, hasLostName, sharers)
+        case .fenced: writer.write(byte: 5)
         }
     }
 
@@ -223,6 +238,7 @@ public enum ImageFileResult: Wire {
         case 2: self = .names(try reader.read(), unnamed: try reader.read())
         case 3: self = .failed
         case 4: self = try reader.read(Self.probed)
+        case 5: self = .fenced
         default: throw .malformed
         }
     }
