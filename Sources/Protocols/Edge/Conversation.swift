@@ -424,7 +424,8 @@ public struct Conversation: Equatable, Sendable {
             }
             var answer = message
             if case .done(let answers)? = message.batchAnswer { answer = answers[0] }
-            let creation = ImageTransfer.Creation(response: response, length: length)
+            let creation = ImageTransfer.Creation(
+                response: response, length: length, hasKey: request.keyedCommand != nil)
             perform(transfer?.value.created(creation, by: answer) ?? [], codec)
         case (.backup, .answered): send(ImageTransfer(codec.backup), codec)
         case (_, .answered), (_, .sessionOpened), (_, .chat), (_, .images):

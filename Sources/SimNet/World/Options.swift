@@ -207,6 +207,8 @@ public struct Options: Equatable, Sendable {
     /// How many bytes of images the first host can store until the faults stop; 0 for no limit. Each
     /// further host has twice as much.
     var imageCapacity = 0
+    /// All hosts use one directory for images, until they lose their disks.
+    var sharesImages = false
 
     /// The rare steps that sometimes fail.
     var failingSteps: [FallibleStep] = []
@@ -280,6 +282,7 @@ extension Options: CustomStringConvertible {
         if bytes { parts.append("bytes") }
         if upgrades { parts.append("upgrades") }
         if imageCapacity > 0 { parts.append("imageCapacity=\(imageCapacity)") }
+        if sharesImages { parts.append("sharesImages") }
         if imageDiskFactor > 1 { parts.append("imageDisk=\(imageDiskFactor)x") }
         if sealsJobs { parts.append("jobBlock=\(state.jobBlockBytes)") }
         if limits.blockCacheBytes > 0 { parts.append("blockCache=\(limits.blockCacheBytes)") }

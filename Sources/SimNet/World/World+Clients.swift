@@ -250,7 +250,7 @@ extension World {
         scheduleClientWake(client, deadline)
         // Test the number first, because the pattern match copies the client.
         if imageChecks.clients.contains(client), case .images(let user) = clients[client] {
-            for stored in user.confirmations { checkMajority(stored.offset, of: stored.image) }
+            for stored in user.confirmations { check(stored) }
         }
     }
 

@@ -237,6 +237,7 @@ public struct World: Sendable {
         for host in hosts.indices where options.imageCapacity > 0 {
             hosts[host].images.capacity = options.imageCapacity << host
         }
+        for host in hosts.indices { hosts[host].images.isShared = options.sharesImages }
         imageChecks.clients = clients.indices.filter {
             if case .images = clients[$0] { true } else { false }
         }

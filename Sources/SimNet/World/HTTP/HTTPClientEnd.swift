@@ -2,6 +2,8 @@
 struct HTTPClientEnd: Sendable {
     /// `HostCodec` repeats each answer in a header field, so fields get as large as bodies.
     private static let limits = HTTP1Limits(maximumFieldBytes: 1 << 30, maximumBodyBytes: 1 << 30)
+    /// The world decides whether a checksum matches.
+    private static let checksum = "sha1 AAAAAAAAAAAAAAAAAAAAAAAAAAA="
 
     /// Requests without a response, oldest first. As behind a proxy, those of other clients may
     /// share the connection.
@@ -57,7 +59,9 @@ struct HTTPClientEnd: Sendable {
         else { return nil }
         post.fields.append("Idempotency-Key", key)
         post.fields.append("Content-Type", "application/offset+octet-stream")
-        post.body = imageContent(of: command.key, count: min(new.length, 300))
+        let attempt = PostAttempt(id: command.key)
+        if attempt.hasChecksum { post.fields.append("Upload-Checksum", checksum) }
+        post.body = attempt.body(of: new.length)
         return post
     }
 
@@ -67,14 +71,14 @@ struct HTTPClientEnd: Sendable {
         _ step: ImageRequest, _ request: ClientRequest
     ) -> (bytes: [UInt8], replies: [ServerMessage])? {
         switch step {
-        case .append(let id, let offset, let isChecked):
+        case .append(let id, let offset, let isChecked, _):
             begin(request)
             isUploading = true
             var fields: HTTPFields = [
                 "Content-Type": "application/offset+octet-stream", "Upload-Offset": "\(offset)",
                 "Transfer-Encoding": "chunked",
             ]
-            if isChecked { fields.append("Upload-Checksum", "sha1 AAAAAAAAAAAAAAAAAAAAAAAAAAA=") }
+            if isChecked { fields.append("Upload-Checksum", Self.checksum) }
             fields.append(access)
             let head = HTTPRequest(method: .patch, target: "/images/\(id)", fields: fields)
             return (head.head, [.images(.readyForPiece(200))])
@@ -151,6 +155,11 @@ struct HTTPClientEnd: Sendable {
         }
         if let position = response.fields[HostCodec.positionField].flatMap({ UInt64($0) }) {
             return .positionRequired(position)
+        }
+        if request.postedImage != nil, [422, 460].contains(response.status.code) {
+            // No error stands for a key that came with other bytes, so a similar one does here.
+            let error: RequestError = response.status.code == 422 ? .nameTaken : .invalidContent
+            return .serviceFailed(service: Images.number, key: "", error)
         }
         if case .images(let step) = request {
             return .images(try reply(response, to: step, codecs))

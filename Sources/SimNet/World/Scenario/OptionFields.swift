@@ -201,6 +201,7 @@ public struct OptionField: Sendable {
         OptionField("image-disk", \.imageDiskFactor, in: 1...100_000),
         OptionField("failing", \.failingSteps),
         OptionField("image-capacity", \.imageCapacity),
+        OptionField("shares-images", \.sharesImages),
         OptionField("image-failures", \.imageFailureChance),
         OptionField("focus", \.load.focus),
         OptionField("operations", \.load.operations),

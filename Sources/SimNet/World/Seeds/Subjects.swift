@@ -301,6 +301,17 @@ extension Subject {
                 50% image-capacity 128<<1K
                 """),
         Subject(
+            "shared-images", "Nodes share one image directory, and some of them write late.",
+            weight: 2, mixes: [.swarm, .bytes, .disk],
+            partners: "images",
+            reaches: "pause",
+            draws: """
+                nodes 3; shares-images yes; pause 2s..8s; longest-pause 1s..6s
+                66% image-disk 16<<2048
+                33% @restarts
+                25% @failing-images
+                """),
+        Subject(
             "lost-images",
             "Images are damaged on most nodes or on all, and the operator gives them up.",
             weight: 2, mixes: [.swarm, .bytes, .disk],

@@ -109,11 +109,11 @@ package enum Trace {
 
     static func text(_ step: ImageFileStep) -> String {
         switch step {
-        case .write(let id, let offset, let bytes):
-            "write \(bytes.count) bytes of \(id) at \(offset)"
+        case .write(let id, let offset, let bytes, let lease):
+            "write \(bytes.count) bytes of \(id) at \(offset) under lease \(lease)"
         case .read(let id, let offset, let count): "read \(count) bytes of \(id) at \(offset)"
         case .assignName(let id, let name): "keep \(id) as \(name)"
-        case .remove(let id): "remove \(id)"
+        case .remove(let id, _): "remove \(id)"
         case .list: "list"
         case .hash(let id, let offset, let count): "hash \(count) bytes of \(id) at \(offset)"
         case .probe(let id, _): "probe \(id)"
