@@ -23,7 +23,7 @@ public enum Workload {
         let nodes = (1...options.nodes).map { NodeID(UInt32($0)) }
         var clients: [SimClient] = []
         for number in 0..<options.load.scripted {
-            clients.append(scripted(number, plan.rooms(of: number), nodes, seed))
+            clients.append(scripted(number, plan, nodes, seed))
         }
         if options.load.only?.isEmpty == true { return clients }
         if options.load.pipelines > 0 {
@@ -117,12 +117,13 @@ public enum Workload {
         }
     }
 
-    /// A client that only follows orders. It chats in these rooms or, if there are none, uses a
-    /// service.
+    /// A client that only follows orders. They decide whether it chats, changes the members or
+    /// uses registers.
     private static func scripted(
-        _ number: Int, _ rooms: [String], _ nodes: [NodeID], _ seed: UInt64
+        _ number: Int, _ plan: Plan, _ nodes: [NodeID], _ seed: UInt64
     ) -> SimClient {
         let prng = Stream.client(-1 - number).prng(seed)
+        let rooms = plan.rooms(of: number)
         guard rooms.isEmpty else {
             return .chat(
                 ChatClient(
@@ -133,9 +134,11 @@ public enum Workload {
         options.isScripted = true
         options.usesSession = false
         options.tag = "s\(number)"
+        let members = serviceSimulations.first { $0.service == Members.number }
         return .service(
             ServiceClient(
-                serviceSimulations[0], id: ClientID(number), nodes: nodes, options: options,
+                (plan.isOperator(number) ? members : nil) ?? serviceSimulations[0],
+                id: ClientID(number), nodes: nodes, options: options,
                 prng: prng))
     }
 

@@ -156,7 +156,7 @@ import Testing
             (
                 "1.000 client0 sing r0",
                 "line 1: 'sing' is not an order: write at node1, write r0 A, read r0, join"
-                    + " lobby, say lobby hello or leave lobby"
+                    + " lobby, say lobby hello, leave lobby or remove node3"
             ),
             (
                 "1.000 client0 write r0 unknown",
@@ -164,7 +164,7 @@ import Testing
             ),
             (
                 "1.000 client0 read r0\n2.000 client0 join lobby",
-                "line 2: client0 can use chat or registers, not both: use two clients"
+                "line 2: client0 can use only one of chat, registers and members: use two clients"
             ),
             (
                 "scripted 1\n1.000 client1 read r0",

@@ -10,19 +10,23 @@ public enum ClientOrder: Equatable, Sendable {
     /// Send a one-word message to a room, joining it first if necessary.
     case say(String, word: String)
     case leave(String)
+    /// Remove this host from the cluster, as an operator.
+    case remove(Int, acceptsLoss: Bool)
 
     /// Nil for orders that are not about chat.
     package var room: String? {
         switch self {
-        case .go, .write, .read: nil
+        case .go, .write, .read, .remove: nil
         case .join(let room), .say(let room, _), .leave(let room): room
         }
     }
 
     package var isForService: Bool {
         switch self {
-        case .write, .read: true
+        case .write, .read, .remove: true
         case .go, .join, .say, .leave: false
         }
     }
+
+    package var isForOperator: Bool { if case .remove = self { true } else { false } }
 }

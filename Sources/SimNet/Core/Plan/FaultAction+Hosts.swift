@@ -16,7 +16,7 @@ extension FaultAction {
         case .rule(let rule): [rule.from, rule.to].compactMap { $0 }
         case .candidates(let only, _): only ?? []
         case .crash(let hosts, _, _), .backUp(let hosts), .restore(let hosts, _): hosts
-        case .order(_, .go(let host)): [host]
+        case .order(_, .go(let host)), .order(_, .remove(let host, _)): [host]
         case .transfer(let target): target.map { [$0] } ?? []
         case .heal, .resetClient, .order, .reseed: []
         }

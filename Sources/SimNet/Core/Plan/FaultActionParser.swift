@@ -87,10 +87,11 @@ extension ScenarioScanner {
             let room = String(try word("a room such as lobby"))
             return .say(room, word: try userWord())
         case "leave": return .leave(String(try word("a room such as lobby")))
+        case "remove": return .remove(try host(), acceptsLoss: accept("accepting-loss"))
         default:
             throw syntaxError(
                 "'\(name)' is not an order: write at node1, write r0 A, read r0, join lobby,"
-                    + " say lobby hello or leave lobby")
+                    + " say lobby hello, leave lobby or remove node3")
         }
     }
 

@@ -36,6 +36,13 @@ public struct Plan: Equatable, Sendable {
         }
         return rooms
     }
+
+    /// True if the client's orders change the members.
+    package func isOperator(_ client: Int) -> Bool {
+        faults.contains {
+            if case .order(client, let order) = $0.action { order.isForOperator } else { false }
+        }
+    }
 }
 
 /// The last phase of a run: the faults stop for a majority and continue for the other nodes.

@@ -118,6 +118,8 @@ extension FaultAction: CustomStringConvertible {
         case .join(let room): "join \(room)"
         case .say(let room, let word): "say \(room) \(word)"
         case .leave(let room): "leave \(room)"
+        case .remove(let host, let acceptsLoss):
+            "remove \(name(host))" + (acceptsLoss ? " accepting-loss" : "")
         }
     }
 }

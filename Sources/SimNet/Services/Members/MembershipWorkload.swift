@@ -58,6 +58,11 @@ struct MembershipWorkload: ServiceWorkload {
         }
     }
 
+    func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage? {
+        guard case .remove(let host, let acceptsLoss) = order else { return nil }
+        return .member(NodeID(UInt32(host + 1)), acceptsLoss ? .removeAcceptingLoss : .remove)
+    }
+
     private static let list = ServiceMessage(Members.self, "node1", query: Nothing())
 
     mutating func accept(

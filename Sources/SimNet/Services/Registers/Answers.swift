@@ -54,7 +54,8 @@ public struct Answers: Equatable, Sendable {
                     about: request.key, name: "\(operation)", word: Answers.unknown))
             return nil
         case .returned(let operation, let answer):
-            let word = answer.map { RegisterWorkload.word(for: $0) }
+            let isAccepted = answer?.answer(of: Members.self) == .accepted
+            let word = isAccepted ? Answers.done : answer.map { RegisterWorkload.word(for: $0) }
             return finish(client, "\(operation)", word ?? Answers.failed)
         case .abandoned(let operation): return finish(client, "\(operation)", Answers.unknown)
         case .submitted(_, let name):

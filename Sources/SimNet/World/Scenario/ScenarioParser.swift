@@ -131,17 +131,20 @@ struct ScenarioParser {
         let planned = try scanner.plannedFault(at: time)
         if case .order(let client, let order) = planned.action, mixesWorkloads(client, order) {
             throw scanner.syntaxError(
-                "client\(client) can use chat or registers, not both: use two clients")
+                "client\(client) can use only one of chat, registers and members: use two clients")
         }
         scenario.plan.faults.append(planned)
     }
 }
 
 extension ScenarioParser {
-    /// True if the client has earlier orders of the other kind, chat or services.
+    /// True if the client has earlier orders of another kind: chat, registers or members.
     private func mixesWorkloads(_ client: Int, _ order: ClientOrder) -> Bool {
         scenario.plan.faults.contains { planned in
             guard case .order(client, let other) = planned.action else { return false }
+            if order.isForService, other.isForService {
+                return order.isForOperator != other.isForOperator
+            }
             return order.isForService
                 ? other.room != nil : order.room != nil && other.isForService
         }
