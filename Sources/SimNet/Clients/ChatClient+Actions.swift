@@ -122,10 +122,10 @@ extension ChatClient {
             var send = recent.remove(at: position)
             send.sendAt = now
             outgoing.append(send)
-        } else if draws(settings.burstChance) {
-            for _ in 0..<prng.int(in: 2..<settings.maxBurstSize + 1) { queueMessage(in: room) }
         } else if outgoing.count < ChatClient.sendLimit {
-            queueMessage(in: room)
+            let isBurst = draws(settings.burstChance)
+            let count = isBurst ? prng.int(in: 2..<settings.maxBurstSize + 1) : 1
+            for _ in 0..<count { queueMessage(in: room) }
         }
     }
 

@@ -226,6 +226,7 @@ extension ChatClient {
         if let index = self.position(of: room), rooms[index].finalMessage?.name == name {
             rooms[index].finalMessage?.sequence = sequence
         }
+        if sendWindow < .max { sendWindow += 1 }
         send.timeoutAt = nil
         recent.append(send)
         if recent.count > 8 { recent.removeFirst() }
@@ -262,6 +263,7 @@ extension ChatClient {
             } else {
                 let pause = prng.interval(from: .milliseconds(50), to: .milliseconds(500))
                 scheduleRetry(position, until: now + pause)
+                if error != .outcomeUnknown { backOff(position, until: now + pause) }
             }
             if error == .unavailable, prng.chance(1, in: 4) { disconnect() }
         case (.invalid, .notMember):
@@ -285,5 +287,14 @@ extension ChatClient {
     private mutating func scheduleRetry(_ position: Int, until time: Instant) {
         outgoing[position].timeoutAt = nil
         outgoing[position].sendAt = time
+    }
+
+    /// The node would refuse the other messages too. The refused one goes last, in case it is the only
+    /// one that does not fit.
+    private mutating func backOff(_ position: Int, until time: Instant) {
+        sendWindow = 1
+        sendRetryAt = time
+        let refused = outgoing.remove(at: position)
+        outgoing.append(refused)
     }
 }

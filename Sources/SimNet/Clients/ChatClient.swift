@@ -145,6 +145,11 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
     /// The cursor after the last page of rooms, if more pages follow.
     var roomCursor: String?
     var outgoing: [OutgoingMessage] = []
+    /// How many messages may be in flight. A temporary refusal reduces it to one, and each
+    /// acknowledgement adds one. Otherwise every waiting message would probe the node by itself.
+    var sendWindow = Int.max
+    /// After such a refusal, no message is sent before this time.
+    var sendRetryAt = Instant.zero
     /// Recently acknowledged messages, which may be resent.
     var recent: [OutgoingMessage] = []
     var deletedRooms: [UniqueID] = []
@@ -190,9 +195,10 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         var earliest = mayAct ? nextActionAt : Instant.distantFuture
         if let controlTimeoutAt { earliest = min(earliest, controlTimeoutAt) }
         if let controlAt = nextControlTime { earliest = min(earliest, controlAt) }
+        let inFlight = inFlightCount
         for send in outgoing {
             if let timeoutAt = send.timeoutAt { earliest = min(earliest, timeoutAt) }
-            if let sendAt = send.sendAt, canSend(send) { earliest = min(earliest, sendAt) }
+            if let time = sendTime(of: send, inFlight: inFlight) { earliest = min(earliest, time) }
         }
         return earliest == .distantFuture ? nil : earliest
     }
@@ -280,11 +286,11 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
 
     private mutating func sendDue() {
         guard dialer.isOpen else { return }
+        var inFlight = inFlightCount
         for position in outgoing.indices {
-            guard let sendAt = outgoing[position].sendAt, now >= sendAt, canSend(outgoing[position])
-            else {
-                continue
-            }
+            guard let time = sendTime(of: outgoing[position], inFlight: inFlight), now >= time
+            else { continue }
+            inFlight += 1
             outgoing[position].sendAt = nil
             outgoing[position].timeoutAt = now + settings.timeout
             outgoing[position].attempts += 1
@@ -296,6 +302,16 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
                             room: send.room, user: user, content: send.content,
                             clientMessageID: idToSend(of: send.name)))))
         }
+    }
+
+    private var inFlightCount: Int { outgoing.count { $0.timeoutAt != nil } }
+
+    /// Nil while the message waits for an answer, its own or another. One that must be refused is not
+    /// held back, because it is never retried.
+    private func sendTime(of send: OutgoingMessage, inFlight: Int) -> Instant? {
+        guard let sendAt = send.sendAt, canSend(send) else { return nil }
+        guard send.expectation == .acknowledged else { return sendAt }
+        return inFlight < sendWindow ? max(sendAt, sendRetryAt) : nil
     }
 
     /// A message is sent only to a joined room, except one that must be refused.
