@@ -43,10 +43,7 @@ package struct LagMonitor: Equatable, Sendable {
     {
         guard term == self.term else {
             self.term = term ?? .zero
-            isBehind = false
-            isOverdue = false
-            unansweredSince = nil
-            probe = nil
+            reset()
             return false
         }
         if let since = unansweredSince, now - since >= timeout / 2 {
@@ -63,6 +60,15 @@ package struct LagMonitor: Equatable, Sendable {
         }
         unansweredSince = unansweredSince ?? now
         return true
+    }
+
+    /// Drops the judgment, but not the penalty. A new leader needs this although its term stays: it may
+    /// have fallen behind as a candidate, while it waited for votes.
+    package mutating func reset() {
+        isBehind = false
+        isOverdue = false
+        unansweredSince = nil
+        probe = nil
     }
 
     mutating func onAnswer(timeout: Interval, at now: Instant) {

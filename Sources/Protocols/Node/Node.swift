@@ -153,6 +153,7 @@ public struct Node: Machine {
         if status != before {
             core.emit(
                 .note(.roleChanged(status.role, status.term, leader: status.leader)))
+            if status.role == .leader { core.lag.reset() }
             if status.leader != nil { core.proposePending(before: core.now) }
         }
         while core.raft.leader != nil, core.session != nil,
