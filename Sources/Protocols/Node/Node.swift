@@ -84,6 +84,9 @@ public struct Node: Machine {
             core.failureDetector.recordContact(from: peer, at: core.now)
             guard core.storage.hasSpace(for: message, at: core.now), core.peering.accepts(peer)
             else { return }
+            // A command's blocks are known to be readable only at the node that proposes it, which must
+            // therefore stay until the others have applied it. After its removal, it would not.
+            if case .forward = message.body, !core.raft.others.contains(peer) { return }
             guard case .snapshotChunk = message.body else {
                 return core.stepRaft(.message(peer, message))
             }

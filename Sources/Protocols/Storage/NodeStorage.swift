@@ -13,6 +13,8 @@ public struct NodeStorage: Equatable, Sendable {
         let names: [BlockName]
         /// What is evicted afterward.
         var references: [BlockReference] = []
+        /// The repairs that it completes, by saving the index.
+        var repaired: [BlockName] = []
     }
 
     /// How often periodic work is due.
@@ -151,7 +153,9 @@ public struct NodeStorage: Equatable, Sendable {
         switch result {
         case .written:
             guard !writes.isEmpty else { break }
-            evict(writes.removeFirst().references, isFirst: true, &state)
+            let write = writes.removeFirst()
+            evict(write.references, isFirst: true, &state)
+            onRepairsSaved(write.repaired)
             loads.retryStalled()
             continueFetch(state)
             if scrub.verifiedCount != nil { continueScan() }

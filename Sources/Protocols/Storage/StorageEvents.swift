@@ -35,7 +35,7 @@ extension NodeStorage {
         case verifyBlocks
         /// An operator's command; see `NodeEvent.giveUpBlocks`.
         case giveUpBlocks([BlockName])
-        /// A member is about to leave, so repairs must not wait for a survey to survive a restart.
+        /// A member is about to leave, so repairs must survive a restart without further delay.
         case saveRepairs
     }
 

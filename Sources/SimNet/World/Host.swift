@@ -139,6 +139,7 @@ package struct HostStorage: Sendable {
     /// The oldest snapshot that the node kept at its last compaction.
     var oldestKeptSnapshot = LogIndex.zero
 
+    var repairs = RepairJobs()
     var space = HostSpace()
     var inspection = StorageInspection()
     var backups: [RunningBackup] = []

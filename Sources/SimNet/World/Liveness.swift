@@ -70,7 +70,7 @@ extension World {
             core = undamaged
         }
         // The only good copy of a block may be outside the healthy majority.
-        if core.contains(where: { !hosts[$0].packs.unreadable.isEmpty }) { core = undamaged }
+        if core.contains(where: { hosts[$0].packs.needsOtherCopies }) { core = undamaged }
         // An upload resumes only from its safe bytes. If a host of the healthy majority has lost its
         // copy, the only other one may be on a host outside it.
         for id in core.flatMap({ hosts[$0].images.lost })

@@ -157,7 +157,7 @@ extension World {
     /// the node acknowledged.
     private mutating func backUp(_ host: Int) {
         guard environment.hosts[host].status == .up, !hosts[host].storage.isWriting,
-            !hosts[host].isDamaged, hosts[host].packs.unreadable.isEmpty
+            !hosts[host].isDamaged, !hosts[host].packs.needsOtherCopies
         else { return }
         var disk = environment.hosts[host].disk
         disk.foreignBytes = 0
@@ -203,7 +203,7 @@ extension World {
         let raft = nodes[host].core.raft
         let holders = hosts.indices.count { other in
             other != host && !hosts[other].isDamaged && !hosts[other].isWiped
-                && environment.hosts[other].status == .up && hosts[other].packs.unreadable.isEmpty
+                && environment.hosts[other].status == .up && !hosts[other].packs.needsOtherCopies
                 && nodes[other].core.raft.durableIndex >= raft.log.lastIndex
                 && nodes[other].core.raft.log.matches(raft.log.last)
         }

@@ -134,6 +134,7 @@ extension World {
             if write.entries.contains(where: { $0.kind == .membership }) {
                 checkRemovals(in: write.entries, host)
             }
+            checkProposers(of: write.entries, host)
             persist(write, token, host)
         case .saveSnapshot(let snapshot, let token): save(snapshot, token, host)
         case .compactLog(let index): perform(.compact(through: index, keeping: []), host)
@@ -181,6 +182,7 @@ extension World {
         case .note(.repaired):
             if hosts[host].isTailDamaged { hosts[host].isDamaged = false }
             hosts[host].isTailDamaged = false
+        case .note(.blockRepaired(let name)): onRepairReported(name, host)
         case .note(.fetchingBlocks): onFetchingBlocks(host)
         case .note(.blocksFetched(let count)): onBlocksFetched(unavailable: count, host)
         case .note: break

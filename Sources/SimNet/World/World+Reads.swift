@@ -44,6 +44,9 @@ extension World {
             let newest = nodes[host].core.raft.snapshot?.point.index ?? .zero
             hosts[host].storage.oldestKeptSnapshot = kept.reduce(newest, min)
             checkCompaction(through: index, keeping: kept, host)
+        case .blocks(.write(let blocks, _, true)):
+            let pending = hosts[host].storage.backgroundJobs.count
+            hosts[host].storage.repairs.add(blocks.map(\.name), pendingJobs: pending)
         default: break
         }
     }

@@ -150,6 +150,7 @@ extension World {
     private mutating func finishBackgroundJob(_ host: Int) {
         hosts[host].storage.isBackgroundBusy = false
         let job = hosts[host].storage.backgroundJobs.removeFirst()
+        hosts[host].storage.repairs.finish(job)
         perform(hosts[host].storage.writer?.finished(job.completion) ?? [], host)
         beginBackgroundJob(host)
     }
@@ -241,9 +242,7 @@ extension World {
         let damaged = zip(hosts, environment.hosts).count { host, state in
             host.isDamaged || host.isWiped || state.status == .lost || !host.images.lost.isEmpty
         }
-        let others = hosts.indices.count {
-            $0 != host && (!hosts[$0].packs.unreadable.isEmpty || hosts[$0].packs.hasUnsavedRepairs)
-        }
+        let others = hosts.indices.count { $0 != host && hosts[$0].packs.needsOtherCopies }
         guard damaged + others + 1 <= (hosts.count - 1) / 2 else { return false }
         return isBootstrapped
             && nodes.allSatisfy { hasMajorityWithout(host, by: $0.raft.quorum.voters) }
@@ -269,7 +268,7 @@ extension World {
             let other = Int(voter.number) - 1
             return other != host && hosts[other].id == voter && !hosts[other].isDamaged
                 && !hosts[other].isWiped && environment.hosts[other].status != .lost
-                && hosts[other].packs.unreadable.isEmpty
+                && !hosts[other].packs.needsOtherCopies
         }
         return undamaged > voters.count / 2
     }

@@ -60,10 +60,31 @@ struct StorageBlockTests {
         node.expect(.tick, after: .seconds(2), [.repairRequest(2, to: node3)])
         node.expect(
             .message(node3, .repairReply(RepairReply(id: 2, copies: [block]))),
-            [.note(.blockRepaired(block.name)), .write(damaged: true)])
+            [.write(damaged: true)])
         node.expect(.written, [])
-        node.expect(.endOfStep, [.read()])
+        node.expect(.endOfStep, [.saveIndex, .read()])
         node.expect(.readSucceeded(), [.wake(.read(1), .loaded)])
+    }
+
+    @Test("a repair is reported once the index is saved, which happens at most once a second")
+    func repairIsSaved() {
+        var node = damaged(for: .read(1))
+        func reply(_ id: UInt64) -> NodeStorage.Event {
+            .message(node2, .repairReply(RepairReply(id: id, copies: [block])))
+        }
+        node.expect(reply(1), [.write(damaged: true)])
+        node.expect(.endOfStep, [.saveIndex])
+        node.expect(.written, [])
+        node.expect(.written, [.note(.blockRepaired(block.name))])
+
+        node.expect(.endOfStep, [.read()])
+        node.expect(.readFailed(), [.note(.blockDamaged(block.name))])
+        node.expect(.endOfStep, [.repairRequest(2, to: node2)])
+        node.expect(reply(2), [.write(damaged: true)])
+        node.expect(.endOfStep, after: .milliseconds(999), [])
+        node.expect(.endOfStep, after: .milliseconds(1), [.saveIndex])
+        node.expect(.written, [])
+        node.expect(.written, [.note(.blockRepaired(block.name))])
     }
 
     @Test("a block is given up only while every member is known to lack it")

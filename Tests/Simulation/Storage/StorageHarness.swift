@@ -165,6 +165,7 @@ extension NodeStorage.Event {
 
 extension NodeStorage.Effect {
     static func packs(_ request: BlockRequest) -> Self { .disk(.blocks(request)) }
+    static let saveIndex = packs(.free(before: .zero))
     static func read(for member: NodeID? = nil) -> Self { .packs(.read([block.name], for: member)) }
     static func write(damaged: Bool = false) -> Self {
         .packs(.write([block], usedAt: applied, damaged: damaged))

@@ -71,8 +71,8 @@ struct StorageSnapshotTests {
         node.expect(.readFailed(), [.note(.blockDamaged(block.name))])
         node.expect(
             .message(node3, .blocks([block])),
-            [.note(.blockRepaired(block.name)), .write(damaged: true)])
-        node.expect(.written, after: .seconds(2), [.packs(.free(before: .zero))])
+            [.write(damaged: true)])
+        node.expect(.written, after: .seconds(2), [.saveIndex])
         #expect(node.storage.condition.isIncomplete)
     }
 

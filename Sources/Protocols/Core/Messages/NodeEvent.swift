@@ -195,6 +195,7 @@ public enum Note: Equatable, Sendable {
     case repaired
     /// A block is unreadable or fails its checksum. The node asks its peers for it.
     case blockDamaged(BlockName)
+    /// A damaged block has a new copy, which a restart would find.
     case blockRepaired(BlockName)
     /// A block is damaged on all members.
     case blockUnrecoverable(BlockName)

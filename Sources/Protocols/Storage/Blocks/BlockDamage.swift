@@ -1,7 +1,7 @@
 /// The blocks of its state that a node cannot read from its packs (decision 0040).
 ///
 /// ```
-/// reported ──► located in the state ──► members are asked ──► repaired
+/// reported ──► located in the state ──► members are asked ──► written ──► index saved
 ///    │                                   │   ▲
 ///    ▼ only a snapshot uses it           ▼   │ periodically
 /// a new snapshot                     unrecoverable ──► given up by an operator
@@ -20,13 +20,17 @@ struct BlockDamage: Equatable, Sendable {
     private var needsSnapshot = false
     /// The earliest time for that snapshot.
     private var snapshotAt = Instant.zero
+    /// The blocks that have been written again since the index of the packs was last saved for them.
+    var unsaved: [BlockName] = []
+    /// The earliest time to save it again.
+    private var saveAt = Instant.zero
 
     /// Further damage is recorded only if a reader waits for it. The scan reports it again.
     static let maxCount = 1 << 16
 
     var count: Int { repairs.count + locator.count }
     var isLocating: Bool { locator.count > 0 }
-    var hasWork: Bool { count > 0 || needsSnapshot }
+    var hasWork: Bool { count > 0 || needsSnapshot || !unsaved.isEmpty }
 
     func contains(_ name: BlockName) -> Bool { repairs.contains(name) || locator.contains(name) }
 
@@ -62,6 +66,19 @@ struct BlockDamage: Equatable, Sendable {
         guard needsSnapshot, snapshotAt <= now else { return false }
         needsSnapshot = false
         snapshotAt = now + pause
+        return true
+    }
+
+    /// The list only serves to report repairs. The index has all new copies in any case.
+    mutating func addUnsaved(_ name: BlockName) {
+        if unsaved.count < Self.maxCount { unsaved.append(name) }
+    }
+
+    /// True if the index may be saved now. That writes all of it, so the next save waits for a second,
+    /// and for one more per 2 GiB of blocks.
+    mutating func takeSaveRequest(at now: Instant, storedBytes: Int) -> Bool {
+        guard saveAt <= now else { return false }
+        saveAt = now + .seconds(1 + Int64(storedBytes >> 31))
         return true
     }
 

@@ -108,7 +108,7 @@ extension NodeStorage {
 
     /// Also saves the index of the packs.
     private mutating func freeBlocks(before index: LogIndex) {
-        writes.append(Write(names: []))
+        writes.append(Write(names: [], repaired: exchange(&damage.unsaved, with: [])))
         emit(.disk(.blocks(.free(before: index))))
     }
 

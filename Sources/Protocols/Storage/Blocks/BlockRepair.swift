@@ -68,6 +68,11 @@ extension NodeStorage {
         }
         continueRound(state)
         if damage.repairs.namesInRounds.isEmpty, writes.count < 4 { beginRound(state) }
+        if !damage.unsaved.isEmpty, roomForBlocks > 0,
+            damage.takeSaveRequest(at: now, storedBytes: summary.blocks.stored)
+        {
+            saveRepairs()
+        }
     }
 
     /// The blocks that readers wait for go first.
@@ -147,11 +152,16 @@ extension NodeStorage {
                 continue
             }
             damage.repairs.remove(block.name)
-            emit(.note(.blockRepaired(block.name)))
+            damage.addUnsaved(block.name)
             copies.append(block)
         }
         guard !copies.isEmpty else { return }
         mark(.blockRepaired)
         writeBlocks(copies, usedAt: summary.applied.index, damaged: true)
+    }
+
+    /// A repair is complete once the saved index lists the new copy, so that a restart finds it.
+    mutating func onRepairsSaved(_ names: [BlockName]) {
+        for name in names { emit(.note(.blockRepaired(name))) }
     }
 }

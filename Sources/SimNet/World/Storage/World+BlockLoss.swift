@@ -62,6 +62,7 @@ extension World {
     private mutating func damageCopies(of name: BlockName, except host: Int) {
         statistics.count(.packDamaged)
         note { "only \($0.hosts[host].id) keeps a good copy of the block \(name)" }
+        removals.lastCopies.append((name, hosts[host].id))
         for other in hosts.indices where other != host {
             overwriteCopies(of: name, other) { $0[0] ^= 1 }
             recordDamage(to: [name], other)
@@ -100,7 +101,7 @@ extension World {
             !environment.hosts.allSatisfy(\.isCore)
             || !reported.flatMap(\.possibleHolders).allSatisfy(hosts.map(\.id).contains)
         if isAnyoneGone || nodes[host].core.stalledEntry != nil {
-            for name in lost { overwriteCopies(of: name, host) { _ in } }
+            for name in lost + strandedBlocks { overwriteCopies(of: name, host) { _ in } }
         }
         hosts[host].packs.noticed = hosts[host].packs.unreadable
         step(host, .verifyBlocks)

@@ -14,6 +14,40 @@ struct DamagedPacks: Sendable {
     var isIncomplete = false
     /// Its term at that time, and whether it had already voted in it.
     var lastBallot = (term: Term.zero, hasVoted: false)
+
+    /// The node lacks a block, or would after a restart.
+    var needsOtherCopies: Bool { !unreadable.isEmpty || hasUnsavedRepairs }
+}
+
+/// Follows the new copies of damaged blocks through the background jobs of one process, which run in
+/// order and count from 1.
+struct RepairJobs: Sendable {
+    private var finishedCount = 0
+    /// The newest job that has saved the index of the packs.
+    private var lastSave = 0
+    private var writes: [(name: BlockName, job: Int)] = []
+
+    /// The last of the pending jobs writes these blocks.
+    mutating func add(_ names: [BlockName], pendingJobs: Int) {
+        writes += names.map { ($0, finishedCount + pendingJobs) }
+    }
+
+    mutating func finish(_ job: StorageJob) {
+        finishedCount += 1
+        guard let last = writes.last, last.job >= lastSave else { return }
+        let savesIndex = job.contains {
+            if case .rename(_, PackIndex.fileName) = $0 { true } else { false }
+        }
+        if savesIndex { lastSave = finishedCount }
+    }
+
+    /// Forgets one copy of the block that the saved index lists; false if there is none.
+    mutating func takeSaved(_ name: BlockName) -> Bool {
+        guard let position = writes.firstIndex(where: { $0.name == name && $0.job < lastSave })
+        else { return false }
+        writes.remove(at: position)
+        return true
+    }
 }
 
 extension Disk {
@@ -97,6 +131,15 @@ extension World {
         }
     }
 
+    /// A node reports only the repairs that a restart would find.
+    mutating func onRepairReported(_ name: BlockName, _ host: Int) {
+        guard !hosts[host].storage.repairs.takeSaved(name) else { return }
+        fail(
+            World.blocks,
+            "\(hosts[host].id) reports the block \(name) as repaired, but a restart would undo that"
+        )
+    }
+
     /// Forgets the damage that the node has repaired, or no longer depends on.
     mutating func updatePackDamage(_ host: Int) {
         guard !hosts[host].packs.struck.isEmpty, let packs = hosts[host].storage.writer?.files.packs
@@ -105,10 +148,11 @@ extension World {
         let struck = hosts[host].packs.struck.map(\.key).filter(needed.contains)
         let files = DiskFiles(disk: environment.hosts[host].disk)
         let readable = Set(packs.read(struck).perform(on: files).blocks.map(\.name))
+        // The writer counts the index as saved once it has planned that job.
+        let mayBeSaving =
+            hosts[host].packs.needsOtherCopies && !hosts[host].storage.backgroundJobs.isEmpty
+        hosts[host].packs.hasUnsavedRepairs = packs.hasUnsavedCopies || mayBeSaving
         hosts[host].packs.unreadable = struck.filter { !readable.contains($0) }
-        if packs.hasUnsavedCopies || hosts[host].storage.backgroundJobs.isEmpty {
-            hosts[host].packs.hasUnsavedRepairs = packs.hasUnsavedCopies
-        }
         hosts[host].packs.noticed.removeAll { readable.contains($0) || !needed.contains($0) }
     }
 }

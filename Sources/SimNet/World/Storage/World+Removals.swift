@@ -7,6 +7,10 @@ struct RemovalHistory: Sendable {
     fileprivate var diskLostAt = Int64.min
     /// The blocks whose last good copies have left with a member, through no fault of the cluster.
     fileprivate(set) var lostBlocks: [BlockName] = []
+    /// The blocks that a fault has left with one member.
+    var lastCopies: [(name: BlockName, holder: NodeID)] = []
+    /// The newest removal that a leader has appended.
+    fileprivate var last: (leavers: [NodeID], index: LogIndex, term: Term)?
 
     mutating func recordDamage(to image: TextKey, at now: Int64) { imageDamagedAt[image] = now }
     mutating func recordPackDamage(at now: Int64) { packsDamagedAt = now }
@@ -28,10 +32,39 @@ extension World {
             }
             let members = memberHosts(of: host)
             let remaining = members.filter { staying.contains(hosts[$0].id) }
-            for leaver in members where !remaining.contains(leaver) {
-                checkRemoval(of: leaver, remaining: remaining, leader: host)
+            let leavers = members.filter { !remaining.contains($0) }
+            for leaver in leavers { checkRemoval(of: leaver, remaining: remaining, leader: host) }
+            if !leavers.isEmpty {
+                removals.last = (leavers.map { hosts[$0].id }, entry.index, entry.term)
             }
         }
+    }
+
+    /// No command of a member follows its removal. Only that member has read the command's blocks, and
+    /// it may be gone with their last copies before the others need them.
+    mutating func checkProposers(of entries: [Entry], _ host: Int) {
+        guard let removal = removals.last, nodes[host].core.raft.role == .leader else { return }
+        for entry in entries
+        where entry.kind == .command && entry.term == removal.term && entry.index > removal.index {
+            for command in Command.all(in: entry.payload) {
+                guard let proposer = nodes[host].core.state.session(command.session)?.node,
+                    removal.leavers.contains(proposer)
+                else { continue }
+                fail(
+                    MembershipChecker.name,
+                    "\(hosts[host].id) appends a command of \(proposer) after the removal of that member"
+                )
+            }
+        }
+    }
+
+    /// The blocks that a fault has left with a member that is gone, and of which no copy is left. The
+    /// fault may have struck after the removal was appended, or a restart may have undone a repair.
+    var strandedBlocks: [BlockName] {
+        removals.lastCopies.filter { copy in
+            !hosts.contains { $0.id == copy.holder && !$0.isWiped }
+                && !hosts.indices.contains { hasGoodCopy(of: copy.name, $0) }
+        }.map(\.name)
     }
 
     /// Data may leave with a member if the operator has accepted that, if a fault has struck after
