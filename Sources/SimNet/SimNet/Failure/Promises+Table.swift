@@ -26,7 +26,7 @@ extension Promises {
         durable-first: A node votes, acknowledges and counts itself only for what its disk has confirmed (Raft, figure 2).
         edge: Runs single client connections against the edge, without a cluster behind it.
         election-safety: A term has at most one leader (Raft section 5.2).
-        endless: Virtual time advances: nothing asks to be woken at the same instant forever.
+        endless: Virtual time advances: nothing asks to be woken at the same instant forever, or retries without bound.
         erasure: An erased text leaves all files within the erasure delay.
         exclusion: While a client holds an exclusive lock, no other client holds it, and each later grant has a higher fence.
         expiry: A leader proposes the expiry of leases, waits, values and sessions as soon as it is due.
