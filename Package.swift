@@ -226,7 +226,7 @@ var modules: [Target] = [
     program("parley-node", uses: "LiveNet Console"),
     program("parley-sim", uses: "SimCodecs SimFuzzers Console CReport"),
     // The commands of `parley-bench`.
-    live("Benchmarks", "bins/parley-bench/Benchmarks", uses: "SimNet LiveNet Console"),
+    live("Benchmarks", "bins/parley-bench/Benchmarks", uses: "SimNet SimHost LiveNet Console"),
     program("parley-bench", uses: "Benchmarks", exclude: ["Benchmarks"]),
 
     .testTarget(name: "TestTiers", path: "Tests/Tiers"),
