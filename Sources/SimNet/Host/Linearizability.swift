@@ -82,33 +82,44 @@ struct SequentialModel<State: Hashable, Request: Equatable, Response: Equatable>
         }
     }
 
-    /// Explains a history that is not linearizable.
-    ///
-    /// Calls are never removed, only their responses: without its write, any read looks wrong.
-    func conflict(in calls: [ClientCall<Request, Response>], limit: Int) -> Conflict<Response> {
-        func history(through last: Int) -> [ClientCall<Request, Response>] {
-            let end = calls[last].returned
-            var history = Array(calls.prefix { $0.invoked < end })
-            for index in history.indices
-            where history[index].returned > end && isDefinite(history[index].response) {
-                history[index].response = nil
-            }
-            return history
+    /// The history as it was when a call returned. The calls keep their indexes.
+    func history(_ calls: [ClientCall<Request, Response>], through last: Int)
+        -> [ClientCall<Request, Response>]
+    {
+        let end = calls[last].returned
+        var history = Array(calls.prefix { $0.invoked < end })
+        for index in history.indices
+        where history[index].returned > end && isDefinite(history[index].response) {
+            history[index].response = nil
         }
+        return history
+    }
+
+    /// The first call whose response no order explains, and the calls that were answered before it.
+    func firstUnexplained(in calls: [ClientCall<Request, Response>], limit: Int)
+        -> (call: Int, earlier: ArraySlice<Int>)
+    {
         let answered = calls.indices.filter { isDefinite(calls[$0].response) }
             .sorted { calls[$0].returned < calls[$1].returned }
         var low = 0
         var high = answered.count - 1
         while low < high {
             let middle = (low + high) / 2
-            if check(history(through: answered[middle]), limit: limit) == .impossible {
+            if check(history(calls, through: answered[middle]), limit: limit) == .impossible {
                 high = middle
             } else {
                 low = middle + 1
             }
         }
-        let bad = answered[low]
-        var relaxed = history(through: bad)
+        return (answered[low], answered[..<low])
+    }
+
+    /// Explains a history that is not linearizable.
+    ///
+    /// Calls are never removed, only their responses: without its write, any read looks wrong.
+    func conflict(in calls: [ClientCall<Request, Response>], limit: Int) -> Conflict<Response> {
+        let (bad, earlier) = firstUnexplained(in: calls, limit: limit)
+        var relaxed = history(calls, through: bad)
 
         var candidates: [Response] = []
         _ = check(relaxed, limit: limit) { call, response in
@@ -122,7 +133,7 @@ struct SequentialModel<State: Hashable, Request: Equatable, Response: Equatable>
         }
 
         var others: [Int] = []
-        for index in answered[..<low] {
+        for index in earlier {
             relaxed[index].response = nil
             // A low limit, because each call without a response can double the search.
             if check(relaxed, limit: min(limit, 10_000)) == .impossible { continue }

@@ -9,6 +9,7 @@ package let bench = Program(
     Commands:
       chat      chat load over WebSocket; checks for loss, duplicates and reordering
       check     check all services on real nodes while you inject faults
+      history   check that a recorded history of calls is linearizable
       http      locks, queues and cache over HTTP; etcd and Redis for comparison
       fan-out   chat load that only counts deliveries
       nats      the same load on NATS JetStream, for comparison
@@ -27,6 +28,7 @@ package let bench = Program(
     [
         .load("chat", ChatLoad.self),
         .load("check", CheckRun.self),
+        .benchmark("history", HistoryCheck.run),
         .load("http", HTTPLoad.self),
         .load("fan-out", FanOutLoad<RoomClient>.self),
         .load("nats", FanOutLoad<NATSClient>.self),
