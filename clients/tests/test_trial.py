@@ -1,16 +1,20 @@
-"""No acknowledged operation is lost or takes effect twice, whichever process dies.
+"""The libraries keep their promises, whichever process or connection fails.
 
-`make trial` runs this for ten minutes.
+`make trial` runs each test for ten minutes. CLIENTS names a directory with other libraries.
 """
 
+import asyncio
 import os
 from collections import Counter
+from pathlib import Path
 
 import pytest
 
+from call_history import judge
 from cluster import ROOT, Cluster
 from faults import Trial
-from installing import Installations
+from history_trial import HistoryTrial, LinkedCluster
+from installing import Installations, Program
 from job_verdict import find_job_violations
 from verdict import find_violations
 
@@ -22,18 +26,56 @@ PROGRAMS = {
     "javascript": ("javascript", "trial.mjs"),
     "swift": ("swift", "main.swift"),
 }
+HISTORY_PROGRAMS = {
+    "blocking": ("python", "blocking_calls.py"),
+    "asyncio": ("python", "async_calls.py"),
+    "javascript": ("javascript", "calls.mjs"),
+    "swift": ("swift", "calls.swift"),
+}
+SEED = int(os.environ.get("SEED", 1))
 
 
-def test_trial(closed_cluster: Cluster, installations: Installations) -> None:
-    programs = {
+def install(installations: Installations, files: dict[str, tuple[str, str]]) -> dict[str, Program]:
+    origin = Path(clients) if (clients := os.environ.get("CLIENTS")) else "archive"
+    return {
         kind: installations.program(
-            language, "archive", (ROOT / "clients/tests/trial" / file).read_text()
+            language, origin, (ROOT / "clients/tests/trial" / file).read_text()
         )
-        for kind, (language, file) in PROGRAMS.items()
+        for kind, (language, file) in files.items()
     }
-    seed = int(os.environ.get("SEED", 1))
-    print(f"\nseed {seed}; the logs are in {closed_cluster.directory}")
-    trial = Trial(closed_cluster, programs, seed)
+
+
+def test_the_history_of_calls_is_linearizable(installations: Installations, tmp_path: Path) -> None:
+    programs = install(installations, HISTORY_PROGRAMS)
+    print(f"\nseed {SEED}; the logs and history.jsonl are in {tmp_path}")
+    with LinkedCluster(tmp_path, ACCESS="closed") as cluster:
+        trial = HistoryTrial(cluster, programs, SEED)
+        asyncio.run(trial.run(float(os.environ.get("TRIAL_SECONDS", 0))))
+    for library, counts in trial.counts.items():
+        totals = Counter[str]()
+        for name, count in counts.items():
+            totals[name.partition(": ")[2]] += count
+        print(f"{library}:", dict(sorted(totals.items())))
+
+    is_linearizable, report = judge(trial.calls, tmp_path / "history.jsonl")
+    print(report, end="")
+    assert is_linearizable, "the history is rejected; the output has the calls that conflict"
+    assert trial.surprises == []
+
+    # The checker must notice if one write has taken effect although its call said it had not.
+    write = next(call for call in trial.calls if call.do == "register.set" and not call.error)
+    write.error = "Unavailable"
+    assert (
+        f"register {write.key}: not linearizable" in judge(trial.calls, tmp_path / "false.jsonl")[1]
+    )
+
+
+def test_nothing_acknowledged_is_lost_or_repeated(
+    closed_cluster: Cluster, installations: Installations
+) -> None:
+    programs = install(installations, PROGRAMS)
+    print(f"\nseed {SEED}; the logs are in {closed_cluster.directory}")
+    trial = Trial(closed_cluster, programs, SEED)
     trial.run(float(os.environ.get("TRIAL_SECONDS", 30)))
 
     events = trial.events()

@@ -126,6 +126,9 @@ class Cluster:
         """The variables of a program that uses this cluster."""
         return {**os.environ, "PARLEY_HTTP_NODES": self.nodes, "PARLEY_ACCESS": self.access}
 
+    def settings_of(self, node: int) -> dict[str, str]:
+        return self.settings
+
     def start(self, *nodes: int, wait: bool = True) -> None:
         peers = ",".join(f"{node}=127.0.0.1:{self.peer_port(node)}" for node in NODES)
         self.directory.mkdir(parents=True, exist_ok=True)
@@ -139,7 +142,7 @@ class Cluster:
                 "WEBSOCKET_PORT": chat,
                 "XMLRPC_PORT": calls,
                 **dict.fromkeys(["BIND", "WEBSOCKET_HOST", "XMLRPC_HOST"], "127.0.0.1"),
-                **self.settings,
+                **self.settings_of(node),
             }
             with (self.directory / f"node{node}.log").open("ab") as log:
                 self._processes[node] = subprocess.Popen(

@@ -73,8 +73,9 @@ class Program:
 
 
 class Installations:
-    """One folder for each language and origin ("archive" or "git"), created on demand.
+    """One folder for each language and origin, created on demand.
 
+    An origin is "archive", "git", or the path of a directory like `clients`.
     Several processes may use the same directory.
     """
 
@@ -83,7 +84,7 @@ class Installations:
         self._archives = directory / "archives"
         directory.mkdir(exist_ok=True)
 
-    def program(self, language: str, origin: str, source: str) -> Program:
+    def program(self, language: str, origin: str | Path, source: str) -> Program:
         """A program with this source that uses the installed library."""
         folder = self.install(language, origin)
         if language == "swift":
@@ -108,7 +109,11 @@ class Installations:
         _create_once(folder, install)
         return self._build_swift(folder, _scenario_sources(folder))
 
-    def install(self, language: str, origin: str) -> Path:
+    def install(self, language: str, origin: str | Path) -> Path:
+        if isinstance(origin, Path):
+            folder = self._directory / f"{language}-{_program_name(str(origin))}"
+            _create_once(folder, lambda: _link(folder, language, origin.resolve() / language))
+            return folder
         folder, archives = self._directory / f"{language}-{origin}", str(self._archives)
         _create_once(
             self._archives, lambda: run("scripts/packaging/package", "libraries", DIST=archives)
@@ -153,6 +158,20 @@ class Installations:
         _create_swift_package(folder, dependency, package)
 
 
+def _link(folder: Path, language: str, library: Path) -> None:
+    assert library.is_dir(), f"{library} does not exist"
+    if language == "swift":
+        _create_swift_package(folder, f'.package(path: "{library}")', "swift")
+    elif language == "python":
+        # The environment of the tests has the library's dependencies.
+        (folder / "env").symlink_to(Path(sys.prefix).resolve())
+        (folder / "parley").symlink_to(library / "parley")
+    else:
+        package = folder / "node_modules/parley-client"
+        shutil.copytree(library, package)
+        (package / "package.json").write_text('{"type": "module", "exports": "./index.js"}')
+
+
 def _create_swift_package(folder: Path, dependency: str, package: str) -> None:
     (folder / "Sources/program").mkdir(parents=True)
     (folder / "Package.swift").write_text(MANIFEST.format(dependency=dependency, package=package))
@@ -192,8 +211,8 @@ def main() -> None:
     for language in ["python", "javascript"]:
         installations.install(language, "archive")
     installations.swift_scenarios()
-    trial = (ROOT / "clients/tests/trial/main.swift").read_text()
-    installations.program("swift", "archive", trial)
+    for trial in sorted((ROOT / "clients/tests/trial").glob("*.swift")):
+        installations.program("swift", "archive", trial.read_text())
     installations.released_swift_scenarios()
 
 
