@@ -20,6 +20,9 @@ struct AnswerObserver: Sendable {
         unanswered[id] = 0
     }
 
+    /// True if the node has closed the connection, and ignores its requests.
+    func isClosed(_ id: ConnectionID, _ step: ChatStep) -> Bool { clients[step.id, id].isClosed }
+
     mutating func check(
         _ step: ChatStep, _ event: NodeEvent, _ effects: [NodeEffect]
     ) throws(Violation) {
@@ -42,7 +45,7 @@ struct AnswerObserver: Sendable {
     private mutating func record(
         _ request: ClientRequest, from id: ConnectionID, _ step: ChatStep
     ) {
-        guard !clients[step.id, id].isClosed else { return }
+        guard !isClosed(id, step) else { return }
         switch request {
         // A signal is answered only if it fails, and the others have checkers of their own.
         case .chat(.signal), .chat(.call): break

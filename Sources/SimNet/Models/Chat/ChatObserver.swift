@@ -47,7 +47,8 @@ struct ChatObserver: Sendable {
         case .disconnected(let id): clients.remove(step.id, id)
         case .request(let id, let request):
             record(request, from: id, step)
-            if !step.delaysRequest { try checkMemberLimit(request, from: id, effects, step) }
+            guard !step.delaysRequest, !answers.isClosed(id, step) else { break }
+            try checkMemberLimit(request, from: id, effects, step)
         default: break
         }
         if step.before != step.after, step.after == step.model.index { try requested.check(step) }
