@@ -16,15 +16,6 @@ final class ClientConnection: BaseConnection, StreamHandler {
     private var awaitsAnswers = false
     /// The time at which the connection is scheduled in the loop's timers.
     private var timer: Instant?
-    /// A valid token has arrived over the WebSocket.
-    private var isAuthenticated = false
-    /// The number of messages received before authentication.
-    private var anonymousMessages = 0
-    /// The messages queued behind an `authenticate` that is waiting for its provider's keys; nil if
-    /// none is waiting.
-    private var deferredMessages: [EdgeEffect]?
-    /// The size of the token in that `authenticate`.
-    private var deferredTokenBytes = 0
     /// The image slice for which the connection is queued in the loop's `downloads`.
     private var slice: (image: String, offset: UInt64, count: UInt64)?
     /// True while this connection counts toward `ClientBudgets.pendingRoomLists`.
@@ -33,14 +24,12 @@ final class ClientConnection: BaseConnection, StreamHandler {
     private var requestedAt: Instant?
     /// The running checksum of an upload, if the client supplied one.
     private var checksum: Checksum?
-    /// Unknown fields of WebSocket requests, kept until the reply has been sent.
-    private var ignoredFields: [ChatJSON.Ignored] = []
     /// Caches the last `Authorization` field and the access that it grants.
     private var cachedToken: (field: String, access: Access)?
     /// POST requests are XML-RPC calls.
     private let isXMLRPC: Bool
-    /// Whether the WebSocket was opened by a cross-origin page; nil if there is no WebSocket.
-    private var isCrossOrigin: Bool?
+    /// The connection has been upgraded.
+    private var isWebSocket = false
     /// The time of the current step.
     private var now = Instant.zero
     /// The metadata of the node's last answer.
@@ -169,9 +158,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
     override func close(_ reason: CloseReason) { step(.close(reason)) }
 
     override var heldBytes: Int {
-        inputBytes + conversation.status.pendingBytes
-            + (deferredMessages?.reduce(deferredTokenBytes) { $0 + $1.heldBytes } ?? 0)
-            + cachedTokenBytes
+        inputBytes + conversation.status.pendingBytes + cachedTokenBytes
     }
 
     /// The base charge for a connection covers a token of typical size.
@@ -192,6 +179,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
 
     private func step(_ event: ConversationEvent) {
         now = server.loop.now
+        if !isPerforming { swap(&outbox, &server.spareOutbox) }
         conversation.step(event, at: now, by: self, into: &outbox)
         // In a reentrant step, the outer step performs the new effects in order.
         guard !isPerforming else { return }
@@ -201,13 +189,14 @@ final class ClientConnection: BaseConnection, StreamHandler {
             var batch = exchange(&outbox, with: Outbox())
             batch.drain { perform($0) }
             batch.merge(outbox.marks)
-            if outbox.effects.isEmpty, batch.effects.capacity <= 64 { outbox = batch }
+            if outbox.effects.isEmpty, batch.effects.capacity <= 1_024 { outbox = batch }
         }
+        server.spareOutbox = exchange(&outbox, with: Outbox())
         isPerforming = false
         guard server[id] === self else { return }
         updateBudgets()
         updateTimer()
-        if conversation.status.wantsBytes, deferredMessages == nil, input.isEmpty {
+        if conversation.status.wantsBytes, input.isEmpty {
             stream.resumeReading()
         } else {
             stream.pauseReading()
@@ -235,12 +224,20 @@ final class ClientConnection: BaseConnection, StreamHandler {
 
     // MARK: Effects
 
-    private func perform(_ effect: ConversationEffect) {
-        switch effect {
+    private func perform(_ effect: consuming ConversationEffect) {
+        switch consume effect {
         case .edge(let effect): perform(effect)
         case .connected: connected()
-        case .access(let access):
-            server.send(.access(id, access, lasts: conversation.status.isOpen))
+        case .access(let access): server.send(.access(id, access, lasts: false))
+        case .sessionAccess(let access):
+            setAccess(access)
+            server.send(.access(id, access, lasts: true))
+        case .loadKeys(let token): loadKeys(for: token)
+        case .submit(let request): server.send(.request(id, request))
+        case .afterAnswers(let event):
+            if case .localAnswer(let text) = event { server.charge(text.count) }
+            afterEarlierAnswers { [self] in step(event) }
+        case .sendText(let text): send(text: text)
         case .job(let job): server.send(.job(id, job))
         case .sendRequest(.images(.read(let image, let offset, let count))):
             slice = (image, offset, count)
@@ -284,20 +281,14 @@ final class ClientConnection: BaseConnection, StreamHandler {
     private func perform(_ effect: EdgeEffect) {
         switch effect {
         case .write(let bytes): write(bytes)
-        case .opened(let isCrossOrigin):
-            self.isCrossOrigin = isCrossOrigin
+        case .opened:
+            isWebSocket = true
             setAccess(nil)
             updateOwner()
             server.counters.withLock { $0.connections += 1 }
             server.log.info("connected", ["connection": .text(name)])
-        case .text where deferredMessages != nil, .compressed where deferredMessages != nil,
-            .binary where deferredMessages != nil:
-            deferredMessages?.append(effect)
-        case .text(let text): if admitMessage() { handleText(text) }
-        case .compressed(let kind, let bytes): if admitMessage() { inflate(kind, bytes) }
-        case .binary: if admitMessage() { send(.notJSON) }
-        case .request, .head, .refusing, .part, .bodyEnd:
-            preconditionFailure("the conversation must handle requests itself")
+        case .request, .head, .refusing, .part, .bodyEnd, .text, .binary, .compressed:
+            preconditionFailure("the conversation must handle requests and messages itself")
         case .upgradePeer(_, let leftover): handOffToPeerLinks(leftover: leftover)
         case .closed(let code):
             server.log.info(
@@ -309,7 +300,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
         case .disconnect:
             // An HTTP client may read a long response slowly.
             stream.closeAfterFlush(
-                stallTimeout: isCrossOrigin == nil ? server.settings.edge.bodyTimeout : .zero)
+                stallTimeout: isWebSocket ? .zero : server.settings.edge.bodyTimeout)
         }
     }
 
@@ -385,107 +376,46 @@ final class ClientConnection: BaseConnection, StreamHandler {
         if case .images = message { return }
         var text = exchange(&server.spareText, with: [])
         ChatJSON.encode(message, in: server.cluster, cause: cause, into: &text)
-        if let index = ignoredFields.firstIndex(where: { $0.add(to: &text) }) {
-            ignoredFields.remove(at: index)
-        }
+        conversation.addIgnoredFields(to: &text)
         send(text: text)
         text.removeAll(keepingCapacity: text.capacity <= 64 << 10)
         server.spareText = text
         if message.isHistory { stream.reportFlush() }
     }
 
-    /// Counts a message and returns whether to handle it. An unauthenticated client gets a few
-    /// refusals and is then disconnected.
-    private func admitMessage() -> Bool {
-        guard isAnonymous else { return true }
-        anonymousMessages += 1
-        let limit = server.settings.edge.maximumAnonymousMessages
-        if anonymousMessages == limit + 1 { afterEarlierAnswers { [self] in close(.noAccess) } }
-        return anonymousMessages <= limit
-    }
-
-    private func inflate(_ kind: WebSocketOpcode, _ bytes: [UInt8]) {
-        // No legitimate message expands much more than this. Without a limit, a few bytes could
-        // keep the node busy for a long time.
-        let limit =
-            isAnonymous
-            ? server.settings.edge.maximumAnonymousBytes
-            : min(server.settings.edge.maximumMessageBytes, max(64 << 10, 64 * bytes.count))
-        do {
-            let message = try server.loop.deflate.inflated(bytes, as: kind, limit: limit)
-            server.charge(message.count)
-            if kind == .text { handleText(message) } else { send(.notJSON) }
-        } catch {
-            let wasOpen = conversation.status.isOpen
-            step(.edge(.unreadable(error)))
-            // Drop later messages from the same read.
-            if wasOpen { disconnected() }
-        }
-    }
-
-    private func handleText(_ text: [UInt8]) {
-        // The same read may contain more messages after one that ended the conversation.
-        guard isConnected else { return }
-        countRequest()
-        do {
-            let request = try server.messageRequest.parse(text)
-            if let refusal = ChatJSON.refusal(
-                of: request, isCrossOrigin: isCrossOrigin == true,
-                isClosed: server.settings.access == .closed)
-            {
-                return send(refusal)
-            }
-            if let names = server.messageRequest.ignored {
-                // Bound the list, because some requests are never answered.
-                if ignoredFields.count >= 16 { ignoredFields.removeFirst() }
-                ignoredFields.append(names)
-            }
-            server.send(.request(id, consume request))
-        } catch {
-            if let token = ChatJSON.token(in: server.reader) { return onToken(token) }
-            if let pong = ChatJSON.pong(to: server.reader, hasLeader: hasLeader) {
-                return send(local: pong)
-            }
-            send(error)
-        }
-    }
-
-    /// Handles the client's first token, or a renewed one.
-    private func onToken(_ token: String) {
+    private func loadKeys(for token: String) {
         let isDeferred = server.deferUntilKeysLoaded(for: token) { [weak self] in
-            guard let self, let messages = deferredMessages.take(), !stream.isClosed else { return }
-            if isConnected { authenticate(token) }
-            for message in messages { perform(message) }
-            step(.resume)
+            if self?.stream.isClosed == false { self?.step(.resume) }
         }
-        guard isDeferred else { return authenticate(token) }
-        deferredMessages = []
-        deferredTokenBytes = token.utf8.count
+        // The provider's thread may have loaded the key since `lacksKey`.
+        if !isDeferred { step(.resume) }
+    }
+}
+
+extension ClientConnection: WebSocketCodec {
+    var enforcesTokens: Bool { server.settings.access == .closed }
+
+    func decode(message text: [UInt8]) -> WebSocketInput {
+        countRequest()
+        return server.messageRequest.decode(text)
     }
 
-    private func authenticate(_ token: String) {
-        let answer: [UInt8]
-        do throws(HTTPProblem) {
-            let access = try access(by: HTTPToken(text: token, isInURL: false))
-            if let access {
-                isAuthenticated = true
-                setAccess(access)
-                server.send(.access(id, access, lasts: true))
-            }
-            answer = ChatJSON.authenticated(access, at: server.loop.wallTime)
-        } catch {
-            answer = ChatJSON.notAuthenticated(error)
-        }
-        send(local: answer)
+    func encode(_ answer: LocalAnswer) -> [UInt8] {
+        ChatJSON.encode(answer, at: server.loop.wallTime)
     }
 
-    private func send(_ refusal: ChatJSON.Refusal) { send(local: refusal.answer) }
+    func inflate(_ bytes: [UInt8], as kind: WebSocketOpcode, limit: Int) throws(WebSocketError)
+        -> [UInt8]
+    {
+        let message = try server.loop.deflate.inflated(bytes, as: kind, limit: limit)
+        server.charge(message.count)
+        return message
+    }
 
-    /// Sends an answer that does not involve the node. It must not overtake the refusal of an
-    /// earlier request.
-    private func send(local answer: [UInt8]) {
-        server.charge(answer.count)
-        afterEarlierAnswers { [self] in send(text: answer) }
+    func lacksKey(for token: String) -> Bool { server.provider(toRefreshFor: token) != nil }
+
+    func verify(token: String) throws(HTTPProblem) -> Access? {
+        try access(by: HTTPToken(text: token, isInURL: false))
     }
 }
 
@@ -542,8 +472,6 @@ extension ClientConnection: ConversationCodec {
     func subject(ofHead head: HTTPRequest) -> HTTPSubject {
         HTTPRouter.subject(of: head, isRPCPort: isXMLRPC, at: self)
     }
-
-    var isAnonymous: Bool { !isAuthenticated && server.settings.access == .closed }
 
     var imageCaching: String? {
         let seconds = server.settings.imageCacheLifetime.milliseconds / 1_000

@@ -63,16 +63,20 @@ extension ClientLoop {
     /// Returns true if the token's key may have been published since the provider's last refresh.
     /// The keys are then reloaded, and `resume` is called once, in a later loop iteration.
     func deferUntilKeysLoaded(for token: String, then resume: @escaping () -> Void) -> Bool {
-        guard settings.access != .open, !settings.providers.isEmpty else { return false }
+        guard let provider = provider(toRefreshFor: token) else { return false }
+        keyWaiters.add(for: provider, resume)
+        return true
+    }
+
+    /// The provider that may have published the token's key since its last refresh, if any.
+    func provider(toRefreshFor token: String) -> IdentityProvider? {
+        guard settings.access != .open, !settings.providers.isEmpty else { return nil }
         do throws(TokenError) {
             _ = try keys.access(in: token, at: loop.wallTime)
-            return false
+            return nil
         } catch {
-            guard let name = error.issuerToRefresh,
-                let provider = settings.providers.first(where: { $0.issuer.name == name })
-            else { return false }
-            keyWaiters.add(for: provider, resume)
-            return true
+            guard let name = error.issuerToRefresh else { return nil }
+            return settings.providers.first { $0.issuer.name == name }
         }
     }
 

@@ -34,6 +34,8 @@ final class ClientLoop {
     var spareText: [UInt8] = []
     /// The last short response body, whose storage the next one may use.
     var spareBody: [UInt8] = []
+    /// An empty outbox, whose storage a connection borrows for a step.
+    var spareOutbox = Outbox<ConversationEffect>()
     private(set) lazy var routeRequest = RouteRequest(reader)
     /// Verifies clients' tokens.
     let keys: AccessKeys

@@ -7,6 +7,7 @@ import SimNet
 public let chatCodecs: ByteCodecs? = {
     var codecs = webSocketCodecs
     codecs.http = httpCodecs
+    codecs.session = sessionCodecs
     return codecs
 }()
 
@@ -17,9 +18,11 @@ private let webSocketCodecs = ByteCodecs(
         return bytes
     },
     decodeRequest: { text in
-        switch ChatJSON.request(parsing: text, with: JSONReader()) {
-        case .success(let request): return .request(request)
-        case .failure(let refusal): return .refused(refusal.answer)
+        switch MessageRequest(JSONReader()).decode(text) {
+        case .request(let request, _): return .request(request)
+        case .authenticate(let token): return .authenticate(token: token)
+        case .ping: return .ping
+        case .invalid(let reply): return .refused(reply)
         }
     },
     encodeMessage: { message in
@@ -32,6 +35,14 @@ private let webSocketCodecs = ByteCodecs(
             return try ChatJSON.message(parsing: text, with: JSONReader())
         } catch {
             return nil
+        }
+    })
+
+private let sessionCodecs = SessionCodecs(
+    encode: { ChatJSON.encode($0, at: WallTime(milliseconds: 0)) },
+    inflate: { bytes, kind, limit in
+        Result { () throws(WebSocketError) in
+            try MessageDeflate().inflated(bytes, as: kind, limit: limit)
         }
     })
 

@@ -9,11 +9,12 @@
 ///
 /// ## Function
 /// Requests are answered one at a time, in order of arrival. A response is held until the client
-/// has read most of the earlier ones; then the next request is read. Outgoing chat messages bypass
-/// this machine: while `status.isOpen`, the driver writes frames that were encoded once for many
-/// clients.
+/// has read most of the earlier ones; then the next request is read. After an upgrade,
+/// `WebSocketSession` handles the client's messages. The node's messages bypass this machine: while
+/// `status.isOpen`, the driver writes frames that were encoded once for many clients.
 public struct Conversation: Equatable, Sendable {
     private var edge: ClientEdge
+    private var session = WebSocketSession()
     /// The time and the outbox of the current step.
     private var now = Instant.zero
     private var out = Outbox<ConversationEffect>()
@@ -64,10 +65,11 @@ public struct Conversation: Equatable, Sendable {
 
     private mutating func updateStatus() {
         status = edge.status
-        var isBlocked = isHeldBack || !deferred.isEmpty
+        var isBlocked = isHeldBack || !deferred.isEmpty || session.awaitsKeys
         status.wantsFlushReport = response.isSome || isListing && !rpcRequest.isSome
         status.isListingRooms = isListing
         status.pendingBytes = (response?.body.count ?? 0) + (rpcRequest?.value.heldBytes ?? 0)
+        status.pendingBytes += session.heldBytes
         for effect in deferred { status.pendingBytes += effect.heldBytes }
         if let transfer {
             if transfer.value.isFull { isBlocked = true }
@@ -92,7 +94,8 @@ public struct Conversation: Equatable, Sendable {
         case .edge(.endOfStream) where needsClient: stepEdge(.reset, codec)
         // An answer must not stay in memory for a client that does not read it.
         case .edge(.tick) where readingDeadline.map { $0 <= now } ?? false: abort()
-        case .edge(.received) where holdsLongMessage && codec.isAnonymous:
+        case .edge(.received)
+        where status.isOpen && session.isTooLong(status.heldBytes, edge.limits):
             stepEdge(.unreadable(.messageTooBig), codec)
         case .edge(let event): stepEdge(event, codec)
         case .answer(let answer): onAnswer(answer, codec)
@@ -104,6 +107,7 @@ public struct Conversation: Equatable, Sendable {
         case .repaired(let block): perform(transfer?.value.repaired(block) ?? [], codec)
         case .close(let reason): close(reason, codec)
         case .resume: resume(codec)
+        case .localAnswer(let text): if edge.isOpen { self.out.emit(.sendText(text)) }
         }
         while unread + written <= edge.limits.maximumUnreadBytes, var response = response.take() {
             edge.respond(
@@ -113,7 +117,14 @@ public struct Conversation: Equatable, Sendable {
             codec.recycle(body: &response.body)
             handleEdgeEffects(codec)
         }
+        // Only now, because the edge may already have produced writes that must precede its close frame.
+        if let error = session.failure.take() { stepEdge(.unreadable(error), codec) }
         updateStatus()
+    }
+
+    /// Completes a reply of the node that the driver is about to send over WebSocket.
+    public mutating func addIgnoredFields(to reply: inout [UInt8]) {
+        session.addIgnoredFields(to: &reply)
     }
 
     /// End of stream may mean that the client has gone, or only that it has finished sending. If
@@ -131,11 +142,6 @@ public struct Conversation: Equatable, Sendable {
         out.emit(.awaitAnswers)
     }
 
-    /// An incomplete message is longer than any that a client without a token needs to send.
-    private var holdsLongMessage: Bool {
-        status.isOpen && status.heldBytes > edge.limits.maximumAnonymousBytes
-    }
-
     private mutating func onUnread(_ bytes: Int, _ codec: any ConversationCodec) {
         // Chat messages bypass this machine, so `written` is meaningless on a WebSocket.
         let madeProgress = bytes < unread + (edge.isOpen ? 0 : written)
@@ -143,9 +149,7 @@ public struct Conversation: Equatable, Sendable {
         written = 0
         guard !edge.isOpen else {
             lastReadAt = nil
-            isHeldBack =
-                bytes > edge.limits.maximumUnreadMessageBytes
-                || bytes > edge.limits.maximumAnonymousBytes && codec.isAnonymous
+            isHeldBack = session.isHeldBack(unread: bytes, edge.limits)
             // A client that reads is alive, even if the ping is queued far behind other data.
             if madeProgress { stepEdge(.received([]), codec) }
             return out.emit(.backlog(bytes))
@@ -214,7 +218,9 @@ public struct Conversation: Equatable, Sendable {
         case .part(let bytes): return perform(transfer?.value.append(bytes) ?? [], codec)
         case .bodyEnd: return perform(transfer?.value.complete() ?? [], codec)
         case .write(let bytes): written += bytes.count
-        case .opened:
+        case .text, .binary, .compressed:
+            return session.receive(effect, edge.limits, codec, into: &out)
+        case .opened(let isForeign):
             // On an HTTP port, other requests may have preceded the upgrade.
             isHeldBack = false
             transfer = nil
@@ -226,16 +232,18 @@ public struct Conversation: Equatable, Sendable {
             // token yet.
             access = nil
             setJob(nil)
-            if codec.requiresTokens { out.emit(.access(nil)) }
+            session = WebSocketSession(isForeign: isForeign, isAnonymous: codec.enforcesTokens)
+            if codec.requiresTokens { out.emit(.sessionAccess(nil)) }
             return
         case .closed, .upgradePeer, .disconnect: disconnect()
-        case .text, .binary, .compressed, .refused, .endOutput: break
+        case .refused, .endOutput: break
         }
         out.emit(.edge(effect))
     }
 
     /// Continues with the deferred request, which does not wait a second time.
     private mutating func resume(_ codec: any ConversationCodec) {
+        session.resume(edge.limits, codec, into: &out)
         let effects = exchange(&deferred, with: [])
         guard !status.isFinished, !status.isLingering else { return }
         for effect in effects {
@@ -282,6 +290,7 @@ public struct Conversation: Equatable, Sendable {
     private mutating func disconnect() {
         guard isConnected else { return }
         isConnected = false
+        session.end()
         if let piece = transfer?.value.takeRemainder() { out.emit(.piece(piece)) }
         out.emit(.disconnected)
     }

@@ -14,18 +14,31 @@ public enum ConversationEvent: Equatable, Sendable {
     indirect case repaired(DataBlock?)
     /// The node closes the connection.
     case close(CloseReason)
-    /// The token of the deferred request can now be verified.
+    /// The token of the deferred request or message can now be verified.
     case resume
+    /// It is the turn of this answer to a WebSocket message; see `ConversationEffect.afterAnswers`.
+    case localAnswer([UInt8])
 }
 
 /// An action that a `Conversation` asks its driver to perform.
 public enum ConversationEffect: Equatable, Sendable {
-    /// Apply this to the connection. It is never a request or part of one.
+    /// Apply this to the connection. It is never a request, a part of one, or a message.
     case edge(EdgeEffect)
     /// Tell the node that the client has connected.
     case connected
-    /// Tell the node the client's new permissions.
+    /// Tell the node the permissions of the next HTTP requests.
     case access(Access?)
+    /// Tell the node the permissions of a WebSocket, which lasts only as long as they do.
+    case sessionAccess(Access?)
+    /// Reload the keys of this token's provider, and then deliver `resume`.
+    indirect case loadKeys(token: String)
+    /// Send a WebSocket client's request to the node. Not `indirect`, which would cost an allocation
+    /// for each chat message.
+    case submit(ClientRequest)
+    /// Deliver this event after the node's immediate answers to all earlier requests.
+    indirect case afterAnswers(ConversationEvent)
+    /// Send this WebSocket message.
+    case sendText([UInt8])
     /// Tell the node whose handler makes the next requests.
     indirect case job(JobLease?)
     /// Send this to the node, and deliver its reply as `answer`.

@@ -149,7 +149,7 @@ public struct ServiceRequest: Equatable, Sendable {
 
 /// The operations of a conversation that need a library or the node's state. Within one step, equal
 /// arguments must give equal results.
-public protocol ConversationCodec {
+public protocol ConversationCodec: WebSocketCodec {
     /// Routes a request, and determines what its token allows.
     func route(of request: HTTPRequest) -> (HTTPAction, HTTPSubject, Access?)
     var requiresTokens: Bool { get }
@@ -179,8 +179,6 @@ public protocol ConversationCodec {
     func defers(_ request: HTTPRequest) -> Bool
     /// The subject of a request that is refused before it is complete.
     func subject(ofHead head: HTTPRequest) -> HTTPSubject
-    /// True while a WebSocket client needs a token and has presented none.
-    var isAnonymous: Bool { get }
     /// The `Cache-Control` of downloads; nil if they have no lifetime.
     var imageCaching: String? { get }
     /// When the node last came back from a long pause; nil if it has had none.
@@ -197,7 +195,6 @@ extension ConversationCodec {
     public func refusal(ofHead head: HTTPRequest) -> HTTPProblem? { nil }
     public func defers(_ request: HTTPRequest) -> Bool { false }
     public func subject(ofHead head: HTTPRequest) -> HTTPSubject { .other }
-    public var isAnonymous: Bool { false }
     public var imageCaching: String? { nil }
     public var lastPauseEnd: Instant? { nil }
     public var hasClientHungUp: Bool { false }

@@ -6,6 +6,7 @@
 /// - A waiting request gets no result once its token has ended.
 /// - A client learns nothing about a room that it may not read.
 /// - A revocation also holds while a restarted node replays its log.
+/// - On a WebSocket, the token is the one that the client has presented last (`SessionModel`).
 package struct AccessChecker: Checker {
     package static let name = "access"
     package private(set) var exercised = 0
@@ -165,7 +166,11 @@ package struct AccessChecker: Checker {
         _ effects: [NodeEffect]
     ) throws(Violation) -> Bool {
         guard let known = view.connections[connection] else { return false }
-        view.connections[connection] = Connection(token: token, lastsSince: lasts ? step.now : nil)
+        // A request outlasts the token that a WebSocket replaces.
+        var next = lasts && known.lastsSince != nil ? known : Connection()
+        next.token = token
+        next.lastsSince = lasts ? step.now : nil
+        view.connections[connection] = next
         guard lasts, step.isClosed else { return false }
         var mustClose = token.map(step.wasRevokedThroughout) ?? false
         let reason: CloseReason = mustClose ? .revoked : .noAccess

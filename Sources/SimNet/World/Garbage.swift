@@ -23,7 +23,8 @@ enum Junk: UInt8, CaseIterable, Sendable {
         switch self {
         case .noise:
             var bytes = (0..<prng.int(in: 16..<64)).map { _ in UInt8(prng.below(256)) }
-            bytes[0] |= 0x10 << UInt8(prng.below(3))
+            // The first reserved bit would be valid after compression is negotiated.
+            bytes[0] |= 0x10 << UInt8(prng.below(2))
             return bytes
         case .oversized:
             let length = UInt64(EdgeLimits().maximumMessageBytes + 1)
@@ -69,7 +70,7 @@ extension World {
         let bytes =
             isHandshake
             ? junk.handshake(&clientLinks[client].prng) : junk.frames(&clientLinks[client].prng)
-        clientLinks[client].webSocket?.garble()
+        clientLinks[client].webSocket?.isGarbled = true
         sendToHost(client, bytes)
         if junk.mustBeRejected, let sent = clientLinks[client].webSocket?.sent {
             clientLinks[client].webSocket?.rejectionDueAt = sent
@@ -79,13 +80,13 @@ extension World {
 
     /// Counts the bytes that arrived. Once all the junk has arrived, the host must have rejected
     /// it.
-    mutating func checkRejected(_ count: Int, _ client: Int, _ epoch: UInt32) {
-        guard verdict == nil, clientLinks[client].epoch == epoch,
-            var wire = clientLinks[client].webSocket
+    mutating func checkRejected(_ count: Int, _ connection: ConnectionID, _ host: Int) {
+        let client = Int(connection.slot)
+        guard verdict == nil, clientLinks[client].epoch == connection.generation else { return }
+        clientLinks[client].webSocket?.arrived += count
+        guard let wire = clientLinks[client].webSocket, let end = wire.rejectionDueAt,
+            wire.arrived >= end, isOpenWebSocket(connection, host)
         else { return }
-        wire.arrived += count
-        clientLinks[client].webSocket?.arrived = wire.arrived
-        guard let end = wire.rejectionDueAt, wire.arrived >= end, wire.edge.isOpen else { return }
         fail("edge", "the node accepts the junk of client \(client)")
     }
 

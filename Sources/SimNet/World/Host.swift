@@ -20,7 +20,7 @@ package struct Host: Sendable {
     /// The applied index at the last `shrinkBlocks`.
     var shrunkAt = LogIndex.zero
     var deferredEvents: [NodeEvent] = []
-    /// The host's ends of HTTP connections.
+    /// The host's ends of HTTP connections and WebSockets.
     var http: [ConnectionID: HTTPServerEnd] = [:]
     /// The messages between these and the node while a batch is late; otherwise nil.
     var lateBatch: [ConversationMessage]?

@@ -8,21 +8,50 @@ extension World {
         // Half of the service connections behave like HTTP connections, which outlive their tokens.
         var lasts = true
         if case .service = clients[client] { lasts = clientLinks[client].prng.chance(1, in: 2) }
+        let access = drawAccess(client, host)
         // A node that was paused may learn of a connection that its client replaced long ago.
         if clientLinks[client].epoch == connection.generation {
             clientLinks[client].hasTokenPerRequest = !lasts
+            if clients[client].isChat { clientLinks[client].token = access }
         }
-        deliver(host, .access(connection, drawAccess(client, host), lasts: lasts))
+        deliver(host, .access(connection, access, lasts: lasts))
     }
 
-    /// On connections that behave like HTTP connections, sends the token for the next request.
+    /// On connections that behave like HTTP connections, sends the token for the next request. A
+    /// chat client sometimes replaces its token.
     mutating func presentToken(for request: ClientRequest, on connection: ConnectionID, _ host: Int)
     {
         let client = Int(connection.slot)
-        guard clientLinks[client].hasTokenPerRequest,
-            clientLinks[client].epoch == connection.generation
-        else { return }
-        deliver(host, .access(connection, drawAccess(for: request, client, host), lasts: false))
+        guard clientLinks[client].epoch == connection.generation else { return }
+        if clientLinks[client].hasTokenPerRequest {
+            deliver(host, .access(connection, drawAccess(for: request, client, host), lasts: false))
+        } else if let access = drawNextToken(client, oneIn: 16) {
+            deliver(host, .access(connection, access, lasts: true))
+        }
+    }
+
+    /// True while the client may do more than its workload asks for, and lose its connection for it.
+    func mayDeviate(_ client: Int) -> Bool { phase == .chaos && client >= options.load.scripted }
+
+    /// Sometimes draws a token to replace that of an open connection. It is a renewal, or has more
+    /// rights, fewer rights or another user.
+    mutating func drawNextToken(_ client: Int, oneIn count: UInt64) -> Access? {
+        guard let old = clientLinks[client].token, mayDeviate(client),
+            clientLinks[client].prng.chance(1, in: count)
+        else { return nil }
+        var user = old.user
+        var write = old.write
+        switch clientLinks[client].prng.below(8) {
+        case 0: user = "somebody else"
+        case 1: _ = write.popLast()
+        case 2: write += [Scope("moderate*:backend")].compactMap { $0 }
+        case 3: write += [Scope("*")].compactMap { $0 }
+        default: break
+        }
+        let expires = drawExpiry(within: 40_000, client, clientLinks[client].host)
+        let access = Access(issuer: old.issuer, user: user, expires: expires, write: write)
+        clientLinks[client].token = access
+        return access
     }
 
     /// Often a time so near that the token expires while it is in use.
@@ -39,7 +68,7 @@ extension World {
     }
 
     /// Draws a token that allows everything that the client does.
-    private mutating func drawAccess(_ client: Int, _ host: Int) -> Access {
+    mutating func drawAccess(_ client: Int, _ host: Int) -> Access {
         let rooms = String(options.load.rooms.prefix(clientLinks[client].prng.int(in: 0..<3)))
         let scopes: [String] =
             switch clients[client] {

@@ -23,14 +23,16 @@ package struct ClientLink: Sendable {
     /// The deadline for which a `clientWake` event is scheduled.
     package var scheduledWake = Instant.distantFuture
     var wakeEpoch: UInt32 = 0
-    /// Both ends of a WebSocket connection in byte mode.
-    var webSocket: WebSocketEnds?
+    /// The client's end of a WebSocket connection in byte mode.
+    var webSocket: WebSocketClientEnd?
     /// The client's end of an HTTP connection.
     var http: HTTPClientEnd?
     /// HTTP bytes that arrived while the client was not reading.
     var unread: [UInt8] = []
     /// Each request comes with a token of its own, as over HTTP.
     var hasTokenPerRequest = false
+    /// The last token that the client has presented, if it may replace that on this connection.
+    var token: Access?
     /// The client takes no part in the run.
     package var isMuted = false
     /// The random stream of this connection.
@@ -45,7 +47,9 @@ extension World {
     mutating func handleClient(_ event: Scheduled, _ host: Int, _ client: Int) {
         let isConnected = hosts[host].connected[client] == event.epoch
         let connection = ConnectionID(slot: UInt32(client), generation: event.epoch)
-        if handleHTTP(event, connection, host) { return }
+        if handleWebSocket(event, connection, host) || handleHTTP(event, connection, host) {
+            return
+        }
         switch event.kind {
         case .clientConnect:
             guard hosts[host].unreachableUntil <= now else {
@@ -63,10 +67,8 @@ extension World {
                 let time = arrivalAtClient(client)
                 push(.clientOpened, at: time, other: client, epoch: event.epoch)
                 guard clientLinks[client].http == nil else { return acceptHTTP(connection, host) }
-                // In byte mode, the node learns of the client only after the handshake.
                 guard clientLinks[client].webSocket == nil else {
-                    scheduleEdgeTick(client, host)
-                    return
+                    return acceptWebSocket(connection, host)
                 }
             }
             announceConnection(connection, host)
@@ -80,20 +82,13 @@ extension World {
                 deliver(host, .request(connection, request))
                 probeAccess(request, of: client, host)
             }
-        case .clientBytes:
-            let bytes = segments.take(event.payload)
-            guard isConnected, clientLinks[client].epoch == event.epoch else { return }
-            receiveAtHost(bytes, client, host)
+        case .clientBytes: _ = segments.take(event.payload)
         case .clientGone where isConnected:
             hosts[host].connected[client] = 0
             deliver(host, .disconnected(connection))
         case .clientGone where hosts[host].vanishedConnections.contains(connection):
             hosts[host].vanishedConnections.removeAll { $0 == connection }
             deliver(host, .disconnected(connection))
-        case .edgeTick
-        where event.payload == environment.hosts[host].processEpoch
-            && clientLinks[client].epoch == event.epoch:
-            tickEdge(client, host)
         case .backlog where isConnected && clientLinks[client].epoch == event.epoch:
             clientLinks[client].isBacklogScheduled = false
             step(host, .backlog(connection, bytes: clientLinks[client].waitingBytes))
@@ -130,10 +125,6 @@ extension World {
         guard hosts[host].connected[client] == connection.generation,
             clientLinks[client].epoch == connection.generation
         else { return }
-        if clientLinks[client].webSocket != nil {
-            sendMessageBytes(client, message)
-            return
-        }
         push(
             .clientMessage, at: arrivalAtClient(client), other: client,
             payload: replies.put(message), epoch: connection.generation)
@@ -150,10 +141,6 @@ extension World {
         else { return }
         hosts[host].connected[client] = 0
         guard clientLinks[client].epoch == connection.generation else { return }
-        if clientLinks[client].webSocket != nil {
-            closeBytes(client, reason)
-            return
-        }
         push(
             .clientClosed, at: arrivalAtClient(client), other: client,
             payload: UInt32(reason.code), epoch: connection.generation)
@@ -308,7 +295,7 @@ extension World {
         if clients[client].speaksHTTP {
             clientLinks[client].http = HTTPClientEnd()
         } else {
-            clientLinks[client].webSocket = makeWebSocketEnds(client)
+            clientLinks[client].webSocket = makeWebSocketEnd(client)
         }
         push(
             .clientConnect, at: arrivalAtHost(client), host: host, other: client,
@@ -343,7 +330,14 @@ extension World {
     private mutating func send(_ request: ClientRequest, _ client: Int) {
         guard clientLinks[client].state == .open else { return }
         guard clientLinks[client].http == nil else { return sendHTTP(request, client) }
-        guard clientLinks[client].webSocket == nil else { return sendBytes(request, client) }
+        guard clientLinks[client].webSocket == nil else {
+            return sendWebSocketRequest(request, client)
+        }
+        sendAsValue(request, client)
+    }
+
+    /// Sends a request to the node without encoding it.
+    mutating func sendAsValue(_ request: ClientRequest, _ client: Int) {
         push(
             .clientRequest, at: arrivalAtHost(client), host: clientLinks[client].host,
             other: client, payload: requests.put(request), epoch: clientLinks[client].epoch)
@@ -358,6 +352,7 @@ extension World {
         clientLinks[client].waitingBytes = 0
         clientLinks[client].isBacklogScheduled = false
         clientLinks[client].webSocket = nil
+        clientLinks[client].token = nil
         guard clientLinks[client].http != nil else { return }
         clientLinks[client].http = nil
         clientLinks[client].unread = []

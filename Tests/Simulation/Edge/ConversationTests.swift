@@ -10,7 +10,7 @@ private struct TestCodec: ConversationCodec {
     var mayListRooms = true
 
     var requiresTokens = false
-    var isAnonymous = false
+    var enforcesTokens: Bool { requiresTokens }
 
     /// The token is the name of the caller.
     func route(of request: HTTPRequest) -> (HTTPAction, HTTPSubject, Access?) {
@@ -44,6 +44,13 @@ private struct TestCodec: ConversationCodec {
     func response(_ problem: HTTPProblem) -> HTTPResponse { HTTPResponse(problem.status) }
     func date(in interval: Interval) -> String { "today" }
     func fields(about subject: HTTPSubject) -> HTTPFields { ["Tus-Resumable": "1.0.0"] }
+
+    // `WebSocketSessionTests` has the messages.
+    func decode(message text: [UInt8]) -> WebSocketInput { .ping }
+    func encode(_ answer: LocalAnswer) -> [UInt8] { [] }
+    func inflate(_ bytes: [UInt8], as kind: WebSocketOpcode, limit: Int) -> [UInt8] { bytes }
+    func lacksKey(for token: String) -> Bool { false }
+    func verify(token: String) -> Access? { nil }
 }
 
 private func access(_ name: String) -> Access {
@@ -152,21 +159,6 @@ struct ConversationTests {
             ])
     }
 
-    @Test(
-        "unread messages pause reading from a WebSocket, sooner for anonymous clients",
-        arguments: [(false, 1 << 20), (true, 32 << 10)])
-    func webSocketBackpressure(isAnonymous: Bool, limit: Int) {
-        var driver = Driver()
-        driver.codec.isAnonymous = isAnonymous
-        let handshake = WebSocketHandshake.request(
-            host: "a", target: "/", key: "dGhlIHNhbXBsZSBub25jZQ==")
-        _ = driver.step(.edge(.received(handshake)))
-        for (unread, wantsBytes) in [(limit, true), (limit + 1, false), (0, true)] {
-            #expect(driver.step(.unread(bytes: unread)) == [.backlog(unread)])
-            #expect(driver.conversation.status.wantsBytes == wantsBytes)
-        }
-    }
-
     @Test("a backup does not start for a client that the node has closed meanwhile")
     func inquiryAndClose() {
         var driver = Driver()
@@ -214,7 +206,7 @@ struct ConversationTests {
             "GET /",
             "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
                 + "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n")
-        #expect(effects.last == .access(nil))
+        #expect(effects.last == .sessionAccess(nil))
     }
 
     @Test("a half-closed client still gets its response, unless it is waiting for a lock")

@@ -10,13 +10,13 @@ import Protocols
 /// ```
 extension ChatJSON {
     /// The token in the most recently parsed message; nil if that is not `authenticate`.
-    public static func token(in reader: JSONReader) -> String? {
+    static func token(in reader: JSONReader) -> String? {
         guard reader.string("type")?.asName == "authenticate" else { return nil }
         return reader.string("data", "token") ?? reader.string("token") ?? ""
     }
 
     /// The reply to a valid token. `access` is nil if the node does not require tokens.
-    public static func authenticated(_ access: Access?, at now: WallTime) -> [UInt8] {
+    static func authenticated(_ access: Access?, at now: WallTime) -> [UInt8] {
         let expiresIn = access.map { max(0, $0.expires.milliseconds - now.milliseconds) / 1_000 }
         var text: [UInt8] = []
         text.text(#"{"type":"authenticated","data":{"expires_in":"#, expiresIn)
@@ -26,7 +26,7 @@ extension ChatJSON {
     }
 
     /// The reply to a rejected token.
-    public static func notAuthenticated(_ problem: HTTPProblem) -> [UInt8] {
+    static func notAuthenticated(_ problem: HTTPProblem) -> [UInt8] {
         var text: [UInt8] = []
         text.text(#"{"type":"authenticate_error","data":{"error":"#, problem.detail)
         text.text(#","error_code":"#, RequestError.unauthenticated.code)

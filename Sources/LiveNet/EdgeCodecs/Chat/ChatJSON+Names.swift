@@ -4,32 +4,9 @@ import Protocols
 /// Resolves field names in WebSocket requests: `roomId` is accepted for `room_id`. An unknown name
 /// is refused if it may be significant, and otherwise listed in the reply (`FieldNames`).
 extension ChatJSON {
-    /// The unknown names in a request, which its reply lists.
-    public struct Ignored: Equatable, Sendable {
-        public let names: [String]
-        /// The prefix of the reply's `type`.
-        let replyPrefix: String
-
-        /// Adds the names to a message if it is the reply to the request. Returns false if it is
-        /// not.
-        public func add(to text: inout [UInt8]) -> Bool {
-            let type = text.dropFirst(#"{"type":""#.utf8.count)
-            // These events have the prefix of the replies to `send_message`.
-            let events = ["message_edited", "message_deleted"]
-            guard !events.contains(where: { type.starts(with: $0.utf8) }) else { return false }
-            guard type.starts(with: replyPrefix.utf8) || type.starts(with: "error".utf8) else {
-                return false
-            }
-            text.removeLast(2)
-            text.text(#","ignored":"#, names)
-            text.text("}}")
-            return true
-        }
-    }
-
     /// The unknown names in a request.
     struct Names {
-        var ignored: Ignored?
+        var ignored: IgnoredFields?
         /// Names that could change the meaning of the request.
         var refused: [String] = []
         /// A sentence about each of `refused`.
@@ -82,7 +59,7 @@ extension ChatJSON {
         // Moving fields into `data` may exceed the reader's depth or size.
         do { try reader.parse(normalized) } catch { names.refuse("data", "is \(error)") }
         if !resolver.ignored.isEmpty {
-            names.ignored = Ignored(
+            names.ignored = IgnoredFields(
                 names: FieldNames.truncated(resolver.ignored), replyPrefix: schema.replyPrefix)
         }
         return names

@@ -1,8 +1,8 @@
 import LiveCodecs
 import Protocols
 
-// Decodes the requests that a node receives over WebSocket, and builds the replies to those that are
-// invalid or not allowed there.
+// Decodes the messages that a node receives over WebSocket, and encodes the answers that do not involve
+// the node.
 extension ChatJSON {
     /// The reply to an invalid request.
     public struct Refusal: Error, Equatable, Sendable {
@@ -34,41 +34,16 @@ extension ChatJSON {
         Result { () throws(Refusal) in try MessageRequest(reader).parse(text) }
     }
 
-    /// The reply to the most recently parsed message, if that is `ping`; web pages cannot send ping
-    /// frames. A node without a leader receives no new messages, so `has_leader` tells a client
-    /// that only listens to fail over.
-    public static func pong(to reader: JSONReader, hasLeader: Bool) -> [UInt8]? {
-        guard reader.string("type")?.asName == "ping" else { return nil }
-        return Array(#"{"type":"pong","data":{"has_leader":\#(hasLeader)}}"#.utf8)
-    }
-
-    /// Why a request is not accepted over WebSocket; nil if it is. Clients may chat and use the
-    /// services, but not change membership; a cross-origin page (`isCrossOrigin`) may only chat.
-    /// The simulator does not call this, so that its operators can change membership.
-    public static func refusal(
-        of request: ClientRequest, isCrossOrigin: Bool, isClosed: Bool = false
-    ) -> Refusal? {
-        if case .chat = request { return nil }
-        func refuse(_ text: String, _ error: RequestError = .unauthorized) -> Refusal {
-            Refusal { failed(error, text, &$0) }
+    /// Encodes an answer of a WebSocket's session. The lifetime of a token counts from `now`.
+    public static func encode(_ answer: LocalAnswer, at now: WallTime) -> [UInt8] {
+        switch answer {
+        case .authenticated(let access): authenticated(access, at: now)
+        case .notAuthenticated(let problem): notAuthenticated(problem)
+        case .pong(let hasLeader):
+            Array(#"{"type":"pong","data":{"has_leader":\#(hasLeader)}}"#.utf8)
+        case .refused(let error, let text): Refusal { failed(error, text, &$0) }.answer
+        case .notJSON: Refusal.notJSON.answer
         }
-        if case .service(let message, _) = request {
-            if isClosed, message.operations.contains(where: \.hasIdempotencyKey) {
-                let text = "Idempotency keys are only supported over HTTP, where they have an owner"
-                return refuse(text, .forbidden)
-            }
-            let commands = message.batch?.commands ?? [message]
-            if commands.contains(where: { Services.scope(of: $0.service) == Permission.node }) {
-                return refuse("Members and revocations are changed over HTTP only")
-            }
-            // Over HTTP the node chooses the id. A caller that chose it could reuse a deleted image's.
-            if isClosed, commands.contains(where: { $0.command(to: Images.self)?.newImage != nil })
-            {
-                return refuse("Images are uploaded over HTTP only")
-            }
-        }
-        guard isCrossOrigin else { return nil }
-        return refuse("A page of another site may only chat; send this request from a program")
     }
 
     /// The start of a JSON value, for an error.
@@ -80,6 +55,17 @@ extension ChatJSON {
 
 extension MessageRequest {
     package typealias Refusal = ChatJSON.Refusal
+
+    /// Decodes any message of a client. Replaces the document in the reader.
+    package func decode(_ text: [UInt8]) -> WebSocketInput {
+        do throws(Refusal) {
+            let request = try parse(text)
+            return .request(request, ignored: ignored)
+        } catch {
+            if let token = ChatJSON.token(in: reader) { return .authenticate(token: token) }
+            return reader.string("type")?.asName == "ping" ? .ping : .invalid(reply: error.answer)
+        }
+    }
 
     /// Decodes a client's request. Replaces the document in the reader.
     package func parse(_ text: [UInt8]) throws(Refusal) -> ClientRequest {

@@ -50,7 +50,7 @@ package final class MessageRequest: FieldSource {
     /// Fails the request although no field is rejected.
     var error: RequestError?
     /// The unknown names, which the reply must list; nil if there are none.
-    package internal(set) var ignored: ChatJSON.Ignored?
+    package internal(set) var ignored: IgnoredFields?
 
     private static let envelope = JSONReader.Names(["type", "data"])
 

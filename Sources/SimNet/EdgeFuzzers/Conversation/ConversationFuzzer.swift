@@ -45,13 +45,13 @@ struct ConversationFuzzer {
     static func run(_ prng: Prng) throws(Violation) {
         var fuzzer = ConversationFuzzer(prng)
         for _ in 0..<4 where !fuzzer.isOver {
-            switch fuzzer.prng.int(in: 0..<16) {
+            switch fuzzer.prng.int(in: 0..<17) {
             case 0: try fuzzer.answerPipelined()
             case 1, 2: try fuzzer.askService()
             case 3: try fuzzer.askNode()
             case 4, 5: try fuzzer.announceLongBody()
             case 6, 7: try fuzzer.call()
-            case 8: try fuzzer.chat()
+            case 8, 16: try fuzzer.chat()
             case 9, 10, 11: try fuzzer.download()
             default: try fuzzer.upload()
             }
@@ -68,8 +68,12 @@ struct ConversationFuzzer {
         limits.maximumUnreadBytes = prng.oneOf([40, 200, 65_536])
         limits.maximumUnreadMessageBytes = 50
         limits.maximumAnonymousBytes = 20
+        limits.maximumAnonymousMessages = prng.oneOf([2, 5, 64])
+        limits.maximumMessageBytes = prng.oneOf([40_000, 70_000, 1 << 20])
+        limits.allowsCompression = true
         limits.bodyTimeout = .seconds(3)
         codec.requiresTokens = prng.oneIn(2)
+        codec.enforcesTokens = codec.requiresTokens && prng.chance(3, in: 4)
         conversation = Conversation(kind: .http, limits: limits, at: now)
         self.limits = limits
         self.prng = prng
@@ -402,59 +406,5 @@ struct ConversationFuzzer {
             then: Response(status: 200, fields: ["Content-Type: text/xml"], body: body))
         try expect(conversation.status.wantsFlushReport, isListing, history)
         try finishReading()
-    }
-
-    // MARK: WebSocket
-
-    /// After an upgrade, the client has no token, even if earlier requests had one.
-    private mutating func chat() throws(Violation) {
-        let (key, acceptance) = HandshakeGenerator.keys[0]
-        let fields = [
-            "Connection: Upgrade", "Sec-WebSocket-Accept: \(acceptance)", "Upgrade: websocket",
-        ]
-        if unread > 0 { try step(report(unread), []) }
-        codec.isAnonymous = prng.oneIn(2)
-        isHeldBack = false
-        try step(
-            .edge(.received(WebSocketHandshake.request(host: "node", target: "/", key: key))),
-            [.response(101, fields: fields, body: []), .edge(.opened(isForeign: false))]
-                + connection() + (codec.requiresTokens ? [.conversation(.access(nil))] : []))
-        try checkFlow(pending: 0...0)
-        var backlog = 0
-        var heardAt = now
-        for _ in 0..<4 {
-            let bytes = prng.near(prng.oneOf([0, 20, 50, backlog]))
-            try step(.unread(bytes: bytes), [.conversation(.backlog(bytes))])
-            // A client that reads is alive.
-            if bytes < exchange(&backlog, with: bytes) { heardAt = now }
-            try checkFlow(isPaused: bytes > (codec.isAnonymous ? 20 : 50), pending: 0...0)
-            try expect(conversation.status.deadline, heardAt + limits.pingInterval, history)
-        }
-        let text = prng.letters(30)
-        let held = prng.near(20)
-        let frame = FrameGenerator.encoded(0x81, text, key: 1)
-        try step(.edge(.received(Array(frame[..<(6 + held)]))), [])
-        var event = ConversationEvent.edge(.received(Array(frame[(6 + held)...])))
-        var code: UInt16 = 1009
-        var ending: [Output] = [.edge(.endOutput)]
-        if held <= 20 || !codec.isAnonymous {
-            try step(event, [.edge(.text(text))])
-            let reasons: [(CloseReason, UInt16)] = [
-                (.serviceRestart, 1012), (.tooSlow, 1013), (.noAccess, 4401),
-            ]
-            let (reason, expected) = prng.oneOf(reasons)
-            event = .close(reason)
-            code = expected
-            ending = []
-        }
-        isConnected = false
-        isOver = true
-        try step(
-            event,
-            [
-                .closeFrame(code, reason: ""), .conversation(.disconnected),
-                .edge(.closed(WebSocketCloseCode(code))),
-            ] + ending)
-        try step(.edge(.endOfStream), disconnection())
     }
 }

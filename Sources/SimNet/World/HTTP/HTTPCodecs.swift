@@ -28,9 +28,9 @@ public struct HTTPCodecs: Sendable {
     }
 }
 
-/// The codec of the host's end of a simulated HTTP connection.
+/// The codec of the host's end of a simulated connection.
 struct HostCodec: ConversationCodec {
-    let codecs: HTTPCodecs
+    let codecs: ByteCodecs
     let requiresTokens: Bool
     var lastPauseEnd: Instant?
     var hasClientHungUp = false
@@ -49,20 +49,25 @@ struct HostCodec: ConversationCodec {
     /// tokens.
     static let accessField = "Access"
 
+    private var http: HTTPCodecs {
+        guard let http = codecs.http else { preconditionFailure("no client speaks HTTP") }
+        return http
+    }
+
     func route(of request: HTTPRequest) -> (HTTPAction, HTTPSubject, Access?) {
-        let (action, subject) = codecs.route(request)
+        let (action, subject) = http.route(request)
         let field = request.fields[Self.accessField].flatMap { Base64.decode($0.utf8) }
         return (action, subject, field.flatMap { try? Access(decoding: $0) })
     }
 
     func response(_ answer: ServiceMessage, to request: ServiceRequest) -> HTTPResponse {
-        var response = codecs.response(answer, request)
+        var response = http.response(answer, request)
         response.fields.append(Self.answerField, Base64.encode(answer.encoded()))
         return response
     }
 
     func response(_ problem: HTTPProblem) -> HTTPResponse {
-        var response = codecs.problem(problem)
+        var response = http.problem(problem)
         if let position = problem.position {
             response.fields.append(Self.positionField, "\(position)")
         }

@@ -8,6 +8,10 @@ struct HTTPServerEnd: Sendable {
     var scheduledTick = Instant.distantFuture
     /// The host has received the end of the client's stream.
     var hasEnded = false
+    /// What a WebSocket's client has sent; nil on the HTTP port.
+    var session: SessionModel?
+    /// When the keys arrive that a WebSocket's token waits for.
+    var keysArriveAt: Int64?
 }
 
 // Clients that exchange real HTTP bytes with their node.
@@ -127,7 +131,7 @@ extension World {
 
     /// Steps a conversation and performs its effects.
     mutating func stepHTTP(_ connection: ConnectionID, _ host: Int, _ event: ConversationEvent) {
-        guard let codecs = codecs?.http, var end = hosts[host].http[connection] else { return }
+        guard let codecs, var end = hosts[host].http.removeValue(forKey: connection) else { return }
         var codec = HostCodec(codecs: codecs, requiresTokens: options.load.tokens)
         if case let resumedAt = environment.hosts[host].busyUntil, resumedAt > 0 {
             let link = Int(connection.slot)
@@ -169,7 +173,7 @@ extension World {
         scheduleHTTPTick(connection, host)
     }
 
-    private mutating func scheduleHTTPTick(_ connection: ConnectionID, _ host: Int) {
+    mutating func scheduleHTTPTick(_ connection: ConnectionID, _ host: Int) {
         guard let end = hosts[host].http[connection], let due = end.conversation.status.deadline,
             due < end.scheduledTick
         else { return }
@@ -183,7 +187,8 @@ extension World {
         _ effect: ConversationEffect, _ connection: ConnectionID, _ host: Int
     ) {
         let client = Int(connection.slot)
-        guard environment.hosts[host].status == .up else { return }
+        guard environment.hosts[host].status == .up, !performWebSocket(effect, connection, host)
+        else { return }
         switch effect {
         case .connected: post(.toNode(.connected(connection)), host)
         case .access(let access): post(.toNode(.access(connection, access, lasts: false)), host)
@@ -212,12 +217,13 @@ extension World {
                 epoch: connection.generation)
         // A timeout is legitimate, because the request's bytes may have been delayed.
         case .edge(.refused(.requestTimeout)): break
-        case .backlog, .queryNode, .repair, .edge:
+        case .backlog, .queryNode, .repair, .edge, .sessionAccess, .loadKeys, .submit,
+            .afterAnswers, .sendText:
             fail("codec", "a well-behaved client is answered with \(effect)")
         }
     }
 
-    private mutating func sendHTTP(_ bytes: [UInt8], _ connection: ConnectionID, _ host: Int) {
+    mutating func sendHTTP(_ bytes: [UInt8], _ connection: ConnectionID, _ host: Int) {
         let client = Int(connection.slot)
         guard clientLinks[client].epoch == connection.generation else {
             return push(

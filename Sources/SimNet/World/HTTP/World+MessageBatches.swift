@@ -2,6 +2,10 @@
 /// threads.
 enum ConversationMessage: Sendable {
     case toNode(NodeEvent)
+    /// A token or a request that a WebSocket's session passes to the node.
+    case fromSession(ConnectionID, NodeEvent)
+    /// The node's thread sends this event back to the conversation.
+    case echo(ConnectionID, ConversationEvent)
     case toConversation(ConnectionID, ConversationEvent)
 }
 
@@ -48,6 +52,15 @@ extension World {
             if case .request(let connection, let request) = event {
                 probeAccess(request, of: Int(connection.slot), host)
             }
+        case .fromSession(let connection, let event):
+            checkSession(connection, host) { (model) throws(Violation) in
+                try model.nodeReceived(event)
+            }
+            dispatch(.toNode(event), host)
+        case .echo(let connection, let event): post(.toConversation(connection, event), host)
+        case .toConversation(let connection, .answer(let answer))
+        where isOpenWebSocket(connection, host):
+            sendWebSocketMessage(answer, connection, host)
         case .toConversation(let connection, let event): stepHTTP(connection, host, event)
         }
     }
