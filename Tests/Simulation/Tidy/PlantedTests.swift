@@ -56,7 +56,7 @@ struct PlantedTests {
             901...901,
             903...910,
             921...922, 928...929, 931...931, 942...942,
-            1000...1005, 1100...1103, 1130...1132,
+            1000...1005, 1100...1103, 1110...1116, 1130...1132,
         ].flatMap { (range: ClosedRange<Int>) in range }
         let numbers = try Self.fileNames().compactMap { name in Int(name.prefix { $0 != "-" }) }
         #expect(numbers.sorted() == required)
