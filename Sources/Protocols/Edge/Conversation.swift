@@ -219,6 +219,7 @@ public struct Conversation: Equatable, Sendable {
         case .bodyEnd: return perform(transfer?.value.complete() ?? [], codec)
         case .write(let bytes): written += bytes.count
         case .text, .binary, .compressed:
+            if codec.isAbandoned(at: now) { session.end() }
             return session.receive(effect, edge.limits, codec, into: &out)
         case .opened(let isForeign):
             // On an HTTP port, other requests may have preceded the upgrade.
@@ -331,7 +332,7 @@ public struct Conversation: Equatable, Sendable {
     }
 
     private mutating func run(_ action: HTTPAction, _ codec: any ConversationCodec) {
-        if action.isAbandoned(at: now, codec) { return refuse(.abandoned, codec) }
+        if action.startsChange, codec.isAbandoned(at: now) { return refuse(.abandoned, codec) }
         switch action {
         case .queryNode(let query):
             // A backup takes a further request, which must not be sent if the node closes the

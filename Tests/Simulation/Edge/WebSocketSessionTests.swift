@@ -7,6 +7,8 @@ import Testing
 private struct SessionCodec: ConversationCodec {
     var mode = AccessMode.closed
     var hasLeader = true
+    var lastPauseEnd: Instant?
+    var hasClientHungUp = false
     var backup: Backup { Backup() }
     var mayListRooms: Bool { true }
     var requiresTokens: Bool { mode != .open }
@@ -133,6 +135,16 @@ struct WebSocketSessionTests {
         let expected = [listed] + accepted("ann") + [listed]
         #expect(client.send(list + token("ann") + list) == expected)
         #expect(client.send(token("ben") + list) == accepted("ben") + [listed])
+    }
+
+    @Test(
+        "after a pause, the messages of a client that has hung up are dropped",
+        arguments: [false, true], [false, true])
+    func abandoned(wasPaused: Bool, hasHungUp: Bool) {
+        var client = Client(.open)
+        client.codec.lastPauseEnd = wasPaused ? .zero : nil
+        client.codec.hasClientHungUp = hasHungUp
+        #expect(client.send(list) == (wasPaused && hasHungUp ? [] : [listed]))
     }
 
     @Test("an invalid token changes nothing")

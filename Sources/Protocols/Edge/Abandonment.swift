@@ -1,20 +1,25 @@
-extension HTTPAction {
+extension ConversationCodec {
     /// How long after a pause the node may still be reading what has queued up in its sockets.
-    private static let backlogTime = Interval.seconds(5)
+    private static var backlogTime: Interval { .seconds(5) }
 
-    /// True for a change that has probably waited in its socket while the node was paused, and whose
-    /// client has hung up meanwhile. That client may have repeated it elsewhere and gone on, so it
-    /// could undo later changes.
+    /// True if the client's input has probably waited in its socket while the node was paused, and the
+    /// client has hung up meanwhile. It may have repeated a change elsewhere and gone on, so that
+    /// change could now undo later ones.
     ///
     /// At other times a client that has closed its end may only have finished sending.
-    func isAbandoned(at now: Instant, _ codec: any ConversationCodec) -> Bool {
+    func isAbandoned(at now: Instant) -> Bool {
+        guard let end = lastPauseEnd, now - end < Self.backlogTime else { return false }
+        return hasClientHungUp
+    }
+}
+
+extension HTTPAction {
+    var startsChange: Bool {
         switch self {
-        case .service(let request): if request.message.isQuery { return false }
-        case .createImage, .upload, .call: break
-        case .queryNode, .respond, .refuse, .download, .backup: return false
+        case .service(let request): !request.message.isQuery
+        case .createImage, .upload, .call: true
+        case .queryNode, .respond, .refuse, .download, .backup: false
         }
-        guard let end = codec.lastPauseEnd, now - end < Self.backlogTime else { return false }
-        return codec.hasClientHungUp
     }
 }
 
