@@ -131,9 +131,7 @@ extension World {
                 if !defersUntilRead(message, host, other) { send(message, host, other) }
             }
         case .persist(let write, let token):
-            if write.entries.contains(where: { $0.kind == .membership }) {
-                checkRemovals(in: write.entries, host)
-            }
+            checkRemovals(in: write.entries, host)
             checkProposers(of: write.entries, host)
             persist(write, token, host)
         case .saveSnapshot(let snapshot, let token): save(snapshot, token, host)
