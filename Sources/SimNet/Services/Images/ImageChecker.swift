@@ -1,5 +1,6 @@
-/// An image grows only through entries from the coordinator that was valid at that point in the
-/// log, and no client learns of an image whose room does not exist.
+/// An image keeps the bytes that a client was told are safe, and grows only through entries from the
+/// coordinator that was valid at that point in the log. No client learns of an image whose room does
+/// not exist.
 ///
 /// The checker reads coordinator appointments and added pieces directly from the log.
 /// `World.checkImages` verifies at the end of a run that the bytes are on a majority of disks.
