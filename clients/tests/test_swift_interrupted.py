@@ -17,23 +17,23 @@ from gateway import Gateway, problem
 
 pytestmark = pytest.mark.long
 
-#: The least number of requests and responses of each call.
+#: The least number of requests and responses of each call. The first two get a position.
 STEPS = {
-    "lock": 4,
-    "shared lock": 4,
-    "long lock": 6,
-    "waiting lock": 6,
-    "kept lock": 4,
-    "acquire": 2,
-    "waiting acquire": 2,
-    "receive": 2,
-    "waiting receive": 2,
-    "batch": 2,
-    "raw batch": 2,
+    "lock": 6,
+    "shared lock": 6,
+    "long lock": 8,
+    "waiting lock": 8,
+    "kept lock": 6,
+    "acquire": 4,
+    "waiting acquire": 4,
+    "receive": 4,
+    "waiting receive": 4,
+    "batch": 4,
+    "raw batch": 4,
     "bulk": 2,
-    "worker": 6,
-    "waiting worker": 8,
-    "upload": 6,
+    "worker": 8,
+    "waiting worker": 10,
+    "upload": 8,
     "room": 6,
 }
 TIMED = ["lock", "shared lock", "long lock", "acquire", "receive", "batch", "upload"]
@@ -163,7 +163,8 @@ def test_a_canceled_change_is_not_repeated(
 def test_a_lock_that_its_owner_has_looked_up_stays(
     swift_scenarios: Path, cluster: Cluster, resources: Resources, name: str, call: str
 ) -> None:
-    with HoldingProxy(cluster.url(1), step=1) as proxy:
+    # A caller's own bulk has no key, and so needs no position.
+    with HoldingProxy(cluster.url(1), step=1 if "bulk" in call else 3) as proxy:
 
         def recover() -> None:
             cluster.call("PUT", f"/lock/{name}?token={resources.lock['fence']}&ttl=600")

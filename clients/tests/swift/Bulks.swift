@@ -2,12 +2,19 @@
 
 import ParleyClient
 
-/// Sends 40 jobs at once. The fourth is invalid.
-private func sendConcurrently(_ parley: Parley, to queue: String) async throws {
+/// Sends 40 jobs at once. The fourth is invalid, and in doubt if its first response is lost.
+private func sendConcurrently(_ parley: Parley, to queue: String, mayLose: Bool = false)
+    async throws
+{
     let sends = (0..<40).map { number in
         Task { try await parley.send(queue, ["n": number], priority: number == 3 ? 99 : nil) }
     }
-    await expectError(.other, "400") { try await sends[3].value }
+    do {
+        check(try await sends[3].value.isEmpty)
+    } catch let error as ParleyError {
+        expectEqual(error.status, 400)
+        check(error.kind == .other || mayLose && error.kind == .outcomeUnknown)
+    }
     var ids: Set<String> = []
     for (number, send) in sends.enumerated() where number != 3 { ids.insert(try await send.value) }
     expectEqual(ids.count, 39)
@@ -17,7 +24,7 @@ private func sendConcurrently(_ parley: Parley, to queue: String) async throws {
 func bulks() async throws {
     let parley = Parley(control("proxy").string!)
     control("lose", "\"responses\"")
-    try await sendConcurrently(parley, to: "s-bulk")
+    try await sendConcurrently(parley, to: "s-bulk", mayLose: true)
 
     control("lose", "\"responses\"")
     let ids = try await parley.sendMany("s-many", (0..<300).map { ["n": $0] }, group: "all")

@@ -72,6 +72,8 @@ func privateRooms() async throws {
 
 func sharedSocket() async throws {
     let parley = Parley(control("proxy").string!)
+    // Creating a room would take a connection for HTTP.
+    for index in 0..<10 { try await Parley().chat.createRoom("s-shared-\(index)", creator: "ann") }
     let rooms = (0..<10).map { parley.room("s-shared-\($0)", user: "ann") }
     try await withThrowingDiscardingTaskGroup { group in
         for (index, room) in rooms.enumerated() {

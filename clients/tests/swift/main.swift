@@ -20,6 +20,8 @@ let scenarios: [String: @Sendable () async throws -> Void] = [
     "inboxFailover": inboxFailover, "interrupted": interrupted, "sharedLoads": sharedLoads,
     "ackLists": ackLists, "oneHost": oneHost, "roomByField": roomByField,
     "clockByField": clockByField, "lateRelease": lateRelease, "abandonedOnce": abandonedOnce,
+    "lateJobs": lateJobs, "lateRenewal": lateRenewal, "refusedLock": refusedLock,
+    "lateRoom": lateRoom, "concurrentSets": concurrentSets,
 ]
 if CommandLine.arguments[1] == "driver" {
     try await drive(options: CommandLine.arguments[2])

@@ -10,7 +10,7 @@ extension Parley {
         public let node: String
         /// The raw body.
         public internal(set) var bytes = Data()
-        /// When the attempt that got this response was sent.
+        /// When the first attempt was sent that can have caused this response.
         var sentAt = 0.0
         /// An earlier attempt may have been applied.
         var isRetryInDoubt = false
@@ -55,6 +55,20 @@ extension Parley.Answer {
     /// The ID in the response that begins an upload.
     var imageID: String? { headers["location"]?.split(separator: "/").last.map(String.init) }
 
+    /// The position with which a request that got 428 can be sent again.
+    var offeredPosition: Int? { status == 428 && !isForeign ? json["position"].int : nil }
+
+    /// The refusal comes from the log, so no attempt of its call can take effect any more.
+    var isDefinite: Bool { status >= 400 && !isForeign && json["definite"] == true }
+
+    /// The error for a refusal that says nothing about an earlier attempt.
+    var doubt: ParleyError {
+        var error = error
+        error.kind = .outcomeUnknown
+        error.detail = "The request may have been applied (a retry was refused: \(error.detail))"
+        return error
+    }
+
     /// A retry may succeed.
     var isTemporary: Bool {
         if isForeign { return true }
@@ -81,18 +95,16 @@ extension Parley.Answer {
         if status == 409, let index = json["operation"].int { return batchError(at: index) }
         let kind: ParleyError.Kind =
             switch status {
-            // The node sends these before it checks whether an earlier attempt was applied.
-            case 401 where isRetryInDoubt, 403 where isRetryInDoubt, 429 where isRetryInDoubt,
-                507 where isRetryInDoubt:
-                .outcomeUnknown
             case 409, 412: .conflict
             case 423: .locked
             case 429, 507: .full
             default: .other
             }
-        return ParleyError(
+        var error = ParleyError(
             problem.detail, kind: kind, status: status, node: node, reason: json["cause"].string,
             restriction: RestrictionDetails(json))
+        error.isDefinite = isDefinite
+        return error
     }
 
     /// `index` is the failed operation's index in the caller's array.

@@ -72,7 +72,7 @@ extension Parley {
         @discardableResult
         public func increment(_ key: String, by: Int = 1, ttl: Double? = nil) async throws -> Int {
             let request = try Request("cache.increment", key, ["by": by, "ttl": ttl])
-            let answer = try await cluster.performOnce(request).checked()
+            let answer = try await cluster.perform(request).checked()
             return try answer.required(answer.json["data"].int)
         }
 
@@ -109,7 +109,6 @@ extension Parley {
 
         /// Stores an entry unless the key has one, and returns the entry that it then has.
         private func add(_ entry: Data, as key: String, ttl: Double?) async throws -> Data {
-            // No Idempotency-Key is needed: if a retry is refused, the read finds the first write.
             var request = try Request("cache.set", key, ["ttl": ttl, "If-None-Match": "*"])
             try request.setBody(entry)
             let answer = try await cluster.perform(request).checked(allowing: 412)

@@ -109,7 +109,7 @@ extension Parley {
     }
 
     private func cancel(_ request: Request) async throws -> JobState? {
-        let answer = try await cluster.performOnce(request)
+        let answer = try await cluster.perform(request)
         guard !answer.isUnknown else { return nil }
         let state: JobState = try answer.checked().required(
             answer.json["state"].string.flatMap(JobState.init))

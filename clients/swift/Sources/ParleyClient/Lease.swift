@@ -18,6 +18,8 @@ final class Lease {
     nonisolated let subject: String
     private let duration: Double
     private var renewal: Request
+    /// Carries all requests about a lock, so that none of them takes effect after a later one.
+    private let slot: Slot?
     private nonisolated let state: Mutex<State>
     private nonisolated let isPastTimeLimit = Atomic(false)
     private var renewalTask: Task<Void, any Error>?
@@ -28,8 +30,9 @@ final class Lease {
 
     init(
         _ cluster: Cluster, of subject: String, duration: Double, from start: Double,
-        renewal: Request
+        renewal: Request, slot: Slot? = nil
     ) {
+        self.slot = slot
         self.cluster = cluster
         self.subject = subject
         self.duration = duration
@@ -125,6 +128,7 @@ final class Lease {
     func send(_ request: Request, within seconds: Double) async throws -> Parley.Answer {
         var request = request
         request.keepsLease = true
+        request.slot = slot
         request.timeout = seconds
         request.attemptTimeout = min(5, max(0.25, duration / 4))
         return try await cluster.perform(request)

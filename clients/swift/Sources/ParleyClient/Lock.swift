@@ -40,7 +40,7 @@ extension Parley {
         guard (0.1...86_400).contains(keep ?? 1) else {
             throw ParleyError("keep must be between 0.1 seconds and a day.")
         }
-        let locker = Locker(cluster: cluster, name: name, ttl: ttl, isShared: shared)
+        let locker = await Locker(cluster: cluster, name: name, ttl: ttl, isShared: shared)
         return try await locker.run(wait: wait, keep: keep, body)
     }
 }
@@ -63,8 +63,10 @@ private final class Locker {
     /// The grant whose confirmation is unanswered, and may have been applied.
     private var fenceInDoubt: Int?
     private let late = LateResponses()
+    /// Each request in it keeps the earlier ones from taking effect.
+    private let slot = Slot.take()
 
-    nonisolated init(cluster: Cluster, name: String, ttl: Double, isShared: Bool) {
+    init(cluster: Cluster, name: String, ttl: Double, isShared: Bool) {
         self.cluster = cluster
         self.name = name
         self.ttl = ttl
@@ -75,7 +77,8 @@ private final class Locker {
     func run<Value: Sendable>(
         wait: Double, keep: Double?, _ body: @escaping @Sendable (Parley.Lock) async throws -> Value
     ) async throws -> Value {
-        try await cluster.cleanups.protect {
+        defer { slot.release() }
+        return try await cluster.cleanups.protect {
             let lock: Parley.Lock
             do {
                 lock = try await acquire(until: now() + wait)
@@ -144,7 +147,10 @@ private final class Locker {
             // A slow cluster needs a longer lease to confirm a grant.
             if failure.kind == .leaseLost || failure.status == 409 { provisionalTTL *= 2 }
             let isRefused = failure.kind == .locked
-            guard now() < (isRefused ? end : deadline) else { throw failure }
+            guard now() < (isRefused ? end : deadline) else {
+                let isSettled = failure.isDefinite || failure.kind == .leaseLost
+                throw isSettled ? failure : inDoubtError ?? failure
+            }
             if !isRefused { try await cluster.sleep(until: now() + backoff.next()) }
         }
     }
@@ -156,6 +162,7 @@ private final class Locker {
         ]
         var request = try Request("lock.acquire", name, parameters)
         request.isRetryable = false
+        request.slot = slot
         request.late = late
         request.timeout = cluster.timeout + min(0, seconds)
         return request
@@ -206,7 +213,8 @@ private final class Locker {
         // A wait for room would outlast the lease, and the holder would not be told of its loss.
         renewal.job = nil
         let lease = Lease(
-            cluster, of: "The lock \(name)", duration: ttl, from: start, renewal: renewal)
+            cluster, of: "The lock \(name)", duration: ttl, from: start, renewal: renewal,
+            slot: slot)
         fenceInDoubt = fence
         let isHeld = try await lease.confirm()
         fenceInDoubt = nil
@@ -233,7 +241,7 @@ private final class Locker {
                     await cluster.giveBack([.lock(lock.name, fence: lock.fence)])
                 }
             }
-            if let answer, [404, 409].contains(answer.status), !answer.isRetryInDoubt {
+            if let answer, [404, 409].contains(answer.status) {
                 throw lease.lossError
             }
         }

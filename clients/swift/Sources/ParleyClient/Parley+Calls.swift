@@ -13,15 +13,22 @@ extension Parley {
         let grantKind: GrantKind?
 
         init(_ request: Request) throws {
-            let headers = request.headers.filter { $0.key != "Content-Type" }
-            let head: JSON = [
+            var headers = request.headers.filter { $0.key != "Content-Type" }
+            var head: [String: JSON] = [
                 "method": .string(request.route.method), "path": .string(request.target),
-                "headers": .object(headers.mapValues(JSON.string)),
             ]
+            head["idempotency_key"] = headers.removeValue(forKey: CallKey.header).map(JSON.string)
+            if !headers.isEmpty { head["headers"] = .object(headers.mapValues(JSON.string)) }
             let body = request.body.map { Data(#","body":"#.utf8) + $0 } ?? Data()
-            text = try JSON.encode(head).dropLast() + body + Data("}".utf8)
+            text = try JSON.encode(JSON.object(head)).dropLast() + body + Data("}".utf8)
             isShareable = request.isShareable
             grantKind = request.grantKind
+        }
+
+        /// The body of a batch or a bulk.
+        static func body(of operations: [Operation]) -> Data {
+            let list = operations.map(\.text).joined(separator: Data(",".utf8))
+            return Data(#"{"operations":["#.utf8) + Data(list) + Data("]}".utf8)
         }
     }
 
@@ -49,10 +56,9 @@ extension Parley {
         if id == "lock.get", parameters["index"] != nil, parameters["wait"] == nil {
             request.wait = 60  // the node's default
         }
-        if !request.isRead {
-            request.isRetryable = request.route.takesKey && request.wait == 0
-            if request.isRetryable { request.addKey() } else { request.attemptTimeout = .infinity }
-        }
+        // Only the caller could find out what a lost attempt was granted.
+        if request.retry == .attempt { request.isRetryable = false }
+        if !request.isRetryable { request.attemptTimeout = .infinity }
         return try await cluster.perform(request).checked(allowing: 304)
     }
 
@@ -80,14 +86,8 @@ extension Parley {
 extension Request {
     init(batch operations: [Parley.Operation]) throws {
         try self.init("batch")
-        try setBody(operations: operations)
+        try setBody(Parley.Operation.body(of: operations))
         mayShare = mayShare && operations.allSatisfy(\.isShareable)
         grantKind = GrantKind(list: operations.map(\.grantKind))
-        addKey()
-    }
-
-    mutating func setBody(operations: [Parley.Operation]) throws {
-        let list = operations.map(\.text).joined(separator: Data(",".utf8))
-        try setBody(Data(#"{"operations":["#.utf8) + Data(list) + Data("]}".utf8))
     }
 }

@@ -41,6 +41,8 @@ public struct ParleyError: Error, Sendable, CustomStringConvertible, LocalizedEr
     public internal(set) var results: [Result<String, any Error>?] = []
     /// The node can still serve the other rooms of its connection.
     var concernsOneRoom = false
+    /// The refusal comes from the log, so no attempt of its call can take effect any more.
+    var isDefinite = false
     /// Set if a WebSocket has refused the token as expired or not yet valid.
     var tokenTime: TokenTime?
 

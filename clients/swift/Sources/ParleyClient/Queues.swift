@@ -115,18 +115,9 @@ extension Parley {
             "at": at, "key": key, "replace": replace ? true : nil,
         ]
         let request = try Request(sending: data, to: queue, dedup: dedup, parameters)
-        var keyed = request
-        var detectsDuplicate = dedup != nil || key != nil
-        // With an idempotency key, a retry gets the first response, and so is not a duplicate.
-        if detectsDuplicate { keyed.addKey() }
-        var answer = try await cluster.perform(keyed)
-        // Unlike these keys, `dedup` has no limit.
-        if answer.status == 429, answer.problem.title == "Too many keys", !answer.isRetryInDoubt {
-            answer = try await cluster.perform(request)
-            if answer.isRetryInDoubt { detectsDuplicate = false }
-        }
+        let answer = try await cluster.perform(request)
         return Submission(
-            id: try answer.jobID, duplicate: detectsDuplicate && answer.json["duplicate"] == true,
+            id: try answer.jobID, duplicate: answer.json["duplicate"] == true,
             replaced: answer.json["replaced"].string)
     }
 
@@ -245,11 +236,8 @@ extension Request {
         guard dedup != "" else {
             throw ParleyError("dedup is empty. Give it a value, or pass nil.")
         }
-        // A node checks `dedup` before `key`, so a retry cannot replace a job that was sent later.
-        try self.init(
-            "queue.send", queue, parameters.merging(["dedup": dedup ?? uniqueName()]) { $1 })
+        try self.init("queue.send", queue, parameters.merging(["dedup": dedup]) { $1 })
         try setBody(data)
-        hasOwnDedup = dedup == nil && parameters["key"].flatMap { $0 } == nil
         // Raw bytes may not be one JSON value.
         mayShare = !(data is Data)
     }

@@ -29,6 +29,8 @@ struct Receipt: Sendable {
         case .nothing:
             var ack = try request("queue.ack", [:], [:])
             ack.plainAck = (queue, text)
+            // A receipt stays stale. But an earlier attempt, in a list, may have made it so.
+            ack.isExpected = { $0.status == 409 && !$0.isForeign }
             return ack
         case .json(let json):
             let fields = ["result": json, "require_result": try JSON.encode(true)]

@@ -80,7 +80,7 @@ extension Parley {
             ]
             var request = try Request("queue.schedule", queue, parameters)
             try request.setBody(JSON.object(ofEncoded: fields))
-            let answer = try await cluster.performOnce(request).checked()
+            let answer = try await cluster.perform(request).checked()
             return try answer.required(Schedule(answer.json))
         }
 
@@ -103,7 +103,7 @@ extension Parley {
         /// Deletes a schedule if it exists. The jobs that it has sent stay.
         public func delete(_ queue: String, _ id: String) async throws {
             let request = try Request("queue.unschedule", queue, ["id": id])
-            let answer = try await cluster.performOnce(request)
+            let answer = try await cluster.perform(request)
             if !answer.isUnknown { try answer.checked() }
         }
     }

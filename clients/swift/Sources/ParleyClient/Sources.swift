@@ -172,7 +172,7 @@ extension Parley {
             let fields = try options.compactMapValues { $0 }.mapValues { try JSON.encode($0) }
             var request = try Request("queue.source", queue, ["id": id])
             try request.setBody(JSON.object(ofEncoded: fields))
-            let answer = try await cluster.performOnce(request).checked()
+            let answer = try await cluster.perform(request).checked()
             return try answer.required(Source(answer.json))
         }
 
@@ -208,7 +208,7 @@ extension Parley {
         /// Deletes a source if it exists. The jobs that it has sent stay.
         public func delete(_ queue: String, _ id: String) async throws {
             let request = try Request("queue.deleteSource", queue, ["id": id])
-            let answer = try await cluster.performOnce(request)
+            let answer = try await cluster.perform(request)
             if !answer.isUnknown { try answer.checked() }
         }
     }

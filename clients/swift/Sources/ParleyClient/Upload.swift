@@ -2,9 +2,6 @@ import Foundation
 
 /// The requests of one upload, with tus 1.0.
 struct Upload {
-    /// For this many seconds after a refused key, uploads begin with an empty request.
-    private static let keylessSeconds = 10.0
-
     private let parley: Parley
     private let total: Int
     private var request: Request
@@ -101,24 +98,13 @@ struct Upload {
         offset..<offset + min(pace.size, total - offset)
     }
 
-    /// Creates the image, with its first bytes if the cluster takes a key.
+    /// Creates the image, with its first bytes.
     private mutating func begin(read: (Range<Int>) async throws -> Data) async throws
         -> (id: String, offset: Int)
     {
-        // An empty image is complete at once, so it needs the key, and a refusal costs little.
-        let triesKey = await cluster.refusesUploadKeysUntil <= now() || total == 0
-        var created: Parley.Answer?
-        if triesKey {
-            created = try await beginWithKey(total > 0 ? read(nextRange(from: 0)) : Data())
-            await remains.onKeyAnswered()
-        }
-        // After a lost response, this starts another upload. The unused one expires.
-        let answer = if let created { created } else { try await cluster.perform(request) }
+        let answer = try await create(with: total > 0 ? read(nextRange(from: 0)) : Data())
+        await remains.onKeyAnswered()
         try answer.checked()
-        // Only now is it certain that the key was the reason.
-        if triesKey, created == nil {
-            await cluster.onUploadKeyRefused(until: now() + Self.keylessSeconds)
-        }
         let id = try answer.required(answer.imageID)
         await remains.onCreated(id)
         // An older node makes the caller the owner, so erasing the user would miss the image.
@@ -131,42 +117,28 @@ struct Upload {
             node: answer.node)
     }
 
-    /// Returns nil if the cluster takes no key, and no attempt can have completed an image.
+    /// All its requests are one call, so they create at most one image.
     @Loop
-    private mutating func beginWithKey(_ piece: Data) async throws -> Parley.Answer? {
-        let slot = IdempotencySlot.take()
+    private mutating func create(with piece: Data) async throws -> Parley.Answer {
+        let key = CallKey(in: .take(), cluster.position)
         let deadline = now() + cluster.timeout
-        // Only a complete image is visible, and has a job.
-        let isWhole = piece.count == total
         var keyed = request
-        keyed.headers["Idempotency-Key"] = slot.key
-        keyed.isExpected = { $0.refusesKey && !(isWhole && $0.isRetryInDoubt) }
+        keyed.key = key
         // Repeating the request for an empty image could create it.
-        remains.onBegin(total > 0 ? keyed : nil, slot: slot)
+        remains.onBegin(total > 0 ? request : nil, key: key)
         if !piece.isEmpty {
             var withBytes = keyed
             // This leaves time for a retry.
             withBytes.timeout = cluster.timeout * 2 / 3
             do {
-                if let answer = try await send(withBytes, piece, adapting: &pace) {
-                    return answer.refusesKey ? nil : answer
-                }
+                if let answer = try await send(withBytes, piece, adapting: &pace) { return answer }
             } catch let error as ParleyError where error.isTemporary {
                 keyed.isInDoubt = error.kind == .outcomeUnknown
             }
         }
         // The bytes may be stored, or be the cause. The response says where to continue.
-        for _ in try cluster.allNodes() {
-            keyed.timeout = max(deadline - now(), cluster.timeout / 3)
-            let answer = try await cluster.perform(keyed)
-            guard isWhole, answer.isRetryInDoubt else { return answer.refusesKey ? nil : answer }
-            guard answer.status == 400 else { return answer }
-            // While an older node is a member, no node accepts a key. But this one may be a former
-            // member, so the others get their turn.
-            keyed.isInDoubt = true
-            cluster.failOver(from: try await cluster.currentNode(until: deadline))
-        }
-        return nil
+        keyed.timeout = max(deadline - now(), cluster.timeout / 3)
+        return try await cluster.perform(keyed)
     }
 
     /// Returns the new upload offset, and the error if the piece was not accepted.
@@ -207,8 +179,7 @@ struct Upload {
         request.isRetryable = false
         request.attemptTimeout = .infinity
         let canShrink = pace.canShrink(piece.count)
-        let isExpected = request.isExpected
-        request.isExpected = { canShrink && $0.isTooLargeForProxy || isExpected?($0) == true }
+        request.isExpected = { canShrink && $0.isTooLargeForProxy }
         do {
             let answer = try await cluster.perform(request)
             if answer.isTooLargeForProxy {
@@ -231,11 +202,4 @@ extension Parley.Answer {
 
     /// A node's own 413 is about the whole image.
     fileprivate var isTooLargeForProxy: Bool { status == 413 && isForeign }
-
-    /// An older node responds with 400, and a newer one in the same cluster with 503.
-    fileprivate var refusesKey: Bool {
-        if isForeign { return false }
-        if status == 429 { return problem.title == "Too many keys" }
-        return [400, 503].contains(status) && json["limit"].string == nil
-    }
 }

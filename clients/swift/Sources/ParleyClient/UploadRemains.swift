@@ -7,15 +7,16 @@ final class UploadRemains {
     private var id: String?
     /// The request with an idempotency key, while it has no response. Repeating it yields the ID.
     private var unanswered: Request?
-    /// The source of that key, which no other call may advance meanwhile.
-    private var slot: IdempotencySlot?
+    /// The slot of that key, which no other call may use meanwhile.
+    private var slot: Slot?
 
     nonisolated init(_ cluster: Cluster) { self.cluster = cluster }
 
-    /// Takes over the slot.
-    func onBegin(_ request: Request?, slot: IdempotencySlot) {
+    /// Takes over the key's slot.
+    func onBegin(_ request: Request?, key: CallKey) {
         unanswered = request
-        self.slot = slot
+        unanswered?.repeatCall(with: key)
+        slot = key.slot
     }
 
     func onKeyAnswered() {

@@ -111,6 +111,7 @@ final class Worker<Value: Decodable & Sendable> {
             var request = try Request("queue.receive", queue, parameters)
             // It can travel with the acknowledgments: jobs that arrive too late are given back.
             request.mayShare = true
+            request.isExpected = { $0.isNothingToTake }
             do {
                 let answer = try await cluster.perform(request)
                 hasConnected = true
@@ -118,7 +119,7 @@ final class Worker<Value: Decodable & Sendable> {
                     plainUntil = now() + unsupportedSeconds
                     continue
                 }
-                wasEmpty = answer.status == 404 && answer.problem.title == "Nothing to take"
+                wasEmpty = answer.isNothingToTake
                 if wasEmpty { continue }
                 let before = jobCount
                 start(deliveriesOf: try answer.checked())
@@ -342,6 +343,10 @@ final class Worker<Value: Decodable & Sendable> {
         receiver?.cancel()
         throw error
     }
+}
+
+extension Parley.Answer {
+    fileprivate var isNothingToTake: Bool { status == 404 && problem.title == "Nothing to take" }
 }
 
 /// One message as the node delivers it. If it does not decode as `Value`, only this job fails.

@@ -93,7 +93,7 @@ extension Parley {
                 "data": data,
             ]
             try request.setBody(fields.compactMapValues { $0 })
-            try await cluster.performOnce(request).checked()
+            try await cluster.perform(request).checked()
         }
 
         public func deleteRoom(_ id: String, user: String? = nil) async throws {
@@ -163,7 +163,7 @@ extension Parley {
                 "username": user.map(JSON.string), "content": text.map(JSON.string), "data": data,
             ]
             try request.setBody(fields.compactMapValues { $0 })
-            return try await cluster.performOnce(request).checked().decodeChat(MessageChange.self)
+            return try await cluster.perform(request).checked().decodeChat(MessageChange.self)
         }
 
         @discardableResult
@@ -307,7 +307,6 @@ extension Parley {
             var request = try Request(id, target)
             let fields = ["username": .string(user), "name": .string(name), "data": data]
             try request.setBody(fields.compactMapValues { $0 })
-            request.isRetryable = false
             try await cluster.perform(request).checked()
         }
 
@@ -341,7 +340,7 @@ extension Parley {
         ) async throws -> Answer {
             var request = try Request(id, room, parameters)
             if let body { try request.setBody(body.filter { $0.value != .null }) }
-            return try await cluster.performOnce(request).checked()
+            return try await cluster.perform(request).checked()
         }
     }
 

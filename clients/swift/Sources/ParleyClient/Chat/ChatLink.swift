@@ -109,8 +109,7 @@ final class ChatLink {
         }
         try await done.wait(until: deadline) { result != nil }
         guard let event = try result?.get() else { throw ConnectionError("timed out") }
-        // NAME_TAKEN includes the room's ID, so it counts as a success.
-        if event.isRefusal, event.data.errorCode != "NAME_TAKEN" { throw event.error(from: node) }
+        if event.isRefusal { throw event.error(from: node) }
         return event
     }
 

@@ -128,6 +128,10 @@ final class Membership {
             let answer = try await submit(message, id: id, over: link, until: retry.deadline)
             if let sequence = answer?.data.sequenceNumber { return sequence }
             var error = answer?.error(from: link.node)
+            if error == nil || error?.kind == .outcomeUnknown {
+                retry.markInDoubt()
+                retry.endBeforeKeyExpires()
+            }
             if answer?.isThrottled == true || link.keepsLink(after: error) {
                 link.node.lastFailure = error?.detail
             } else if error?.status == 401, mayRenewToken {
@@ -138,7 +142,6 @@ final class Membership {
             } else if answer?.data.errorCode == "NOT_MEMBER" {
                 try rejoin()
             } else if error?.isTemporary != false {
-                if error == nil || error?.kind == .outcomeUnknown { retry.markInDoubt() }
                 if link.isOpen { link.closeLink(because: error?.detail ?? "timed out") }
                 changed.notify()
             } else {
@@ -279,10 +282,15 @@ final class Membership {
         guard mayCreate else {
             throw ParleyError("There is no room \(name).", status: 404, node: url)
         }
-        let fields: [String: JSON] = ["room_name": "\(name)", "creator_id": "\(user)"]
-        let answer = try await link.request(
-            "create_room", fields, for: "room_created", until: deadline)
-        guard let id = answer.data.roomId else {
+        // Over HTTP it has a key. Otherwise a late attempt could bring back a deleted room.
+        var request = try Request("room.create")
+        try request.setBody(["room_name": name, "creator_id": user])
+        request.timeout = deadline - now()
+        request.job = nil
+        let answer = try await cluster.perform(request)
+        // That refusal names the room, if the user may read it.
+        if answer.json["error_code"] != "NAME_TAKEN" { try answer.checked() }
+        guard let id = answer.json["room_id"].string else {
             throw ParleyError("The room \(name) is private.", status: 403, node: url)
         }
         return id

@@ -23,9 +23,13 @@ enum AckList {
         return operations
     }
 
-    static func request(_ acks: [Request]) throws -> Request {
+    /// A list is sent only once, with a key of its own. Each acknowledgment is retried by itself.
+    @Loop
+    static func request(_ acks: [Request], in slot: Slot) throws -> Request {
         var list = try Request("queue.ackMany", acks[0].plainAck?.queue)
         try list.setBody(["receipts": acks.compactMap(\.plainAck?.receipt)])
+        let position = acks.map { $0.key?.position ?? 0 }.min() ?? 0
+        list.headers[CallKey.header] = CallKey.text(slot, slot.nextNumber(), position)
         return list
     }
 

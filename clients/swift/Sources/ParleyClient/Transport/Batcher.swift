@@ -135,14 +135,20 @@ final class Batcher {
             node.acceptsAckLists
             ? AckList.operations(of: attempts.map(\.request)).map { $0.map { attempts[$0] } }
             : attempts.map { [$0] }
-        let requests = try operations.map {
-            try $0.count == 1 ? $0[0].request : AckList.request($0.map(\.request))
+        var slots: [Slot] = []
+        defer { for slot in slots { slot.release() } }
+        let requests: [Request] = try operations.map {
+            guard $0.count > 1 else { return $0[0].request }
+            let slot = Slot.take()
+            slots.append(slot)
+            return try AckList.request($0.map(\.request), in: slot)
         }
         let bulk = try Bulk.request(requests)
         // The attempts have their own deadlines, and the last one to give up cancels this.
         let whole = try await node.send(
             bulk.bytes(for: node.address, token: token), to: ("POST", bulk.route.path),
             until: .infinity, operationCount: attempts.count)
+        if let offered = whole.offeredPosition { return restart(attempts, at: offered, whole) }
         if node.refusesBulk(whole) { return attempts.forEach { finish($0, .success(nil)) } }
         let malformed = Node.NoResponseError(
             cause: "the response is malformed", wasSent: true, aliveUntil: now())
@@ -162,6 +168,18 @@ final class Batcher {
                 node.onAckListRefused()
                 for attempt in operation { finish(attempt, .failure(malformed)) }
             }
+        }
+    }
+
+    /// A bulk gets 428 if any of its operations needs a position. So those that cannot use the
+    /// offered one find out alone whether they were meant.
+    private func restart(_ attempts: [Attempt], at offered: Int, _ refusal: Parley.Answer) {
+        for attempt in attempts {
+            let isInDoubt = attempt.request.isInDoubt
+            let restarts = attempt.request.keys.contains {
+                $0.position < offered && $0.canRestart(isInDoubt: isInDoubt)
+            }
+            finish(attempt, .success(restarts ? refusal : nil))
         }
     }
 

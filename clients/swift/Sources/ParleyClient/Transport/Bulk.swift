@@ -37,11 +37,16 @@ enum Bulk {
     /// The requests must be all reads or all changes.
     static func request(_ requests: [Request]) throws -> Request {
         var bulk = try Request("bulk")
-        try bulk.setBody(operations: requests.map(Parley.Operation.init))
+        bulk.headers["Content-Type"] = "application/json"
+        bulk.operations = requests
         bulk.isRead = requests[0].isRead
-        bulk.operationCount = requests.count
+        bulk.isRetryable = requests.allSatisfy(\.isRetryable)
         bulk.waitsForRoom = false
         return bulk
+    }
+
+    static func body(of requests: [Request]) throws -> Data {
+        Parley.Operation.body(of: try requests.map(Parley.Operation.init))
     }
 
     /// The node, or a proxy, has done nothing because it does not accept this bulk.

@@ -3,7 +3,7 @@ extension Cluster {
 
     /// Performs requests in order, in as few bulks as possible, and stops at the first failure.
     ///
-    /// The requests must be safe to repeat, and be all reads or all changes. A result is nil if its
+    /// The requests must be all reads or all changes. A result is nil if its
     /// request was not applied because of an earlier failure.
     func perform<Value: Sendable>(
         all requests: [Request], inBatches: Bool = false,
@@ -14,9 +14,14 @@ extension Cluster {
         while results.count < requests.count, failure == nil {
             let rest = requests[results.count...].prefix(inBatches ? Self.maxBatchOperations : .max)
             var chunk = Array(rest.prefix(max(1, isBatching ? Bulk.fittingCount(of: rest) : 1)))
+            // A request keeps its key if it is sent singly after its bulk.
+            for index in chunk.indices where chunk[index].needsKey && !inBatches {
+                chunk[index].key = CallKey(in: .take(), position)
+            }
+            defer { for request in chunk { request.key?.slot.release() } }
             let answers: [Parley.Answer?]
             do {
-                answers = try await inBatches ? performBatch(&chunk) : performBulk(&chunk)
+                answers = try await inBatches ? performBatch(chunk) : performBulk(&chunk)
             } catch {
                 results += chunk.map { _ in .failure(error) }
                 break
@@ -72,12 +77,11 @@ extension Cluster {
     }
 
     /// Like `performBulk`, but all requests are applied or none.
-    private func performBatch(_ requests: inout [Request]) async throws -> [Parley.Answer?] {
+    private func performBatch(_ requests: [Request]) async throws -> [Parley.Answer?] {
         guard requests.count > 1 else { return [nil] }
         var batch = try Request(batch: requests.map(Parley.Operation.init))
         batch.waitsForRoom = false
         let whole = try await perform(batch)
-        for index in requests.indices { requests[index].isInDoubt = whole.isRetryInDoubt }
         guard whole.status == 200 else { return requests.map { _ in nil } }
         return try whole.required(whole.json["answers"].array).map {
             Parley.Answer(status: 200, headers: [:], node: whole.node, bytes: try JSON.encode($0))
@@ -97,6 +101,9 @@ extension Cluster {
                 whole.isRetryInDoubt || answers?[index].mayBeDone ?? !Bulk.isRefused(whole)
         }
         let job = requests[0].job
-        return answers?.map { $0.isTemporary || job?.needsRoom($0) == true ? nil : $0 } ?? none
+        return answers?.map {
+            let leavesDoubt = whole.isRetryInDoubt && $0.status >= 400 && !$0.isDefinite
+            return $0.isTemporary || leavesDoubt || job?.needsRoom($0) == true ? nil : $0
+        } ?? none
     }
 }

@@ -11,6 +11,7 @@ final class Cluster {
     nonisolated let isBatching: Bool
     nonisolated let log: @Sendable (String) -> Void
     nonisolated let cleanups = Cleanups()
+    nonisolated let position = LogPosition()
     private let nodes: Result<NodeList, any Error>
     private let semaphore = AsyncSemaphore(permits: maxConcurrentRequests)
     private let tokenExecutor = TokenExecutor()
@@ -24,8 +25,6 @@ final class Cluster {
     private var loggedOnce: Set<String> = []
     /// The keys that `cache.load` is loading. `String` would treat two encodings of é as equal.
     var loading: [Data: LoadCall.Group] = [:]
-    /// Until this time, uploads begin without an idempotency key, and so without bytes.
-    private(set) var refusesUploadKeysUntil = -Double.infinity
     /// The open WebSockets. There is more than one only if a room is open twice, or one is full.
     var links: [ChatLink] = []
     /// Held while a room looks for a WebSocket, or opens one.
@@ -61,18 +60,12 @@ final class Cluster {
         if loggedOnce.insert(message).inserted { log(message) }
     }
 
-    func onUploadKeyRefused(until time: Double) { refusesUploadKeysUntil = time }
-
     // MARK: - Requests
 
-    /// Performs a write whose retries get the first response, instead of being applied again.
-    func performOnce(_ request: Request) async throws -> Parley.Answer {
-        var request = request
-        request.addKey()
-        return try await perform(request)
-    }
-
     /// Returns the first response that is not retryable. The caller checks its status.
+    ///
+    /// A change takes effect at most once, and not after this has returned. A refusal that cannot
+    /// promise that is thrown as `outcomeUnknown`.
     func perform(_ request: Request) async throws -> Parley.Answer {
         if request.needsCleanup { return try await performGranting(request) }
         var retry = RetryState(self, until: now() + (request.timeout ?? timeout))
@@ -83,22 +76,21 @@ final class Cluster {
         if needsPermit, try await !semaphore.acquire(until: retry.deadline) { throw retry.failure }
         var hasPermit = needsPermit
         defer { if hasPermit { semaphore.release() } }
-        var slot = request.needsKey ? IdempotencySlot.take() : nil
         var request = request
-        defer { if let late = request.late { late.slot = slot } else { slot?.release() } }
-        if let slot { request.headers["Idempotency-Key"] = slot.key }
+        let takesSlot = request.needsKey && request.slot == nil
+        if request.needsKey { request.key = CallKey(in: request.slot ?? .take(), position) }
+        let key = takesSlot ? request.key : nil
+        defer {
+            if let key, let late = request.late { late.key = key } else { key?.slot.release() }
+        }
         var isWaiting = false
         defer { if isWaiting { request.job?.endWait() } }
         while true {
             let answer = try await tryNodes(request, &retry, waitDeadline: waitDeadline)
-            guard let job = request.job, request.waitsForRoom, job.needsRoom(answer) else {
-                return answer
-            }
-            // Each `dedup` would take headroom for five minutes, while a slot is used again.
-            if request.hasOwnDedup, slot == nil, !retry.isInDoubt {
-                slot = IdempotencySlot.take()
-                if let slot { request.replaceDedup(withKey: slot.key) }
-            }
+            guard let job = request.job, request.waitsForRoom || retry.isInDoubt,
+                job.needsRoom(answer)
+            else { return answer }
+            if answer.isDefinite { request.key?.advance() }
             if job.claimHeadroom(for: &request) { continue }
             try job.checkWait(after: answer)
             if !exchange(&isWaiting, with: true) { job.beginWait(after: answer) }
@@ -123,12 +115,16 @@ final class Cluster {
             var mayBeDone = false
             var isRateLimited = false
             do {
-                var answer = try await attempt(
-                    request, at: node, token: token, wait: wait, until: retry.deadline)
-                answer.sentAt = sentAt
+                var answer = try await attempt(request, at: node, token: token, wait: wait, &retry)
+                // A key yields the first answer again, and a lease has begun with that one.
+                answer.sentAt = request.retry == .key ? retry.inDoubtSince ?? sentAt : sentAt
                 answer.isRetryInDoubt = retry.isInDoubt
                 if request.isExpected?(answer) == true { return answer }
-                if request.operationCount > 1, node.refusesBulk(answer) { return answer }
+                if !request.operations.isEmpty, node.refusesBulk(answer) { return answer }
+                if answer.isDefinite {
+                    retry.clearDoubt()
+                    answer.isRetryInDoubt = false
+                }
                 retry.deadline += min(wait, now() - sentAt)
                 // A long poll may outlast its token, or a proxy's timeout.
                 let hasWaited = wait > 0 && now() - sentAt > 1
@@ -144,10 +140,13 @@ final class Cluster {
                 }
                 let isSkewed = answer.status == 401 && hasWrongClock(node, answer.tokenTime)
                 if isSkewed, !answer.isForeign { mayBeDone = false }
-                guard answer.isTemporary || isSkewed, request.job?.needsRoom(answer) != true else {
+                let needsRoom = request.job?.needsRoom(answer) == true
+                guard answer.isTemporary || isSkewed, !needsRoom else {
                     node.lastFailure = nil
+                    if retry.isInDoubt, answer.status >= 400, !needsRoom { throw answer.doubt }
                     return answer
                 }
+                if answer.isDefinite { request.key?.advance() }
                 if mayBeDone { request.late?.markInDoubt() }
                 node.lastFailure = answer.failureReason
                 retry.status = answer.status
@@ -160,7 +159,8 @@ final class Cluster {
                 mayBeDone = failure.wasSent
             }
             if mayBeDone, !request.isRead {
-                retry.markInDoubt()
+                retry.markInDoubt(since: sentAt)
+                if request.hasOwnKey { retry.endBeforeKeyExpires() }
                 if !request.isRetryable { retry.deadline = 0 }
             }
             // Being rate limited is no reason to fail over.
@@ -168,15 +168,39 @@ final class Cluster {
         }
     }
 
+    /// Sends the request, and again if the node only asks for a newer position.
     private func attempt(
-        _ request: Request, at node: Node, token: String, wait: Double, until deadline: Double
+        _ request: Request, at node: Node, token: String, wait: Double, _ retry: inout RetryState
+    ) async throws -> Parley.Answer {
+        while true {
+            let answer = try await send(
+                request.withKeys(isInDoubt: retry.isInDoubt), to: node, token: token, wait: wait,
+                until: retry.deadline)
+            // The operations of a bulk have one position.
+            guard let offered = answer.offeredPosition, let key = request.keys.first else {
+                return answer
+            }
+            position.update(to: offered)
+            guard offered > key.position else {
+                return Parley.Answer(
+                    status: 503, headers: answer.headers, node: answer.node, bytes: answer.bytes)
+            }
+            if request.retry == .attempt { continue }
+            guard key.canRestart(isInDoubt: retry.isInDoubt) else { throw answer.doubt }
+            for key in request.keys { key.restart(at: offered) }
+            retry.clearDoubt()
+        }
+    }
+
+    private func send(
+        _ request: Request, to node: Node, token: String, wait: Double, until deadline: Double
     ) async throws -> Parley.Answer {
         func alone() async throws -> Parley.Answer {
             try await node.send(
                 request.bytes(for: node.address, token: token, waiting: wait),
                 to: (request.route.method, request.route.path), until: deadline,
                 attemptTimeout: request.attemptTimeout, wait: wait,
-                operationCount: request.operationCount, late: request.late)
+                operationCount: max(1, request.operations.count), late: request.late)
         }
         guard isBatching, request.isShareable, node.acceptsBulks else { return try await alone() }
         return try await (request.isRead ? node.reads : node.changes)

@@ -106,9 +106,9 @@ extension Cluster {
             let isComplete = try await late.wait(until: deadline)
             var grants = Set(late.answers.flatMap { Grant.all(in: $0, of: kind) })
             let isUnknown = grants.isEmpty && accounted.isEmpty && (!isComplete || late.isInDoubt)
-            if isUnknown, kind?.isReversible == true, let key = late.slot?.key {
+            if isUnknown, kind?.isReversible == true, request.retry == .key, let key = late.key {
                 var again = request
-                again.useKey(key)
+                again.repeatCall(with: key)
                 if let answer = try? await performCleanup(again) {
                     grants = Grant.all(in: answer, of: kind)
                 }

@@ -9,8 +9,8 @@ final class LateResponses {
     /// After this many seconds, it may be lost.
     static let overdueSeconds = 0.5
 
-    /// The source of the call's key. No other call may advance it while the key may be needed.
-    var slot: IdempotencySlot?
+    /// The call's key. No other call may use its slot while the key may be needed.
+    var key: CallKey?
     private(set) var answers: [Parley.Answer] = []
     private var pending = 0
     private let changed = AsyncCondition()
@@ -45,7 +45,7 @@ final class LateResponses {
         isInDoubt = true
     }
 
-    func releaseSlot() { exchange(&slot, with: nil)?.release() }
+    func releaseSlot() { exchange(&key, with: nil)?.slot.release() }
 
     /// Returns false if a response is still awaited at the deadline.
     func wait(until deadline: Double) async throws -> Bool {

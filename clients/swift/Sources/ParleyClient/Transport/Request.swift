@@ -16,14 +16,16 @@ struct Request: Sendable {
     var isRead: Bool
     /// It may be part of a bulk, unless it waits or is large.
     var mayShare: Bool
-    /// More than 1 for a bulk.
-    var operationCount = 1
-    /// An earlier attempt, in a bulk, may have been applied.
+    /// The requests in a bulk that the library has put together.
+    var operations: [Request] = []
+    /// An earlier attempt may have been applied.
     var isInDoubt = false
     /// Whether it is sent again after a lost answer.
-    var isRetryable = true
-    /// It gets an `Idempotency-Key` when it is sent.
-    private(set) var needsKey = false
+    var isRetryable: Bool
+    /// Set beforehand only to continue a call. Otherwise `Cluster.perform` makes the key.
+    var key: CallKey?
+    /// Sending it through this slot keeps the slot's earlier calls from taking effect after it.
+    var slot: Slot?
     /// Seconds that the node may hold the request. Each attempt asks for the remaining time.
     var wait = 0.0
     /// Seconds for all attempts; overrides the client's timeout.
@@ -36,9 +38,7 @@ struct Request: Sendable {
     var job = CurrentJob.context
     /// If false, the caller deals with a lack of room.
     var waitsForRoom = true
-    /// Its `dedup` only guards retries, so an idempotency key can take its place.
-    var hasOwnDedup = false
-    /// True for a response that the caller handles, although it would otherwise be retried.
+    /// True for a response that the caller handles, even if it is temporary or leaves a doubt.
     var isExpected: (@Sendable (Parley.Answer) -> Bool)?
     /// What it can be granted that nobody else would give back.
     var grantKind: GrantKind?
@@ -51,7 +51,8 @@ struct Request: Sendable {
     init(_ id: String, _ name: String? = nil, _ parameters: [String: Any?] = [:]) throws {
         guard let route = Route.all[id] else { throw ParleyError("There is no operation \(id).") }
         self.route = route
-        isRead = (route.method == "GET" || route.method == "HEAD") && id != "queue.take"
+        isRead = route.retry == .unchanged
+        isRetryable = route.retry != .never
         mayShare = route.isShareable
         var parameters = parameters
         if let placeholder = route.path.firstRange(of: #/\{\w+\}/#) {
@@ -86,6 +87,18 @@ struct Request: Sendable {
         return query.isEmpty ? path : path + "?" + query.joined(separator: "&")
     }
 
+    /// A request for a grant that does not wait is keyed too, so that it can be repeated and share
+    /// a bulk. A caller with its own slot finds out by itself what it was granted.
+    var retry: Route.Retry {
+        guard route.retry == .attempt, wait == 0, slot == nil else { return route.retry }
+        return route.headers.contains(CallKey.header) ? .key : .attempt
+    }
+
+    /// The caller's own key takes the place of the library's.
+    var hasOwnKey: Bool { key == nil && headers[CallKey.header] != nil }
+
+    var needsKey: Bool { key == nil && !hasOwnKey && (retry == .key || retry == .attempt) }
+
     var needsCleanup: Bool { late == nil && grantKind != nil }
 
     var isShareable: Bool { mayShare && wait == 0 && body?.count ?? 0 <= 16 << 10 }
@@ -94,6 +107,7 @@ struct Request: Sendable {
     func bytes(for address: Address, token: String, waiting seconds: Double = 0) throws -> [UInt8] {
         var headers = headers
         if !token.isEmpty { headers["Authorization"] = "Bearer " + token }
+        let body = operations.isEmpty ? body : try Bulk.body(of: operations)
         return try Connection.request(
             route.method, target(waiting: seconds), to: address, headers: headers, body: body)
     }
@@ -108,26 +122,17 @@ struct Request: Sendable {
         headers["Content-Type"] = isImage ? "application/offset+octet-stream" : "application/json"
     }
 
-    /// Lets the cluster deduplicate retries of this request.
-    mutating func addKey() { needsKey = headers["Idempotency-Key"] == nil }
-
     /// Makes it a repetition of the request that had this key, whose sender takes the grants.
-    mutating func useKey(_ key: String) {
-        headers["Idempotency-Key"] = key
-        needsKey = false
+    mutating func repeatCall(with key: CallKey) {
+        self.key = key
+        isInDoubt = true
         grantKind = nil
-    }
-
-    mutating func replaceDedup(withKey key: String) {
-        query.removeAll { $0.hasPrefix("dedup=") }
-        headers["Idempotency-Key"] = key
     }
 
     /// Makes a write conditional on the value's version; 0 means absent.
     mutating func expect(version: Int?) throws {
         guard let version else { return }
         try set(version == 0 ? "If-None-Match" : "If-Match", to: version == 0 ? "*" : "\(version)")
-        addKey()
     }
 
     private mutating func set(_ key: String, to value: Any) throws {

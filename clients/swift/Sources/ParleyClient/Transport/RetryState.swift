@@ -20,8 +20,8 @@ struct RetryState {
     var maxBackoff = Double.infinity
     /// The status of the last response.
     var status: Int?
-    /// An attempt may have been applied.
-    private(set) var isInDoubt = false
+    /// When the first attempt was sent that may have been applied.
+    private(set) var inDoubtSince: Double?
 
     init(_ cluster: Cluster, until deadline: Double) {
         self.cluster = cluster
@@ -40,11 +40,18 @@ struct RetryState {
 
     mutating func resetBackoff() { backoff = Backoff() }
 
-    mutating func markInDoubt() {
-        // The cluster forgets a `dedup` after five minutes, and would then apply a retry again.
+    var isInDoubt: Bool { inDoubtSince != nil }
+
+    mutating func markInDoubt(since sentAt: Double = now()) {
+        inDoubtSince = inDoubtSince ?? sentAt
+    }
+
+    mutating func clearDoubt() { inDoubtSince = nil }
+
+    /// Ends the retries while the cluster still knows a message's ID, or the caller's own key.
+    mutating func endBeforeKeyExpires() {
         latestDeadline = min(latestDeadline, now() + 240)
         deadline = min(deadline, latestDeadline)
-        isInDoubt = true
     }
 
     /// Waits before a request that found no room is repeated, and then grants it `timeout` again.
