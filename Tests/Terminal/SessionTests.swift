@@ -346,6 +346,19 @@ struct SessionTests {
             ])
     }
 
+    @Test("a refusal after an unknown outcome does not claim that the line was not sent")
+    func refusedAfterDoubt() {
+        var run = SessionRun()
+        run.joinTea()
+        _ = run.step(.sendLine("hello"))
+        _ = run.receive(.messageFailed(room: tea.id, clientMessageID: "ff-1", .outcomeUnknown))
+        _ = run.tick()
+        let reason = "\(RequestError.invalidContent.explanation)"
+        #expect(
+            run.receive(.messageFailed(room: tea.id, clientMessageID: "ff-1", .invalidContent))
+                == [.notify(.notSent("hello", .outcomeUnknown, reason: reason))])
+    }
+
     @Test("rejoins before resending a line that failed with NOT_MEMBER")
     func rejoins() {
         var run = SessionRun()

@@ -15,7 +15,7 @@ from interrupting import HoldingProxy, Resources
 from test_command import parley, running
 
 from cluster import PROGRAMS, Cluster, Proxy, until
-from gateway import Gateway, problem
+from gateway import Gateway, refusal
 
 pytestmark = pytest.mark.long
 
@@ -28,8 +28,8 @@ COMMANDS = {
     "waiting receive": "queue receive NAME --visibility=1h --wait=1m",
     "upload": "images send-image FILE --name=NAME --json",
 }
-#: Each POST follows a request for /health, so this is the response with the grant.
-GRANT = 3
+#: The response with the grant. It follows a request for /health, and one that gets a position.
+GRANT = 5
 Ending = Callable[[subprocess.Popen[str], HoldingProxy], None]
 Run = Callable[..., bool]
 
@@ -140,13 +140,11 @@ def test_a_signal_ends_a_wait_and_an_ignored_one_does_not(
     resources.remove()
 
 
-@pytest.mark.parametrize("status", [400, 429, 503])
 def test_an_upload_does_without_a_key_that_is_refused(
-    cluster: Cluster, gateway: Gateway, name: str, status: int
+    cluster: Cluster, gateway: Gateway, name: str
 ) -> None:
-    gateway.intercept = lambda it: (
-        problem(status, "No") if "idempotency-key" in it.headers else None
-    )
+    full = refusal(429, "Too many keys", limit="idempotency_keys")
+    gateway.intercept = lambda it: full if it.key else None
     parley(gateway.url, "images", "send-image", "-", "--name", name, given="GIF89a")
     resources = Resources(cluster, name, "upload")
     assert (len(resources.images), resources.held()) == (1, {})

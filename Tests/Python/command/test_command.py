@@ -69,8 +69,9 @@ def test_a_foreign_response_is_an_outage(cluster: Cluster, gateway: Gateway, nam
     gateway.intercept = lambda _: page(200, "{}", "text/plain")
     assert "no node could" in parley(gateway.url, "cache", "set", name, "8", "--timeout=1s", code=3)
     assert parley(gateway.url, "status", code=1) == ""
-    gateway.intercept = first([page(200, "{}", "text/plain")], name)
-    assert "outcome is unknown" in parley(gateway.url, "cache", "set", name, "8", code=3)
+    gateway.intercept = lambda it: page(200, "{}", "text/plain") if it.key else None
+    error = parley(gateway.url, "cache", "set", name, "8", "--timeout=3s", code=3)
+    assert "outcome is unknown" in error
     gateway.intercept = lambda _: page(404)
     assert "no node could" in parley(gateway.url, "cache", "get", name, "--timeout", "1s", code=3)
 

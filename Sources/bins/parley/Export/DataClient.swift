@@ -13,7 +13,7 @@ struct DataError: Error, CustomStringConvertible {
 
 /// Reads and deletes a cluster's data over its public routes, one page at a time.
 ///
-/// All its requests are safe to repeat. Unlike `NodeClient`, it stays with the node that has last
+/// Its changes have keys, so all requests can be repeated. Unlike `NodeClient`, it stays with the node that has last
 /// answered, so that a hung node costs one timeout, and not one for each of a million requests.
 final class DataClient {
     private let options: NodeClient
@@ -157,45 +157,75 @@ final class DataClient {
 
     /// Deletes in bulks. What is already gone counts as deleted.
     func delete(_ paths: [String]) throws {
-        var pending = paths
-        var deadline = NodeClient.now + options.timeout
-        while !pending.isEmpty {
-            let sent = Array(pending.prefix(Self.bulkCount))
-            let bulk = JSONWriter.object {
-                $0.field("operations", objects: sent) { writer, path in
-                    writer.field("method", "DELETE")
-                    writer.field("path", path)
+        for start in stride(from: 0, to: paths.count, by: Self.bulkCount) {
+            let chunk = paths[start...].prefix(Self.bulkCount)
+            var pending = chunk.enumerated().map { (path: $1, key: CallKey(slot: $0)) }
+            var deadline = NodeClient.now + options.timeout
+            while !pending.isEmpty {
+                var keys = pending.map(\.key)
+                let responses = try deleteInBulk(pending.map(\.path), &keys)
+                var failed: [(path: String, key: CallKey)] = []
+                for (index, response) in responses.enumerated() {
+                    let path = pending[index].path
+                    let status = Int(response.cell("status")) ?? 0
+                    let problem = status >= 400 ? response.object("body") : nil
+                    _ = try keys[index].onAnswer(status: status, problem: problem)
+                    guard ![200, 204, 404].contains(status) else {
+                        deadline = NodeClient.now + options.timeout
+                        continue
+                    }
+                    let reason = "DELETE \(path): \(problem?.cell("detail") ?? "")"
+                    guard Self.temporaryStatuses.contains(status) else { throw DataError(reason) }
+                    guard NodeClient.now < deadline else {
+                        throw HTTPClient.Failure.unavailable(reason)
+                    }
+                    if status == 504 { keys[index].doubt = reason }
+                    failed.append((path, keys[index]))
                 }
+                pending = failed
+                if !failed.isEmpty { usleep(200_000) }
             }
-            let responses = try post("/bulk", bulk).objects("responses")
-            guard responses.count == sent.count else {
-                throw DataError("POST /bulk: the response does not match the request")
-            }
-            var failed: [String] = []
-            for (path, response) in zip(sent, responses) {
-                let status = Int(response.cell("status")) ?? 0
-                guard ![200, 204, 404].contains(status) else {
-                    deadline = NodeClient.now + options.timeout
-                    continue
-                }
-                let reason = "DELETE \(path): \(response.object("body")?.cell("detail") ?? "")"
-                guard Self.temporaryStatuses.contains(status) else { throw DataError(reason) }
-                guard NodeClient.now < deadline else {
-                    throw HTTPClient.Failure.unavailable(reason)
-                }
-                failed.append(path)
-            }
-            pending = failed + pending.dropFirst(sent.count)
-            if !failed.isEmpty { usleep(200_000) }
         }
+    }
+
+    /// Returns the response for each path.
+    private func deleteInBulk(_ paths: [String], _ keys: inout [CallKey]) throws -> [JSONObject] {
+        let answer = try request("POST", "/bulk", &keys) { fields in
+            let bulk = JSONWriter.object {
+                $0.field("operations", objects: Array(paths.indices)) { writer, index in
+                    writer.field("method", "DELETE")
+                    writer.field("path", paths[index])
+                    if let key = fields[index] { writer.field("idempotency_key", key) }
+                }
+            }
+            return (["Content-Type": "application/json"], bulk)
+        }
+        guard let responses = answer.map({ JSONObject($0).objects("responses") }),
+            responses.count == paths.count
+        else { throw DataError("POST /bulk: the response does not match the request") }
+        return responses
     }
 
     // MARK: Failover
 
-    /// The body of the response; nil for 404. Gives up once `--timeout` has passed since the first
-    /// failure and every node has been tried.
+    /// The body of the response; nil for 404.
     private func request(
         _ method: String, _ path: String, _ headers: HTTPFields = [:], _ body: [UInt8] = []
+    ) throws -> [UInt8]? {
+        var keys = CallKey(method, path).map { [$0] } ?? []
+        return try request(method, path, &keys) { fields in
+            var headers = headers
+            for case let key? in fields { headers.append("Idempotency-Key", key) }
+            return (headers, body)
+        }
+    }
+
+    /// Gives up once `--timeout` has passed since the first failure and every node has been tried.
+    ///
+    /// - Parameter encode: Builds an attempt from the text of each key.
+    private func request(
+        _ method: String, _ path: String, _ keys: inout [CallKey],
+        encode: ([String?]) -> (headers: HTTPFields, body: [UInt8])
     ) throws -> [UInt8]? {
         var deadline: Instant?
         var refusers: Set<String> = []
@@ -207,27 +237,35 @@ final class DataClient {
                 }
             }
             guard let node = candidates.first else { throw UsageError("no nodes are listed") }
+            let (headers, body) = encode(keys.indices.map { keys[$0].nextField()?.value })
             var reason: String
+            var isInDoubt = false
             do {
                 let response = try node.requestWithToken(
                     method, path, headers, body, within: min(options.timeout, .seconds(10)))
                 if response.isFromNode(method: method, path: path) {
+                    if try restarts(&keys, after: response, isBulk: path == "/bulk") { continue }
                     if response.status.code < 300 { return response.body }
                     if response.status == .notFound { return nil }
                     reason = "\(method) \(path): \(response.detail)"
                     guard Self.temporaryStatuses.contains(Int(response.status.code)) else {
                         throw DataError(reason)
                     }
+                    isInDoubt = [502, 504].contains(response.status.code)
                 } else {
                     reason = response.notFromNodeMessage
+                    isInDoubt = response.mayHaveBeenForwarded
                 }
             } catch let failure as HTTPClient.Failure {
                 reason = failure.reason
+                // For a PUT, `HTTPClient` does not tell whether it was sent.
+                isInDoubt = failure == .unknown(reason) || method == "PUT"
             } catch let refusal as AccessRefusal where refusal.clock != nil {
                 // Only this node's clock may be wrong, so try the others once.
                 guard refusers.insert("\(node.address)").inserted else { throw refusal }
                 reason = refusal.description
             }
+            for index in keys.indices where isInDoubt { keys[index].doubt = reason }
             candidates.removeFirst()
             if candidates.isEmpty {
                 if let deadline, NodeClient.now > deadline {
@@ -237,6 +275,15 @@ final class DataClient {
             }
             deadline = deadline ?? NodeClient.now + options.timeout
         }
+    }
+
+    /// True if the node only asks for the request to be sent again at once.
+    private func restarts(
+        _ keys: inout [CallKey], after response: HTTPResponse, isBulk: Bool
+    ) throws -> Bool {
+        // The success of a bulk says nothing about its operations.
+        guard !keys.isEmpty, !isBulk || response.status.code == 428 else { return false }
+        return try keys.indices.map { try keys[$0].onResponse(response) }.allSatisfy { $0 }
     }
 }
 

@@ -22,7 +22,10 @@ extension HTTPResponse {
     /// True if the user is banned, muted or revoked, which no other token would change.
     var refusesUser: Bool { problem?.string("cause") != nil }
 
-    private var problem: JSONObject? {
+    /// The refusal comes from the log, so no attempt of its call can take effect any more.
+    var isDefinite: Bool { problem?.cell("definite") == "true" }
+
+    var problem: JSONObject? {
         (try? JSONReader(maximumBytes: 64 << 20).parse(body)) == nil ? nil : JSONObject(body)
     }
 

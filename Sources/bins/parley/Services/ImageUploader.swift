@@ -92,25 +92,11 @@ struct ImageUploader {
 
     /// Begins the upload. With a key, a lost response leaves no second upload behind.
     private func create(_ length: Int) throws -> HTTPResponse {
-        let key = NodeClient.newKey()
-        func giveBack() {
-            // Repeating the request for an empty image could create it.
-            guard length > 0, let id = nodes.replay("/images", key: key).flatMap(Self.id)
-            else { return }
-            _ = keepIfComplete(id, length)
+        // Repeating the request for an empty image could create it after the command has failed.
+        guard length > 0 else { return try nodes.request("POST", "/images") }
+        return try nodes.requestGrant("/images") { response in
+            if let id = Self.id(in: response) { _ = keepIfComplete(id, length) }
         }
-        var client = nodes
-        // Until an update from 1.2 is complete, a node refuses the key with 400 or 503.
-        client.retriesUnavailable = false
-        do {
-            let response = try client.post(for: .zero, key: key) { _ in "/images" }
-            if [502, 504].contains(response.status.code) { giveBack() }
-            guard [400, 503].contains(response.status.code) else { return response }
-        } catch HTTPClient.Failure.unknown(let reason) {
-            giveBack()
-            throw HTTPClient.Failure.unknown(reason)
-        }
-        return try nodes.post(for: nodes.timeout) { _ in "/images" }
     }
 
     /// Deletes an upload that has failed, which would count toward IMAGE_QUOTA for a day. Returns

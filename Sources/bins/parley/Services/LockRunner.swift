@@ -89,7 +89,7 @@ struct LockRunner {
                 }
                 // An unanswered confirmation may have been applied. `keep` does not apply, because
                 // the command has not run.
-                release()
+                release(token)
                 if interruption.isPending { interruption.end() }
                 guard case .lost = result, !isLast else { break }
             } else if isLast || reader.string("title") != "Stale token" {
@@ -104,27 +104,15 @@ struct LockRunner {
     }
 
     /// Asks for the lock once. If the outcome stays unknown, releases what may have been granted.
-    private mutating func acquire(
+    private func acquire(
         for lease: Interval, query: String, wait: Interval
     ) throws -> HTTPResponse {
         let target = { [path] (wait: Interval) in
             "\(path)?ttl=\(lease.inSeconds)&wait=\(wait.inSeconds)\(query)"
         }
         guard wait == .zero else { return try nodes.post(for: wait, target) }
-        let key = NodeClient.newKey()
-        func giveBack() {
-            guard let response = nodes.replay(target(.zero), key: key), response.status == .ok
-            else { return }
-            token = JSONObject(response.body).cell("token")
-            release()
-        }
-        do {
-            let response = try nodes.post(for: .zero, key: key, target)
-            if [502, 504].contains(response.status.code) { giveBack() }
-            return response
-        } catch HTTPClient.Failure.unknown(let reason) {
-            giveBack()
-            throw HTTPClient.Failure.unknown(reason)
+        return try nodes.requestGrant(target(.zero)) { response in
+            if response.status == .ok { release(JSONObject(response.body).cell("token")) }
         }
     }
 
@@ -162,7 +150,7 @@ struct LockRunner {
         inheritedChildren = descendants()
         adoptOrphans()
         guard let child = spawn(mask: mask, usesNewProcessGroup, hadDefaultSIGPIPE) else {
-            release()
+            release(token)
             return 127
         }
         var code: Int32?
@@ -172,9 +160,9 @@ struct LockRunner {
             // Ignore the command's background processes, unless a termination signal was forwarded
             // to them.
             if let code, !isTerminating || descendants().isEmpty {
-                // A renewal that arrived later would overwrite the `keep` time.
+                // A renewal that began later would overwrite the `keep` time.
                 renewal?.wait()
-                if keep > .zero { keepHeld(unless: signals) } else { release() }
+                if keep > .zero { keepHeld(unless: signals) } else { release(token) }
                 return code
             }
             let (signal, isFromTerminal) = wait(
@@ -250,7 +238,7 @@ struct LockRunner {
         Output.error("parley: could not extend the lock for --keep: \(reason)")
     }
 
-    private func release() {
+    private func release(_ token: String) {
         var client = nodes.forCleanup
         client.timeout = max(client.timeout, nodes.isInterrupted ? .zero : nodes.timeout)
         _ = try? client.request("DELETE", "\(path)?token=\(token)")

@@ -17,8 +17,9 @@ struct NodeClient {
     var version: Int?
     /// Ends requests after a signal. They then throw `Interruption.Pending`, or fail as usual.
     var interruption: Interruption?
-    /// If false, a node's 503 is returned instead of retried.
-    var retriesUnavailable = true
+
+    /// After this, a change with a key goes to the next node. One without a leader answers in 5 s.
+    private static let attemptTimeout = Interval.seconds(6)
 
     static let usage = """
           --node ADDR      a node, such as 127.0.0.1:8001 or https://parley.example.org:8001,
@@ -79,14 +80,47 @@ struct NodeClient {
     }
 
     /// Retries until a node answers with anything but 503. A response that is not from a node
-    /// counts as no response.
+    /// counts as no response. A change gets a key, and so is also retried if its response is lost.
     ///
     /// - Parameter maxWait: Additional time that the node may take to respond.
     func request(
         _ method: String, _ path: String, _ body: [UInt8] = [], maxWait: Interval = .zero
     ) throws -> HTTPResponse {
-        switch try exchange(method, path, body, maxWait: maxWait) {
-        case .answered(let response): return response
+        var key = CallKey(method, path)
+        return try request(method, path, body, maxWait: maxWait, &key)
+    }
+
+    /// Sends a POST that is granted something, and does not wait. If its outcome stays unknown, it
+    /// is repeated once more for `giveBack`, which also keeps a late attempt from being granted
+    /// anything.
+    func requestGrant(_ path: String, giveBack: (HTTPResponse) -> Void) throws -> HTTPResponse {
+        var key: CallKey? = CallKey()
+        do {
+            return try request("POST", path, [], maxWait: .zero, &key)
+        } catch HTTPClient.Failure.unknown(let reason) where key?.isRepeatable == true {
+            if let response = try? forCleanup.request("POST", path, [], maxWait: .zero, &key) {
+                giveBack(response)
+            }
+            throw HTTPClient.Failure.unknown(reason)
+        }
+    }
+
+    /// After an attempt in doubt, only a success or a definite refusal is the call's outcome.
+    private func request(
+        _ method: String, _ path: String, _ body: [UInt8], maxWait: Interval, _ key: inout CallKey?
+    ) throws -> HTTPResponse {
+        let outcome: Outcome
+        do {
+            outcome = try exchange(method, path, body, maxWait: maxWait, &key)
+        } catch {
+            guard let doubt = key?.doubt else { throw error }
+            let isRefusal = !(error is HTTPClient.Failure || error is Interruption.Pending)
+            throw isRefusal ? Self.refusedRetry(doubt, "\(error)") : .unknown(doubt)
+        }
+        switch outcome {
+        case .answered(let response):
+            guard let doubt = key?.doubt, response.status.code >= 400 else { return response }
+            throw Self.refusedRetry(doubt, response.detail)
         case .interrupted(let reason, _): throw HTTPClient.Failure.unknown(reason)
         case .tokenExpired(let refusal):
             guard isJSON else { throw refusal }
@@ -94,18 +128,22 @@ struct NodeClient {
         }
     }
 
+    private static func refusedRetry(_ doubt: String, _ refusal: String) -> HTTPClient.Failure {
+        .unknown("\(doubt); a retry was refused: \(refusal)")
+    }
+
     /// The outcome of a request that reached a node, or may have.
     private enum Outcome {
         case answered(HTTPResponse)
-        /// A proxy answered a request that is not safe to repeat. If the proxy timed out, it has
-        /// also told the node that the client disconnected.
+        /// A change got no response, or that of a proxy. If the proxy timed out, it has also told
+        /// the node that the client disconnected.
         case interrupted(reason: String, isTimeout: Bool)
         /// The token expired or was revoked during a wait.
         case tokenExpired(AccessRefusal)
     }
 
     private func exchange(
-        _ method: String, _ path: String, _ body: [UInt8], maxWait: Interval
+        _ method: String, _ path: String, _ body: [UInt8], maxWait: Interval, _ key: inout CallKey?
     ) throws -> Outcome {
         let servers = Self.reachableFirst(try addresses())
         let deadline = Self.now + timeout
@@ -119,18 +157,22 @@ struct NodeClient {
                 for node in nodes {
                     // A hung node must leave time for the others.
                     let count = servers.count * nodes.count
-                    var remaining = max(.milliseconds(100), (deadline - Self.now) / Int64(count))
+                    let share = max(.milliseconds(100), (deadline - Self.now) / Int64(count))
                     do {
-                        if method == "POST" || method == "DELETE" {
-                            // The request is not safe to repeat, so send it only to a responsive
-                            // node.
-                            try interruptible(isWait: true) {
-                                try Self.checkHealth(of: node, within: remaining)
-                            }
-                            remaining = max(remaining, deadline - Self.now)
+                        guard method == "POST" || method == "DELETE" || key != nil else {
+                            return try exchange(
+                                with: node, method, path, body, within: share, maxWait: maxWait,
+                                &key)
                         }
+                        // A change that is sent to a hung node would be in doubt.
+                        try interruptible(isWait: true) {
+                            try Self.checkHealth(of: node, within: share)
+                        }
+                        var time = deadline - Self.now
+                        if key?.isRepeatable == true { time = min(time, Self.attemptTimeout) }
+                        time = max(time, share)
                         return try exchange(
-                            with: node, method, path, body, within: remaining, maxWait: maxWait)
+                            with: node, method, path, body, within: time, maxWait: maxWait, &key)
                     } catch HTTPClient.Failure.unavailable(let reason) {
                         isAnyUnavailable = true
                         if !causes.contains(reason) { causes.append(reason) }
@@ -190,9 +232,38 @@ struct NodeClient {
     /// Sends the request to one node. Throws `unavailable` if it is safe to try another.
     private func exchange(
         with node: HTTPClient, _ method: String, _ path: String, _ body: [UInt8],
-        within time: Interval, maxWait: Interval, isRetry: Bool = false
+        within time: Interval, maxWait: Interval, _ key: inout CallKey?
     ) throws -> Outcome {
-        var headers = headers
+        while true {
+            var headers = headers
+            if let field = key?.nextField() { headers.append(field.name, field.value) }
+            let outcome = try send(
+                method, path, headers, body, to: node, within: time, maxWait: maxWait,
+                isChange: key != nil)
+            switch outcome {
+            case .answered(let response):
+                if try key?.onResponse(response) == true { continue }
+                let isInDoubt = [500, 502, 504].contains(response.status.code)
+                if isInDoubt, key?.isRepeatable == true {
+                    key?.doubt = response.detail
+                } else if response.status != .serviceUnavailable {
+                    return outcome
+                }
+                throw HTTPClient.Failure.unavailable(response.detail)
+            case .interrupted(let reason, _) where key?.isRepeatable == true:
+                key?.doubt = reason
+                throw HTTPClient.Failure.unavailable(reason)
+            case .interrupted, .tokenExpired: return outcome
+            }
+        }
+    }
+
+    private func send(
+        _ method: String, _ path: String, _ fields: HTTPFields, _ body: [UInt8],
+        to node: HTTPClient, within time: Interval, maxWait: Interval, isChange: Bool,
+        isRetry: Bool = false
+    ) throws -> Outcome {
+        var headers = fields
         switch version {
         case nil: break
         case 0?: headers.append("If-None-Match", "*")
@@ -216,19 +287,23 @@ struct NodeClient {
         } catch let error as AccessRefusal {
             response = error.response
             refusal = error
+        } catch let failure as HTTPClient.Failure where isChange {
+            // For a PUT, `HTTPClient` does not tell whether it was sent.
+            if case .unavailable = failure, method == "POST" || method == "DELETE" { throw failure }
+            return .interrupted(reason: failure.reason, isTimeout: false)
         }
         let hasWaited = method == "POST" && maxWait > .zero && Self.now - start > .seconds(1)
         if let refusal, response.status.code == 401 {
             if hasWaited { return .tokenExpired(refusal) }
             // The token file may have been updated since it was read.
             if !isRetry {
-                return try exchange(
-                    with: node, method, path, body, within: time, maxWait: maxWait,
-                    isRetry: true)
+                return try send(
+                    method, path, fields, body, to: node, within: time, maxWait: maxWait,
+                    isChange: isChange, isRetry: true)
             }
         }
         guard response.isFromNode(method: method, path: path) else {
-            guard method == "POST" || method == "DELETE", response.mayHaveBeenForwarded || hasWaited
+            guard isChange || method == "POST", response.mayHaveBeenForwarded || hasWaited
             else { throw HTTPClient.Failure.unavailable(response.notFromNodeMessage) }
             let isTimeout = hasWaited && ![502, 503].contains(response.status.code)
             return .interrupted(
@@ -236,46 +311,33 @@ struct NodeClient {
                 isTimeout: isTimeout || response.status.code == 504)
         }
         if let refusal { throw refusal }
-        guard response.status != .serviceUnavailable || !retriesUnavailable else {
-            throw HTTPClient.Failure.unavailable(response.detail)
-        }
         return .answered(response)
     }
 
-    /// Sends a POST that is safe to repeat, such as acquiring a lock. If a node fails before it
-    /// responds, fails over with the remaining time.
+    /// Sends a POST that may wait for a lock or a job. If a node fails before it responds, fails
+    /// over with the remaining time. That node takes back its grant when the connection closes.
     ///
-    /// - Parameters:
-    ///   - key: An idempotency key. After a failure, `replay` finds out what was granted.
-    ///   - path: Builds the request target from the time that the node may still wait.
-    func post(
-        for time: Interval, key: String? = nil, _ path: (_ left: Interval) -> String
-    ) throws -> HTTPResponse {
-        var client = self
-        if let key { client.headers.append("Idempotency-Key", key) }
-        let usesIdempotencyKey = key != nil
-        let deadline = Self.now + (usesIdempotencyKey ? timeout : time)
+    /// - Parameter path: Builds the request target from the time that the node may still wait.
+    func post(for time: Interval, _ path: (_ left: Interval) -> String) throws -> HTTPResponse {
+        var key: CallKey? = CallKey(mayWait: true)
+        let deadline = Self.now + time
         /// Why the outcome of an earlier attempt is unknown.
         var unknownReason: String?
         while true {
             let remaining = max(.zero, deadline - Self.now)
             do {
-                let wait = usesIdempotencyKey ? .zero : remaining
-                switch try client.exchange("POST", path(wait), [], maxWait: wait) {
+                switch try exchange("POST", path(remaining), [], maxWait: remaining, &key) {
                 case .answered(let response):
                     let code = response.status.code
-                    // There are too many idempotency keys, or the lease granted under this one has
-                    // expired. Retry without a key.
-                    if usesIdempotencyKey, code == 429 || code == 409 && unknownReason != nil {
-                        return try request("POST", path(.zero))
-                    }
                     // The failed node may have acquired the lock for us. It then blocks this
                     // request until its lease expires.
-                    let isBlockedBySelf =
-                        !usesIdempotencyKey && unknownReason != nil && [409, 423].contains(code)
+                    let isBlockedBySelf = unknownReason != nil && [409, 423].contains(code)
                     let isGatewayError = [502, 504].contains(code)
                     guard isBlockedBySelf || isGatewayError && remaining > .zero else {
-                        return response
+                        guard let unknownReason, code >= 400, !response.isDefinite else {
+                            return response
+                        }
+                        throw Self.refusedRetry(unknownReason, response.detail)
                     }
                     unknownReason = unknownReason ?? response.detail
                 case .interrupted(let reason, let isTimeout):
@@ -283,33 +345,18 @@ struct NodeClient {
                 // The next attempt has a new token, or is refused immediately.
                 case .tokenExpired: break
                 }
-            } catch HTTPClient.Failure.unknown(let reason) where remaining > .zero {
-                unknownReason = reason
             } catch HTTPClient.Failure.unavailable where unknownReason != nil {
                 throw HTTPClient.Failure.unknown(unknownReason ?? "")
             } catch is Interruption.Pending where unknownReason != nil {
                 throw HTTPClient.Failure.unknown(unknownReason ?? "")
+            } catch let refusal as AccessRefusal where unknownReason != nil {
+                throw Self.refusedRetry(unknownReason ?? "", refusal.description)
             }
             if let unknownReason, remaining == .zero {
                 throw HTTPClient.Failure.unknown(unknownReason)
             }
             usleep(200_000)
         }
-    }
-
-    /// Repeats a POST whose outcome is unknown, to give back what it was granted. If the first one
-    /// is still on its way, the key keeps it from being granted anything afterward.
-    func replay(_ path: String, key: String) -> HTTPResponse? {
-        try? forCleanup.post(for: .zero, key: key) { _ in path }
-    }
-
-    private static let slot = String(UInt64.random(in: 0 ... .max), radix: 36)
-    private nonisolated(unsafe) static var keyCount = 0
-
-    /// The cluster remembers only the latest of these keys, however many files a process uploads.
-    static func newKey() -> String {
-        keyCount += 1
-        return "parley-slot/\(slot)/\(keyCount)"
     }
 
     static var now: Instant {

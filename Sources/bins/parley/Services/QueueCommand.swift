@@ -170,32 +170,13 @@ enum QueueCommand {
         return "\(String(decoding: host, as: UTF8.self)):\(getppid())"
     }
 
-    /// Sends a message. If the response is lost, retries with the same deduplication ID.
     private static func send(
         _ nodes: NodeClient, _ path: String, _ query: [String], _ message: [UInt8]
     ) throws -> HTTPResponse {
-        let deduplication = "dedup=" + String(UInt64.random(in: 0 ... .max), radix: 36)
-        let target = "\(path)?\((query + [deduplication]).joined(separator: "&"))"
-        let deadline = NodeClient.now + nodes.timeout
-        /// Why the outcome of an earlier attempt is unknown.
-        var unknownReason: String?
-        while true {
-            do {
-                let response = try nodes.request("POST", target, message)
-                // A proxy returns 502 or 504 when the node behind it has failed.
-                guard [502, 504].contains(response.status.code), NodeClient.now < deadline else {
-                    // A retry may be a duplicate of its own first attempt.
-                    if unknownReason == nil, !nodes.isJSON { reportDuplicate(response) }
-                    return response
-                }
-                unknownReason = response.detail
-            } catch HTTPClient.Failure.unknown(let reason) where NodeClient.now < deadline {
-                unknownReason = reason
-            } catch HTTPClient.Failure.unavailable(let reason) where unknownReason != nil {
-                throw HTTPClient.Failure.unknown(unknownReason ?? reason)
-            }
-            usleep(200_000)
-        }
+        let target = path + (query.isEmpty ? "" : "?" + query.joined(separator: "&"))
+        let response = try nodes.request("POST", target, message)
+        if !nodes.isJSON { reportDuplicate(response) }
+        return response
     }
 
     private static func reportDuplicate(_ response: HTTPResponse) {

@@ -85,7 +85,8 @@ extension ChatSession {
         case notDeleted(RequestError, reason: String?)
         /// The user's current room was deleted, so they are in none.
         case roomDeleted(String)
-        /// A line was refused and will not be retried.
+        /// A line was refused and will not be retried. With `outcomeUnknown`, an earlier attempt may
+        /// still deliver it.
         case notSent(String, RequestError, reason: String? = nil)
         /// The node sent a message that this client cannot decode.
         case unreadable(String)
@@ -117,8 +118,12 @@ extension ChatSession.Notification {
         case .muted(true, let details): "you are muted in this room" + (details?.text ?? "")
         case .muted(false, _): "you are no longer muted"
         case .deleted: "the room is deleted"
+        case .notDeleted(.outcomeUnknown, let reason):
+            "possibly not deleted: \(explained(.outcomeUnknown, reason))"
         case .notDeleted(let error, let reason): "not deleted: \(explained(error, reason))"
         case .roomDeleted(let room): "\(room) was deleted"
+        case .notSent(let line, .outcomeUnknown, let reason):
+            "possibly not sent: \(line.prefix(60)): \(explained(.outcomeUnknown, reason))"
         case .notSent(let line, let error, let reason):
             "not sent: \(line.prefix(60)): \(explained(error, reason))"
         case .unreadable(let what): what

@@ -325,6 +325,7 @@ extension ChatSession {
     private mutating func onNotSent(_ id: String?, _ error: RequestError) {
         guard let line = lines.first, id == nil || id == line.id else { return }
         lines[0].isInFlight = false
+        if error == .outcomeUnknown { lines[0].isInDoubt = true }
         if error.isTransient {
             onTransient(error)
         } else if error == .notMember {
@@ -332,7 +333,11 @@ extension ChatSession {
         } else if error == .roomNotFound {
             onRefused(error)
         } else {
-            notify(.notSent(line.text, error.unlessDeleting, reason: reason))
+            let cause = error.unlessDeleting
+            notify(
+                line.isInDoubt
+                    ? .notSent(line.text, .outcomeUnknown, reason: reason ?? "\(cause.explanation)")
+                    : .notSent(line.text, cause, reason: reason))
             dropFirstLine()
         }
     }

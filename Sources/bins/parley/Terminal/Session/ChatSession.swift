@@ -63,6 +63,8 @@ public struct ChatSession: Equatable, Sendable {
         public let id: String
         public let text: String
         var isInFlight = false
+        /// An earlier attempt may have been delivered, or still may be.
+        var isInDoubt = false
     }
 
     /// A node that leaves a request unanswered for this long is considered dead.
@@ -242,7 +244,10 @@ public struct ChatSession: Equatable, Sendable {
         phase = .lobby
         retryAt = nil
         stalledSince = stalledSince ?? now
-        for position in lines.indices { lines[position].isInFlight = false }
+        if lines.first?.isInFlight == true {
+            lines[0].isInFlight = false
+            lines[0].isInDoubt = true
+        }
         failures += 1
         if retryPolicy == .oneRound, !hasOpened, failures >= nodes.count {
             link = .idle
