@@ -13,20 +13,27 @@ package struct CalmChecker: Checker {
     package init() {}
 
     /// Checks a node that has taken a step, in a run that has had no fault and no transfer yet.
-    package mutating func stepped(_ host: Int, of nodes: [Node]) throws(Violation) {
-        let term = nodes[host].raft.term
+    /// The nodes do not change; they are `inout` so that none is copied.
+    package mutating func stepped(_ host: Int, of nodes: inout [Node]) throws(Violation) {
+        func view(of host: Int) -> (id: NodeID, term: Term, hasLeader: Bool, isBehind: Bool) {
+            lend(&nodes[host]) {
+                ($0.configuration.id, $0.raft.term, $0.raft.leader != nil, $0.core.lag.isBehind)
+            }
+        }
+        let count = nodes.count
+        let node = view(of: host)
         guard let settledTerm else {
-            let isSettled = nodes.allSatisfy { $0.raft.leader != nil && $0.raft.term == term }
-            return self.settledTerm = isSettled ? term : nil
+            let isSettled = (0..<count).map { view(of: $0) }.allSatisfy {
+                $0.hasLeader && $0.term == node.term
+            }
+            return self.settledTerm = isSettled ? node.term : nil
         }
         exercised += 1
         try Self.require(
-            term == settledTerm && nodes[host].raft.leader != nil,
-            "\(nodes[host].configuration.id) gives up the leader of term \(settledTerm.rawValue), "
-                + "although there was no fault")
-        try Self.require(
-            !nodes[host].core.lag.isBehind,
-            "\(nodes[host].configuration.id) is not ready, although there was no fault")
+            node.term == settledTerm && node.hasLeader,
+            "\(node.id) gives up the leader of term \(settledTerm.rawValue), although there was no fault"
+        )
+        try Self.require(!node.isBehind, "\(node.id) is not ready, although there was no fault")
     }
 
     /// A leader acts on an operator's transfer request. Only one term may act on each request.

@@ -20,15 +20,16 @@ package struct InvariantChecker: Checker {
 
     /// Changes neither argument. They are elements of arrays, which any other call would copy.
     package mutating func check(_ node: inout Node, _ writer: inout LogWriter?) throws(Violation) {
-        guard node.halted == nil else { return }
-        node.checkInvariants(&result)
+        guard lend(&node, to: { $0.halted == nil }) else { return }
+        lend(&node) { $0.checkInvariants(&result) }
         if steps >= nextDataCheck {
             let before = result.count
-            node.checkDataInvariants(&result)
+            lend(&node) { $0.checkDataInvariants(&result) }
             writer?.checkInvariants(&result)
             nextDataCheck = steps + 64 + (result.count - before) / 2
         }
         guard let failure = result.failure else { return }
-        throw Violation(Self.name, "\(node.configuration.id) violates \(failure)")
+        let id = lend(&node) { $0.configuration.id }
+        throw Violation(Self.name, "\(id) violates \(failure)")
     }
 }

@@ -13,7 +13,9 @@ enum StructuralDiff {
         if let a = a as? any Writable { return a.isEqual(to: b) ? nil : ": \(a) and \(b)" }
         if let a = a as? PackedValue { return a.isEqual(to: b) ? nil : ": a packed value" }
         if let a = a as? any Sequence { return elementsDifference(a, b) }
-        let left = Mirror(reflecting: a).children
+        if isCopy(a, of: b) { return nil }
+        // Reflection is slow, and repeats its work whenever a child is read.
+        let left = Array(Mirror(reflecting: a).children)
         let right = Mirror(reflecting: b).children
         guard left.count > 0 else { return "\(a)" == "\(b)" ? nil : ": \(a) and \(b)" }
         // Some queues remove their front lazily, so only their elements are compared, as `==` does.
@@ -43,7 +45,11 @@ enum StructuralDiff {
         return others.next() == nil ? nil : ": \(index) and more"
     }
 
-    /// A fast path for table elements: true if both values have the same bytes. False does not
+    private static func isCopy<Value>(_ a: Value, of b: Any) -> Bool {
+        (b as? Value).map { hasSameBytes(a, $0) } ?? false
+    }
+
+    /// A fast path: true if both values have the same bytes. False does not
     /// imply that they differ.
     private static func hasSameBytes<Value>(_ a: Value, _ b: Value) -> Bool {
         withUnsafeBytes(of: a) { a in withUnsafeBytes(of: b) { a.elementsEqual($0) } }

@@ -32,7 +32,7 @@ extension World {
         // A full disk may keep a node from answering.
         isCalm = !options.mayLackSpace && statistics.faults.allSatisfy { $0 == 0 }
         do throws(Violation) {
-            if isCalm { try checkers.calm.stepped(host, of: nodes) }
+            if isCalm { try checkers.calm.stepped(host, of: &nodes) }
             return nil
         } catch {
             return error
