@@ -102,6 +102,36 @@ struct ServiceModelTests {
         harness.mutation = mutation.apply
         #expect(throws: Violation.self) { try harness.useServices() }
     }
+
+    @Test("a wrong lease is reported with the one that the comparison demands")
+    func leaseMessage() throws {
+        var harness = try ModelHarness()
+        harness.mutation =
+            Self.changeAnswer("a shorter lease", Locks.self) { answer in
+                guard case .granted(var grant) = answer else { return answer }
+                grant.lease = grant.lease - .milliseconds(1)
+                return .granted(grant)
+            }.apply
+        let violation = try #require(throws: Violation.self) { try harness.useServices() }
+        let form = /a lease of 8\.989s for lock door, but exactly 8\.99s remain/
+        #expect(ReadableText.of(violation.message).contains(form), "\(violation.message)")
+    }
+
+    @Test("the model names what expires next")
+    func nextExpiry() throws {
+        var harness = try ModelHarness()
+        let client = try harness.connect(1)
+        let options = AcquireOptions(owner: "", isShared: false, lease: .seconds(9), wait: .zero)
+        let requests: [(ServiceMessage, String)] = [
+            (.lock("door", .acquire(options)), "lock door"),
+            (.cache("page", .put([0x31], ifVersion: nil, life: .seconds(2))), "cache page"),
+        ]
+        for (request, name) in requests {
+            try harness.send(client, .service(request, request: nil))
+            let services = harness.checker.model.services
+            #expect(services.item(expiringAt: try #require(services.nextExpiry)) == name)
+        }
+    }
 }
 
 @Suite("Checkers: restored snapshots")

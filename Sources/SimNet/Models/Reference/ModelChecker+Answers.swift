@@ -18,16 +18,17 @@ extension ModelChecker {
         let pending = connection.pendingRequests.remove(at: index)
         noteUnavailableJobs(at: node)
         try checkServiceReply(message, to: pending, step)
-        let isCorrect: Bool
+        let mismatch: Mismatch?
         if let error = message.failure {
-            isCorrect = isValid(error, pending, connection.id, step, node)
+            let isJustified = isValid(error, pending, connection.id, step, node)
+            mismatch = isJustified ? nil : .reason("nothing justifies the error \(error)")
         } else {
-            isCorrect = isValid(message, pending, step)
+            mismatch = self.mismatch(of: message, pending, step)
         }
-        try step.require(
-            isCorrect,
-            "the answer to \(pending.request) contradicts the reference model: \(message)"
-                + (expectedAnswer(to: pending, step).map { " should be \($0)" } ?? ""))
+        guard let mismatch else { return }
+        throw step.violation(
+            "the answer to \(pending.request) of \(connection.id) contradicts the reference "
+                + "model: \(mismatch)")
     }
 
     /// A tick after a request's timeout must answer it, if only with an error. One that blocks or
@@ -41,7 +42,7 @@ extension ModelChecker {
                 try step.require(
                     pending.maxWait > .zero || pending.wasPutOff,
                     "\(connection.id) has no answer to \(pending.request) after "
-                        + "\(elapsed.milliseconds) ms")
+                        + "\(elapsed)")
                 clients.overdueCount += 1
             }
         }
@@ -49,24 +50,29 @@ extension ModelChecker {
 
     // MARK: Content of answers
 
-    private mutating func isValid(
-        _ message: ServerMessage, _ pending: PendingRequest, _ step: Step
-    ) -> Bool {
+    private mutating func mismatch(
+        of message: ServerMessage, _ pending: PendingRequest, _ step: Step
+    ) -> Mismatch? {
         let end = step.entries.upperBound
         switch (message, pending.request) {
         case (.sessionOpened(let session), _):
             let wasIssued = issuedSessions.contains(session)
             issuedSessions.append(session)
-            return !wasIssued && session.rawValue <= end.rawValue
+            if wasIssued { return .reason("session \(session) was given to a client before") }
+            let isNew =
+                session.rawValue <= end.rawValue
                 && session.rawValue > step.entries.lowerBound.rawValue
+            return isNew ? nil : .reason("no entry of this step has opened session \(session)")
         case (.answered(let answer), _):
-            return isValidServiceAnswer(answer, pending, step.timing, step)
+            return mismatch(ofServiceAnswer: answer, pending, step.timing, step)
         case (.positionRequired(let position), .service(let sent, _)):
             let isNeeded = sent.operations.contains {
                 $0.call.map { $0.position == 0 || model.services.mayHaveForgottenCalls } ?? false
             }
-            return isNeeded && step.entries.contains(LogIndex(position))
-        default: return false
+            guard isNeeded else { return .reason("no call of the request needs a new position") }
+            return step.entries.contains(LogIndex(position))
+                ? nil : .reason("position \(position) is not one that this step has applied")
+        default: return .reason("\(message) is the wrong kind of answer")
         }
     }
 

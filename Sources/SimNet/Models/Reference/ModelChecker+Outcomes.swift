@@ -91,8 +91,15 @@ extension ModelChecker {
         let deadline = node.state.nextExpiry
         try step.require(
             deadline.map { $0 <= expiry } ?? false,
-            "something expires at \(expiry.nanoseconds) ns in the reference model, but the node "
-                + "waits for \(deadline.map { "\($0.nanoseconds) ns" } ?? "nothing")")
+            "\(item(expiringAt: expiry)) expires at \(expiry) of cluster time in the reference "
+                + "model, but the node's next expiry is \(deadline.map { "at \($0)" } ?? "never")")
+    }
+
+    /// The name of what expires next, as in a trace.
+    private func item(expiringAt time: ClusterTime) -> String {
+        let session =
+            model.closing.first ?? model.sessions.first { model.expiry(of: $0) == time }?.id
+        return session.map { "session \($0.rawValue)" } ?? model.services.item(expiringAt: time)
     }
 }
 

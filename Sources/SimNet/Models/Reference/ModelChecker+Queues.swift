@@ -64,6 +64,23 @@ extension ModelChecker {
         }
     }
 
+    /// A logged answer with what a node fills in, for the message of a failure.
+    func completed(_ logged: QueueAnswer, in name: String) -> QueueAnswer {
+        switch logged {
+        case .received(var messages):
+            for index in messages.indices where messages[index].body == nil {
+                let job = model.services.queues.job(heldWith: messages[index].receipt, in: name)
+                messages[index].body = job?.view.body
+                messages[index].details = job?.details
+            }
+            return .received(messages)
+        case .job(var job, let time):
+            job.body = model.services.queues.job(job.id, in: name)?.view.body
+            return .job(job, at: time)
+        default: return logged
+        }
+    }
+
     private func isAcceptable(
         _ delivered: ArraySlice<Delivery>, _ messages: [Delivery], in name: String
     ) -> Bool {

@@ -33,44 +33,40 @@ extension ModelChecker {
         outcomes.append(outcome)
     }
 
-    /// True if a service's answer is correct.
-    mutating func isValidServiceAnswer(
-        _ answer: ServiceMessage, _ pending: PendingRequest, _ stepTime: StepTime, _ step: Step
-    ) -> Bool {
-        if answer.refusesWholeBulk { return true }
+    /// Nil if a service's answer is correct.
+    mutating func mismatch(
+        ofServiceAnswer answer: ServiceMessage, _ pending: PendingRequest, _ stepTime: StepTime,
+        _ step: Step
+    ) -> Mismatch? {
+        if answer.refusesWholeBulk { return nil }
         switch pending.request {
         case .watch(let sent, let known, let wait):
-            return !isPremature(sent, known, wait, pending, stepTime)
-                && isValidQueryAnswer(answer, sent, step.entries.lowerBound, step)
+            if isPremature(sent, known, wait, pending, stepTime) {
+                let elapsed = stepTime.now - pending.arrivedAt
+                return .reason("the watch ends after \(elapsed), although nothing has changed")
+            }
+            return mismatch(ofQueryAnswer: answer, sent, step.entries.lowerBound, step)
         case .service(let sent, _) where sent.isQuery:
             // A read that had to wait is answered after the step's entries.
             let hasWaited = pending.arrivedAt < stepTime.now && !step.didInstallSnapshot
             let index = hasWaited ? step.entries.upperBound : step.entries.lowerBound
-            return isValidQueryAnswer(answer, sent, index, step)
+            return mismatch(ofQueryAnswer: answer, sent, index, step)
         case .service(let sent, let numbering):
-            guard ServiceModel.covers(sent.service) else { return true }
+            guard ServiceModel.covers(sent.service) else { return nil }
             let known = outcomes.lastIndex {
                 $0.belongs(to: sent, numbering, at: step.id)
-                    && (numbering != nil || isAcceptable(answer, $0.answer, pending, stepTime))
+                    && (numbering != nil || mismatch(answer, $0.answer, pending, stepTime) == nil)
             }
             guard let known else {
-                return outcomes.count < Self.maxOutcomes / 2 ? false : numbering != nil
+                if outcomes.count >= Self.maxOutcomes / 2, numbering != nil { return nil }
+                let last = outcomes.last { $0.belongs(to: sent, numbering, at: step.id) }
+                return last.flatMap { mismatch(answer, $0.answer, pending, stepTime) }
+                    ?? .reason("it is \(answer), but the log has no such command to answer")
             }
             outcomes[known].wasDelivered = true
             if answer.isGrant { outcomes[known].wasGranted = true }
-            return isAcceptable(answer, outcomes[known].answer, pending, stepTime)
-        case .openSession, .chat, .images: return true
-        }
-    }
-
-    /// For a failure's message. Other answers may be correct too, such as an earlier one of the step.
-    func expectedAnswer(to pending: PendingRequest, _ step: Step) -> ServiceMessage? {
-        switch pending.request {
-        case .service(let sent, let numbering) where !sent.isQuery:
-            outcomes.last { $0.belongs(to: sent, numbering, at: step.id) }?.answer
-        case .service(let query, _), .watch(let query, _, _):
-            tables(at: step.entries.upperBound)?.answer(to: query, at: step.timing.stamp)
-        case .openSession, .chat, .images: nil
+            return mismatch(answer, outcomes[known].answer, pending, stepTime)
+        case .openSession, .chat, .images: return nil
         }
     }
 
@@ -107,64 +103,113 @@ extension ModelChecker {
             && model.services.tables.answer(to: query, at: .zero)?.fingerprint == known
     }
 
-    /// True if this was the answer after one of the step's entries, from `index` on.
-    private mutating func isValidQueryAnswer(
-        _ answer: ServiceMessage, _ sent: ServiceMessage, _ index: LogIndex, _ step: Step
-    ) -> Bool {
+    /// Nil if this was the answer after one of the step's entries, from `index` on.
+    private mutating func mismatch(
+        ofQueryAnswer answer: ServiceMessage, _ sent: ServiceMessage, _ index: LogIndex,
+        _ step: Step
+    ) -> Mismatch? {
         if let bulk = sent.bulk, let results = answer.bulkResults {
             for case (.message(let query), .message(let part)) in zip(bulk.items, results) {
-                guard isValidQueryAnswer(part, query, index, step) else { return false }
+                if let found = mismatch(ofQueryAnswer: part, query, index, step) { return found }
             }
-            return true
+            return nil
         }
         let stepTime = step.timing
         // `ChatObserver` judges the queries about rooms.
-        guard ServiceModel.covers(sent.service), sent.service != Chat.number else { return true }
-        func isAnswer(in tables: ServiceTables) -> Bool {
+        guard ServiceModel.covers(sent.service), sent.service != Chat.number else { return nil }
+        func compare(with tables: ServiceTables) -> Mismatch? {
             let time = tables.time(of: answer, since: stepTime.stamp) ?? stepTime.stamp
-            return time >= stepTime.stamp && time <= stepTime.latest ?? time
-                && isSame(answer, as: tables.answer(to: sent, at: time))
+            // An answer that implies an impossible time is compared at the nearest possible one.
+            let possible = max(stepTime.stamp, min(time, stepTime.latest ?? time))
+            let expected = tables.answer(to: sent, at: possible)
+            guard isSame(answer, as: expected) else { return .values(answer, expected: expected) }
+            guard time < stepTime.stamp || time > stepTime.latest ?? time else { return nil }
+            return .reason("\(answer) implies the cluster time \(time), and it is \(possible)")
         }
         exercised += 1
         if model.services.lastChange(of: sent) <= index {
-            return isAnswer(in: model.services.tables)
+            return compare(with: model.services.tables)
         }
-        // Keeping all tables for a node that is hundreds of entries behind would take too much memory.
-        return (index.rawValue...step.entries.upperBound.rawValue).reversed().contains {
-            tables(at: LogIndex($0)).map(isAnswer) ?? true
+        var newest: Mismatch?
+        for entry in (index.rawValue...step.entries.upperBound.rawValue).reversed() {
+            // Keeping all tables for a node that is hundreds of entries behind would take too much
+            // memory.
+            guard let found = tables(at: LogIndex(entry)).flatMap(compare) else { return nil }
+            newest = newest ?? found
         }
+        return newest
     }
 
     // MARK: Commands
 
-    /// True if a client may receive `actual` for the logged outcome `expected`. They can differ
+    /// Nil if a client may receive `actual` for the logged outcome `expected`. They can differ
     /// because the node fills in the remaining lease and message bodies later.
-    private func isAcceptable(
+    private func mismatch(
         _ actual: ServiceMessage, _ expected: ServiceMessage, _ pending: PendingRequest,
         _ stepTime: StepTime, inBulk bulk: [Bulk.Item] = []
-    ) -> Bool {
+    ) -> Mismatch? {
+        let different = Mismatch.values(actual, expected: expected)
         if let results = expected.bulkResults {
-            return actual.bulkResults?.elementsEqual(results) { other, result in
+            guard let others = actual.bulkResults, others.count == results.count else {
+                return different
+            }
+            for (other, result) in zip(others, results) {
                 guard let answer = other.message, let logged = result.message else {
-                    return other == result
+                    if other == result { continue }
+                    return different
                 }
-                return isAcceptable(answer, logged, pending, stepTime, inBulk: results)
-            } ?? false
+                let found = mismatch(answer, logged, pending, stepTime, inBulk: results)
+                if let found { return found }
+            }
+            return nil
         }
         if case .done(let parts)? = expected.batchAnswer {
             guard case .done(let others)? = actual.batchAnswer, others.count == parts.count else {
-                return false
+                return different
             }
-            return parts.indices.allSatisfy { index in
+            for (index, part) in parts.enumerated() {
                 // A later command in the batch may have released the lock, so the answer stays.
                 let isFollowed = parts[(index + 1)...].contains {
-                    $0.service == Locks.number && $0.key == parts[index].key
+                    $0.service == Locks.number && $0.key == part.key
                 }
-                return isFollowed && parts[index].service == Locks.number
-                    ? others[index] == parts[index]
-                    : isAcceptable(others[index], parts[index], pending, stepTime, inBulk: bulk)
+                if isFollowed, part.service == Locks.number {
+                    if others[index] != part { return .values(others[index], expected: part) }
+                } else if let found = mismatch(others[index], part, pending, stepTime, inBulk: bulk)
+                {
+                    return found
+                }
             }
+            return nil
         }
+        switch expected.answer(of: Locks.self) {
+        case .granted(let grant)?, .renewed(let grant)?:
+            return mismatch(actual, grant, of: expected, pending, stepTime, inBulk: bulk)
+        default: break
+        }
+        guard let answer = expected.answer(of: Queues.self) else {
+            return actual == expected ? nil : different
+        }
+        // Its node has just read these jobs, and no other client will get them.
+        if case .received(let jobs) = answer, jobs.first?.body != nil, !pending.mayBeRetry,
+            pending.maxWait == .zero, pending.version.supports(.checkedReceives)
+        {
+            return actual.answer(of: Queues.self) == answer ? nil : different
+        }
+        guard !isAcceptable(actual.answer(of: Queues.self), answer, in: actual.key) else {
+            return nil
+        }
+        let demanded = ServiceMessage(
+            Queues.self, actual.key, answer: completed(answer, in: actual.key), toQuery: false)
+        return demanded == actual
+            ? .reason("\(actual) lacks the body or the details of a job")
+            : .values(actual, expected: demanded)
+    }
+
+    /// Compares an answer with the logged grant or renewal of a lock.
+    private func mismatch(
+        _ actual: ServiceMessage, _ logged: LockGrant, of expected: ServiceMessage,
+        _ pending: PendingRequest, _ stepTime: StepTime, inBulk bulk: [Bulk.Item]
+    ) -> Mismatch? {
         // A lease may have begun as soon as its request arrived. For a request that was retried, put
         // off or kept waiting, the node has other estimates, which `exclusion` judges.
         let elapsed = stepTime.now - pending.arrivedAt
@@ -175,38 +220,32 @@ extension ModelChecker {
         let isExact =
             isImmediate && bulk.isEmpty
             && stepTime.interruptedAt.map { $0 < pending.arrivedAt } ?? true
-        switch expected.answer(of: Locks.self) {
-        case .granted(var grant)?, .renewed(var grant)?:
-            // Every answer of a bulk reports the lease that remains after its last renewal.
-            for result in bulk.compactMap(\.message) {
-                var parts = [result]
-                if case .done(let answers)? = result.batchAnswer { parts = answers }
-                for part in parts where part.key == expected.key {
-                    guard case .renewed(let last)? = part.answer(of: Locks.self) else { continue }
-                    if last.fence == grant.fence { grant.lease = last.lease }
-                }
+        var grant = logged
+        // Every answer of a bulk reports the lease that remains after its last renewal.
+        for result in bulk.compactMap(\.message) {
+            var parts = [result]
+            if case .done(let answers)? = result.batchAnswer { parts = answers }
+            for part in parts where part.key == expected.key {
+                guard case .renewed(let last)? = part.answer(of: Locks.self) else { continue }
+                if last.fence == grant.fence { grant.lease = last.lease }
             }
-            switch actual.answer(of: Locks.self) {
-            case .granted(var other)?, .renewed(var other)?:
-                let used = grant.lease - other.lease
-                other.lease = grant.lease
-                return grant == other && actual.isGrant == expected.isGrant
-                    && (isExact ? used == elapsed : used >= (isImmediate ? elapsed : .zero))
-            case .stale?:
-                return !isExact || grant.lease <= elapsed
-                    || !model.services.locks.isHeld(actual.key, with: grant.fence)
-            default: return false
-            }
+        }
+        switch actual.answer(of: Locks.self) {
+        case .granted(var other)?, .renewed(var other)?:
+            let lease = exchange(&other.lease, with: grant.lease)
+            guard grant == other, actual.isGrant == expected.isGrant else { break }
+            let remaining = grant.lease - (isImmediate ? elapsed : .zero)
+            if isExact ? lease == remaining : lease <= remaining { return nil }
+            return .reason(
+                "it reports a lease of \(lease) for lock \(actual.key), but "
+                    + "\(isExact ? "exactly" : "at most") \(remaining) remain: the log has granted "
+                    + "\(grant.lease), and the request arrived \(elapsed) ago")
+        case .stale?:
+            if !isExact || grant.lease <= elapsed { return nil }
+            if !model.services.locks.isHeld(actual.key, with: grant.fence) { return nil }
         default: break
         }
-        guard let answer = expected.answer(of: Queues.self) else { return actual == expected }
-        // Its node has just read these jobs, and no other client will get them.
-        if case .received(let jobs) = answer, jobs.first?.body != nil, !pending.mayBeRetry,
-            pending.maxWait == .zero, pending.version.supports(.checkedReceives)
-        {
-            return actual.answer(of: Queues.self) == answer
-        }
-        return isAcceptable(actual.answer(of: Queues.self), answer, in: actual.key)
+        return .values(actual, expected: expected)
     }
 
     // MARK: Undelivered grants

@@ -49,7 +49,8 @@ extension ModelChecker {
             node.core.watches.overdue(now) != nil && node.deadline ?? .distantFuture <= now
         try step.require(
             held.watches <= watches || isContinued,
-            "keeps \(held.watches) watches, but only \(watches) clients have to wait for a change")
+            "keeps \(held.watches) watches, but only \(watches) clients have to wait for a change: "
+                + "\(clients.connections.flatMap(\.pendingRequests).map(\.request))")
         guard held.waits > 0, model.index == step.entries.upperBound else { return }
         let session = model.sessions.first { $0.node == step.id }?.id
         let expected = model.services.waiting.count { commandID, _ in
@@ -60,7 +61,8 @@ extension ModelChecker {
         }
         try step.require(
             held.waits <= expected,
-            "keeps \(held.waits) clients waiting, but the log has answered all except \(expected)")
+            "keeps \(held.waits) clients waiting, but the log has answered all except \(expected): "
+                + "\(clients.connections.flatMap(\.pendingRequests).map(\.request))")
     }
 
     private func mayKeepWatching(

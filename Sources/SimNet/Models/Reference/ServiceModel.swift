@@ -438,6 +438,24 @@ struct ServiceModel: Sendable {
             .compactMap { $0 }.min()
     }
 
+    /// The name of what `nextExpiry` stands for, as in a trace.
+    func item(expiringAt time: ClusterTime) -> String {
+        let lock = locks.locks.first { _, lock in
+            lock.next != nil || (lock.holders + lock.waiters).contains { $0.expiresAt == time }
+        }
+        let keys: [(kind: String, key: TextKey?)] = [
+            (Locks.name, lock?.key),
+            (Queues.name, queues.queues.first { $0.value.nextExpiry == time }?.key),
+            (Cache.name, cache.first { $0.value.end == time }?.key),
+            ("the idempotency key", keyedBatches.first { $0.value.expiresAt == time }?.key),
+            (Images.name, images.expiries.first { $0.0 == time }?.1),
+        ]
+        for case (let kind, let key?) in keys { return "\(kind) \(key.text)" }
+        return rooms.restrictionEnds.first { $0.time == time }
+            .map { "the restriction of \($0.user.text) in room \($0.room)" }
+            ?? "an image of a deleted room"
+    }
+
     mutating func expire() {
         guard let next = nextExpiry, next <= entry.stamp else { return }
         lastExpiry = entry.index
