@@ -210,8 +210,8 @@ package struct ChatChecker: Checker {
             exercised += 1
             try Self.require(
                 known.isVersion(of: message),
-                "number \(message.sequence) of room \(rooms[room].id) is \(message.id) to "
-                    + "client \(id) and was \(known.id), or had other content, for another")
+                "as number \(message.sequence) of room \(rooms[room].id), client \(id) got "
+                    + "\(message) instead of \(known)")
             guard message.hasOriginalText, !known.hasOriginalText else { return }
         }
         try recordMessage(message, in: room)

@@ -34,8 +34,8 @@ package struct ClusterTimeChecker: Checker {
         try Self.require(
             entry.stamp >= before.stamp,
             "\(id) has applied entry \(entry.index.rawValue), stamped "
-                + "\(entry.stamp.nanoseconds / 1_000_000) ms, and entry \(before.index.rawValue) "
-                + "before it is stamped \(before.stamp.nanoseconds / 1_000_000) ms")
+                + "\(entry.stamp), and entry \(before.index.rawValue) "
+                + "before it is stamped \(before.stamp)")
     }
 
     /// A leader appended this entry. Since its previous one, cluster time must have kept up with
@@ -50,8 +50,8 @@ package struct ClusterTimeChecker: Checker {
         let minimum = elapsed - elapsed / 1_000_000 * (drift + 1) - ClusterTimeChecker.slack
         try Self.require(
             entry.stamp - lastAppend.stamp >= minimum,
-            "\(id) made entry \(entry.index.rawValue) \(elapsed.milliseconds) ms after its last one, "
-                + "but cluster time advanced by \((entry.stamp - lastAppend.stamp).milliseconds) ms"
+            "\(id) made entry \(entry.index.rawValue) \(elapsed) after its last one, "
+                + "but cluster time advanced by \(entry.stamp - lastAppend.stamp)"
         )
     }
 
@@ -65,7 +65,7 @@ package struct ClusterTimeChecker: Checker {
             + worldTime.nanoseconds / 1_000_000 * (drift + 1)
         try Self.require(
             stamp.nanoseconds <= elapsed + ClusterTimeChecker.slack.nanoseconds,
-            "\(id) has applied an entry stamped \(stamp.nanoseconds / 1_000_000) ms, and only "
-                + "\(worldTime.nanoseconds / 1_000_000) ms have passed")
+            "\(id) has applied an entry stamped \(stamp), and only "
+                + "\(worldTime) have passed")
     }
 }

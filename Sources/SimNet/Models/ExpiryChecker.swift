@@ -33,6 +33,6 @@ package struct ExpiryChecker: Checker {
                 || node.core.requests.commands.contains {
                     if case .expireSessions = $0.value.operation { true } else { false }
                 },
-            "\(id) leads and would propose the next expiry \(delay.nanoseconds) ns late")
+            "\(id) leads and would propose the expiry at \(expiry) of cluster time \(delay) late")
     }
 }

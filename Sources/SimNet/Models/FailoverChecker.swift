@@ -75,7 +75,7 @@ package struct FailoverChecker: Checker {
             suspicions.append(suspicion)
             try Self.require(
                 now - suspicion.since <= raft.electionUpper * 7 / 4 + .milliseconds(400),
-                "\(member) is dead, and after \((now - suspicion.since).milliseconds) ms its client still "
+                "\(member) is dead, and after \(now - suspicion.since) its client still "
                     + "waits for \(waiter.key) at the leader \(id)")
         }
     }

@@ -62,8 +62,8 @@ package struct FreshReadChecker: Checker {
         exercised += 1
         try Self.require(
             applied >= oldest,
-            "\(id) answers a read from its state at \(applied.rawValue), and "
-                + "\(oldest.rawValue) was committed when the read began")
+            "\(id) answers a read of \(connection) from its state at \(applied.rawValue), and "
+                + "entry \(oldest.rawValue) was committed when the read began: \(message)")
     }
 
     package mutating func crashed(_ id: NodeID) {

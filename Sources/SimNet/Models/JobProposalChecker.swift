@@ -170,7 +170,7 @@ package struct JobProposalChecker: Checker {
         try Self.require(
             now - since <= Self.period,
             "\(id) leads, and has not run schedule \(due.second.second.text) for "
-                + "\((now - since).milliseconds) ms although it is due")
+                + "\(now - since) although it is due")
     }
 
     private static func canPropose(_ node: Node) -> Bool {

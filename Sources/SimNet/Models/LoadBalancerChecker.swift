@@ -77,7 +77,7 @@ package struct LoadBalancerChecker: Checker {
         } else if let since = record.outSince.take(), exchange(&record.wasBehind, with: false) {
             try Self.require(
                 isLeader || now - since >= timeout - Self.maxGap || record.commits.count < 3,
-                "\(id) is ready again after only \((now - since).milliseconds) ms")
+                "\(id) is ready again after only \(now - since)")
         }
         record.isDiskFull = reason == .diskFull
         let areAllOut =

@@ -172,8 +172,8 @@ package struct PresenceChecker: Checker {
         let minimum = timeout - timeout / 1_000_000 * (drift + 1) - .microseconds(1)
         try Self.require(
             timeout > .zero && idle >= minimum,
-            "\(id) removes \(name) from room \(room) after \(idle.milliseconds) ms, and members "
-                + "may be idle for \(timeout.milliseconds) ms")
+            "\(id) removes \(name) from room \(room) after \(idle), and members "
+                + "may be idle for \(timeout)")
         clients.update(id, connection) { $0.rooms.removeAll { $0 == room } }
     }
 }

@@ -38,7 +38,7 @@ package struct ReadinessChecker: Checker {
         else { return }
         throw Violation(
             ReadinessChecker.name,
-            "\(id) has been unable to serve for \((localTime - first).milliseconds) ms (\(reason)), and "
+            "\(id) has been unable to serve for \(localTime - first) (\(reason)), and "
                 + "\(node.servedCount) client requests are waiting")
     }
 

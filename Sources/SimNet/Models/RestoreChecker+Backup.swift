@@ -23,7 +23,7 @@ extension RestoreChecker {
             let last = new.rooms.table[room]?.history.lastSequence ?? 0
             try Self.require(
                 last == 0 && old.history.lastSequence == 0 || last >= Self.firstNewNumber,
-                "a restored cluster numbers messages from \(last)")
+                "a restored cluster numbers the messages of room \(room) from \(last)")
             try Self.require(
                 new.rooms.table[room].map { Self.isRenumbered($0, from: old) } == true,
                 "a restored cluster has other messages, changes or users in room \(room)")

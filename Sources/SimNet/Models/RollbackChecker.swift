@@ -29,8 +29,8 @@ package struct RollbackChecker: Checker {
             exercised += 1
             try Self.require(
                 now - upgrade.at >= delay - delay / 1_000_000 * (drift + 1),
-                "the cluster version rises \((now - upgrade.at).milliseconds) ms after the upgrade "
-                    + "of \(member), which may be rolled back for \(delay.milliseconds) ms")
+                "the cluster version rises \(now - upgrade.at) after the upgrade "
+                    + "of \(member), which may be rolled back for \(delay)")
         }
     }
 }

@@ -21,7 +21,7 @@ package struct StateAgreementChecker: Checker {
         exercised += 1
         try Self.require(
             known == digest,
-            "\(id) has a state of digest \(hex(digest)) at \(position), another had "
+            "\(id) has a state of digest \(hex(digest)) at entry \(position), another had "
                 + "\(hex(known)) there")
     }
 
@@ -34,7 +34,8 @@ package struct StateAgreementChecker: Checker {
             try Self.require(
                 fullDigest(node) == expected,
                 "\(node.configuration.id) and \(head.configuration.id) hold different states "
-                    + "at \(node.state.applied.index.rawValue)")
+                    + "at entry \(node.state.applied.index.rawValue): state"
+                    + (StructuralDiff.difference(node.state, head.state) ?? ""))
         }
     }
 

@@ -71,10 +71,10 @@ struct CacheChecker: RequestChecker {
                 keyState.contents.contains(value.bytes)
                     || keyState.isCounter
                         && Int(String(decoding: value.bytes, as: UTF8.self)) != nil,
-                "read a value that nobody wrote")
+                "read \(value), which nobody wrote")
             try check(
                 keyState.values[value.version] ?? value.bytes == value.bytes,
-                "read a different value for version \(value.version)")
+                "read \(value), but that version was \(keyState.values[value.version] as Any)")
             keyState.values[value.version] = value.bytes
             keyState.knownVersion = max(keyState.knownVersion, value.version)
         case .absent, .changed(version: 0):

@@ -59,8 +59,8 @@ struct LockChecker: RequestChecker {
         exercised += 1
         try Self.require(
             grant.lease <= remaining + Self.slack,
-            "\(id) says that \(answer.key) is taken with fence \(grant.fence) for "
-                + "\(grant.lease.milliseconds) ms, but the log allows only \(remaining.milliseconds)"
+            "\(id) says that lock \(answer.key) is taken with fence \(grant.fence) for "
+                + "\(grant.lease), but the log allows only \(remaining)"
         )
     }
 

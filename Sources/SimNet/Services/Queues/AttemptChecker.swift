@@ -44,18 +44,21 @@ struct AttemptChecker: QueueHistoryChecker {
         let number = delivery.receipt.delivery
         try Self.require(
             options.isProvisional || !delivery.isProvisional,
-            "job \(id) is delivered provisionally to a worker that did not ask for that")
+            "job \(id) of queue \(queue) is delivered provisionally to a worker that did not ask for that"
+        )
         for earlier in deliveries[id] ?? [] where earlier.receipt.delivery < number {
             if confirmed.contains(earlier.receipt) {
                 try Self.require(
                     delivery.count > earlier.count || refundedJobs.contains(id)
                         || revivedQueues.contains(queue),
-                    "attempt \(earlier.count) of job \(id) was confirmed, and then refunded")
+                    "attempt \(earlier.count) of job \(id) in queue \(queue) was confirmed, and then refunded"
+                )
             } else if earlier.isProvisional, !used.contains(earlier.receipt) {
                 // Each number in between may be a delivery that no client saw.
                 try Self.require(
                     delivery.count - earlier.count < number - earlier.receipt.delivery,
-                    "attempt \(earlier.count) of job \(id) was never confirmed, but is used up")
+                    "attempt \(earlier.count) of job \(id) in queue \(queue) was never confirmed, but is used up"
+                )
             }
         }
         deliveries[id] = (deliveries[id] ?? []).suffix(4) + [delivery]

@@ -73,7 +73,8 @@ struct GroupChecker: QueueHistoryChecker {
             try Self.require(
                 first.message <= id || retried.contains(id)
                     || revivals[group.queue]?.mayHaveHappened(since: sentAt[id] ?? .zero) == true,
-                "job \(id) of group \(group.name) was delivered after job \(first.message)")
+                "job \(id) of group \(group.name) in queue \(group.queue) was delivered after job \(first.message)"
+            )
         }
         deliveries[group] = recent.suffix(Self.maxDeliveries) + [receipt]
     }

@@ -81,7 +81,8 @@ struct JobChecker: QueueHistoryChecker {
             try Self.require(
                 [.done, .dead, .canceled].contains(view.state)
                     || now >= Self.earliestEnd(of: wait, from: request.at),
-                "the wait for job \(view.id) ended early, although the job is \(view.state)")
+                "the wait for job \(view.id) of queue \(request.queue) ended early, although the job is \(view.state)"
+            )
         case (.awaitJob(let id, _)?, _, .notFound), (_, .job(let id)?, .notFound):
             try checkMissing(id, request, now)
         case (_, .jobs(let state, let after, let limit)?, .jobs(let page, let next, _)):
@@ -89,7 +90,8 @@ struct JobChecker: QueueHistoryChecker {
             try Self.require(
                 page.allSatisfy { $0.state == state } && zip(ids, ids.dropFirst()).allSatisfy(<)
                     && page.count <= max(limit, 1) && (next == nil || next == page.last?.id),
-                "the page of up to \(limit) \(state) jobs after \(after) is \(answer)")
+                "the page of up to \(limit) \(state) jobs of queue \(request.queue) after \(after) is \(answer)"
+            )
         default: break
         }
     }
@@ -108,12 +110,13 @@ struct JobChecker: QueueHistoryChecker {
             try Self.require(
                 job.mayHave(delivery.body) && delivery.details ?? details == details
                     && (1...sent.attempts).contains(delivery.count),
-                "job \(id) was sent as \(sent) and delivered as \(delivery)")
+                "job \(id) of queue \(request.queue) was sent as \(sent) and delivered as \(delivery)"
+            )
         }
         if let pause = job.pause, !job.isLost, pause.delivery < delivery.receipt.delivery {
             try Self.require(
                 now >= pause.until,
-                "job \(id) is delivered \((pause.until - now).milliseconds) ms before its delay ends"
+                "job \(id) of queue \(request.queue) is delivered \(pause.until - now) before its delay ends"
             )
         }
         jobs[id, default: Job()].lastDelivery = delivery
@@ -153,7 +156,7 @@ struct JobChecker: QueueHistoryChecker {
         try requireNotCanceled(view.id, request)
         let job = jobs[view.id] ?? Job()
         func require(_ condition: Bool, _ problem: @autoclosure () -> String) throws(Violation) {
-            try Self.require(condition, "\(problem()): \(view)")
+            try Self.require(condition, "in queue \(request.queue), \(problem()): \(view)")
         }
         let errors = view.history.flatMap { [$0.reportedError, $0.worker, $0.trace] }.compactMap {
             $0.map { Array($0.utf8) }
@@ -195,7 +198,8 @@ struct JobChecker: QueueHistoryChecker {
         else { return }
         try Self.require(
             now >= Self.earliestEnd(of: acknowledged.keep, from: acknowledged.from),
-            "job \(id) is gone, although it must be kept for \(acknowledged.keep.milliseconds) ms")
+            "job \(id) of queue \(request.queue) is gone, although it must be kept for \(acknowledged.keep)"
+        )
     }
 
     private func requireNotCanceled(_ id: UInt64, _ request: QueueRequest) throws(Violation) {

@@ -46,7 +46,9 @@ struct KeyChecker: QueueHistoryChecker {
         if let key = keyEnded(by: request) { keys[key]?.endings.end(request, at: now) }
         switch (request.command, request.query, answer) {
         case (.send(let new)?, _, .sent(let id, let isRepeated)?):
-            try Self.require(!isRepeated || !new.replaces, "\(new) is a duplicate of job \(id)")
+            try Self.require(
+                !isRepeated || !new.replaces,
+                "\(new) is a duplicate of job \(id) in queue \(request.queue)")
             if !isRepeated, !new.replaces {
                 try requireFree(new.jobKey, request)
                 endJobs(of: new.jobKey, at: now) { other, _ in other < id }
@@ -54,7 +56,8 @@ struct KeyChecker: QueueHistoryChecker {
             try found(id, new.jobKey, request, now)
             keys[new.jobKey]?.lastSend = (request.at, now)
         case (.send(let new)?, _, .replaced(let id, let previous)?):
-            try Self.require(new.replaces, "\(new) has replaced job \(previous)")
+            try Self.require(
+                new.replaces, "\(new) has replaced job \(previous) in queue \(request.queue)")
             for job in [previous, id] { try found(job, new.jobKey, request, now) }
             endJobs(of: new.jobKey, at: now) { other, _ in other == previous }
             keys[new.jobKey]?.lastSend = (request.at, now)

@@ -74,8 +74,8 @@ struct QueueChecker: QueueHistoryChecker {
                 let latest = leases.latest(receipt.message) ?? 0
                 try Self.require(
                     latest <= receipt.delivery,
-                    "message \(receipt.message) was acknowledged by delivery \(receipt.delivery), "
-                        + "and delivery \(latest) was later")
+                    "message \(receipt.message) of \(request.queue) was acknowledged by delivery "
+                        + "\(receipt.delivery), and delivery \(latest) was later")
                 messages[receipt.message]?.acknowledgedBy = receipt.delivery
             }
         case (.receive(let options)?, _):

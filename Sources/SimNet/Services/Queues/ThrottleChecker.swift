@@ -57,6 +57,6 @@ struct ThrottleChecker: QueueHistoryChecker {
         try Self.require(
             count <= rate && messages.count <= rate,
             "\(request.queue) delivers \(max(count, messages.count)) jobs within "
-                + "\(settings.per.milliseconds) ms, and its limit is \(rate)")
+                + "\(settings.per), and its limit is \(rate)")
     }
 }
