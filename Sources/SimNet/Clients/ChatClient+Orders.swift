@@ -44,7 +44,7 @@ extension ChatClient {
                 // `nextControl` sends the request. The order is complete once the client has left
                 // the room.
                 guard !rooms[room].isJoined, rooms[room].joinAt == nil else { return }
-            case .join, .say, .go, .read, .write, .remove:
+            case .join, .say, .go, .read, .write, .remove, .raw:
                 if rooms[room].joinAt == nil { rooms[room].joinAt = now }
                 guard rooms[room].isJoined else { return }
                 if case .say(_, let word) = order { queueMessage(word, in: room) }

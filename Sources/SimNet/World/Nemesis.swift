@@ -11,8 +11,10 @@ extension World {
             if let host = planned.action.hosts.first, environment.mayInject(host) {
                 inject(host, planned)
             }
-        case .heal, .rule, .candidates, .transfer, .resetClient, .unreachable, .order:
+        case .heal, .rule, .candidates, .transfer, .resetClient, .unreachable:
             if phase == .chaos { injectNetworkFault(planned, number) }
+        // Raw clients also have orders for the final phase.
+        case .order: injectNetworkFault(planned, number)
         case .partition, .oneWay, .cut, .clog, .resetLink, .crash, .restart, .ambush, .stumble,
             .pause, .slowNode, .slowDisk, .stallDisk:
             break

@@ -5,8 +5,10 @@ public enum Workload {
     ///
     /// Together they send 6 to 18 requests per second, so that a minute takes about ten thousand
     /// steps of three nodes.
-    static func draw(_ options: Options, _ plan: Plan = Plan(), seed: UInt64) -> [SimClient] {
-        let clients = drawClients(options, plan, seed: seed)
+    static func draw(
+        _ options: Options, _ plan: Plan = Plan(), seed: UInt64, codecs: ByteCodecs? = nil
+    ) -> [SimClient] {
+        let clients = drawClients(options, plan, codecs, seed: seed)
         // The libraries need a cluster of their own release, and send calls only over HTTP.
         guard options.load.usesLibraries, !options.upgrades else { return clients }
         return clients.map {
@@ -18,12 +20,15 @@ public enum Workload {
         }
     }
 
-    private static func drawClients(_ options: Options, _ plan: Plan, seed: UInt64) -> [SimClient] {
+    private static func drawClients(
+        _ options: Options, _ plan: Plan, _ codecs: ByteCodecs?, seed: UInt64
+    ) -> [SimClient] {
         var prng = Stream.load.prng(seed)
         let nodes = (1...options.nodes).map { NodeID(UInt32($0)) }
         var clients: [SimClient] = []
         for number in 0..<options.load.scripted {
-            clients.append(scripted(number, plan, nodes, seed))
+            clients.append(
+                raw(number, plan, options, codecs) ?? scripted(number, plan, nodes, seed))
         }
         if options.load.only?.isEmpty == true { return clients }
         if options.load.pipelines > 0 {

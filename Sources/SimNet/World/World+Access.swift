@@ -72,7 +72,7 @@ extension World {
         let rooms = String(options.load.rooms.prefix(clientLinks[client].prng.int(in: 0..<3)))
         let scopes: [String] =
             switch clients[client] {
-            case .service: ["*"]
+            case .service, .raw: ["*"]
             case _ where clientLinks[client].prng.chance(1, in: 3): ["*"]
             case .images: ["image*:", "moderate*:"]
             case .chat where clientLinks[client].prng.chance(1, in: 6):

@@ -232,6 +232,7 @@ extension World {
         if trace != nil { traceClient(client, event, out.effects) }
         if recorder != nil { recordClient(client, event, out.effects) }
         for position in out.effects.indices { perform(out.effects[position], client) }
+        if transcript != nil { transcribe(client, event, out.effects) }
         out.removeAll()
         swap(&out, &clientOutbox)
         scheduleClientWake(client, deadline)

@@ -5,6 +5,7 @@ extension World: Driver {
     /// Starts a node from the contents of its disk.
     package mutating func start(_ host: Int) {
         guard environment.canStart(host) else { return }
+        announceStep(host, "starts")
         guard let recovered = recover(host) else { return }
         if environment.stumble(host, during: recovered.operations) { return }
         if interruptsStart(host, during: recovered.operations) { return }

@@ -21,7 +21,7 @@ extension World {
         }
         digest.combine(UInt64(bitPattern: now) << 4 | UInt64(host))
         digest.combine(event)
-        if pairs != nil { recordPairs(before: event, host) }
+        if pairs != nil || stepObserver != nil { willStep(host, event) }
 
         var out = Outbox<NodeEffect>()
         swap(&out, &outbox)
@@ -70,6 +70,11 @@ extension World {
         } else {
             endStep(host, at: reading, deferred: deferred)
         }
+    }
+
+    private mutating func willStep(_ host: Int, _ event: NodeEvent) {
+        if pairs != nil { recordPairs(before: event, host) }
+        if stepObserver != nil { announceStep(host, Trace.text(event)) }
     }
 
     private mutating func endStep(_ host: Int, at reading: Instant, deferred: [NodeEvent]) {

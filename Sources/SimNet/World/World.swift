@@ -74,6 +74,10 @@ public struct World: Sendable {
     let codecs: ByteCodecs?
     /// The lines of the trace since the last `takeTrace`; nil without a trace.
     var trace: [String]?
+    /// See `observeSteps`.
+    var stepObserver: (@Sendable (String) -> Void)?
+    /// Nil unless the clients' actions are recorded as orders.
+    var transcript: Transcript?
     /// Empty without a trace.
     var entryTrace = EntryTrace()
     /// What scripted clients saw since the last `takeObservations`; nil before the first call.
@@ -187,16 +191,18 @@ public struct World: Sendable {
             timeoutDivisor: options.load.timeoutDivisor)
         backupStream = Stream.backups.prng(seed)
         self.remoteClusters = remoteClusters
-        clients = Workload.draw(options, plan, seed: seed) + guests
+        clients = Workload.draw(options, plan, seed: seed, codecs: codecs) + guests
         let firstGuest = clients.count - guests.count
+        let hasRawClients = plan.hasRawOrders
         clientLinks = clients.indices.map {
             // Drawn clients are numbered without the scripted ones, so that another scripted client
             // changes nothing for them.
             let number = $0 - options.load.scripted
             let isDrawn = number >= 0 && $0 < firstGuest
+            // A raw client has the latencies of the drawn client that it replaces.
             return ClientLink(
                 isMuted: isDrawn && options.load.only?.contains(number) == false,
-                prng: Stream.clientLink(number).prng(seed))
+                prng: Stream.clientLink(hasRawClients && number < 0 ? $0 : number).prng(seed))
         }
         checkers = Checkers(drift: options.clockDrift, muted: options.ablation.checkers)
         progress = ProgressChecker(period: options.stallPeriod)

@@ -77,7 +77,7 @@ struct RegisterWorkload: ServiceWorkload {
 
     func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage? {
         switch order {
-        case .go, .join, .say, .leave, .remove: nil
+        case .go, .join, .say, .leave, .remove, .raw: nil
         case .write(let key, let value):
             request(key, .set(value: Array((value ?? "\(tag).\(operation)").utf8)))
         case .read(let key): request(key, nil)

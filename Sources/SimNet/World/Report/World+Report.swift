@@ -33,7 +33,7 @@ extension ReportData {
         clients = world.clients.map {
             switch $0 {
             case .chat: "chat"
-            case .service: "service"
+            case .service, .raw: "service"
             case .images: "images"
             }
         }
