@@ -5,6 +5,7 @@ public enum SimClient: Equatable, Sendable {
     case chat(ChatClient)
     case service(ServiceClient)
     case images(ImageClient)
+    case raw(RawClient)
 
     /// Handles one event and returns the next deadline.
     @discardableResult
@@ -25,6 +26,10 @@ public enum SimClient: Equatable, Sendable {
             let deadline = client.step(event, at: now, into: &out)
             self = .images(client)
             return deadline
+        case .raw(var client):
+            let deadline = client.step(event, at: now, into: &out)
+            self = .raw(client)
+            return deadline
         }
     }
 
@@ -40,6 +45,7 @@ public enum SimClient: Equatable, Sendable {
         case .images(var client):
             client.prng = prng
             self = .images(client)
+        case .raw(let client): self = .raw(client)
         }
     }
 
@@ -49,6 +55,7 @@ public enum SimClient: Equatable, Sendable {
         case .chat: false
         case .service(let client): client.options.speaksHTTP
         case .images(let client): client.settings.speaksHTTP
+        case .raw(let client): client.speaksHTTP
         }
     }
 
@@ -59,6 +66,7 @@ public enum SimClient: Equatable, Sendable {
         case .service(let client):
             client.options.user ?? SimUsers.user(ofClient: client.id.rawValue)
         case .images(let client): "uploader\(client.id.rawValue % 2)"
+        case .raw(let client): client.user
         }
     }
 
@@ -72,6 +80,7 @@ public enum SimClient: Equatable, Sendable {
         case .chat(let client): client
         case .service(let client): client
         case .images(let client): client
+        case .raw(let client): client
         }
     }
 
@@ -92,7 +101,7 @@ public enum SimClient: Equatable, Sendable {
         switch self {
         case .service(let client): client.requiredVersion
         case .images: Images.since
-        case .chat: 0
+        case .chat, .raw: 0
         }
     }
 

@@ -1,13 +1,19 @@
 import Glibc
 
-/// When a state machine traps, prints the current seed or event and the command that reproduces it,
-/// then exits with code 4.
+/// When a state machine traps, prints the current seed or event. Then it replaces the process by a
+/// `TrapReport`, which exits with code 4.
 ///
 /// A signal handler must not allocate, so everything that it reads is prepared in advance.
 enum CrashGuard {
     private nonisolated(unsafe) static var kind: StaticString = "seed"
     private nonisolated(unsafe) static var command: UnsafeMutablePointer<CChar>?
     private nonisolated(unsafe) static var options: UnsafeMutablePointer<CChar>?
+    /// The arguments of the `TrapReport`, which include `numbers`.
+    private nonisolated(unsafe) static var argv: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>?
+    private nonisolated(unsafe) static let numbers =
+        UnsafeMutablePointer<CChar>.allocate(capacity: 21 * (CallStack.maxDepth + 1) + 1)
+    /// Only the first thread that traps reports.
+    private nonisolated(unsafe) static let reportLock = Lock()
     /// One slot per thread: its seed plus 1, or 0 if idle. Threads that do not fit share slot 0.
     private nonisolated(unsafe) static let seeds = {
         let table = UnsafeMutablePointer<UInt>.allocate(capacity: 512)
@@ -25,13 +31,23 @@ enum CrashGuard {
 
     /// Installs the signal handlers. The printed replay command is `command`, the seed, then
     /// `options`. If `options` is nil, it is `command` alone.
+    /// `repetition` lets the report repeat the run: the arguments of `run-scenario`, or those of
+    /// `replay` without the seed.
     static func install(
-        _ kind: StaticString = "seed", command text: String, options tail: String? = nil
+        _ kind: StaticString = "seed", command text: String, options tail: String? = nil,
+        repetition: [String] = []
     ) {
         self.kind = kind
         command = strdup("\nreplay:  " + text)
         options = tail.flatMap { strdup($0) }
-        onTrap { _ in CrashGuard.report() }
+        let arguments =
+            [CommandLine.arguments[0], TrapReport.option, "", text, tail ?? "-"] + repetition
+        argv = .allocate(capacity: arguments.count + 1)
+        for (index, argument) in arguments.enumerated() { argv?[index] = strdup(argument) }
+        argv?[2] = numbers
+        argv?[arguments.count] = nil
+        reportLock.withLock { CallStack.prepare() }
+        onTrap { _ in CrashGuard.reportLock.withLock { CrashGuard.report() } }
     }
 
     /// Records the seed that the calling thread is running, or nil if it is idle.
@@ -60,9 +76,27 @@ enum CrashGuard {
             writeError("\ncrashed: a machine trapped in ")
             writeError(kind)
             writeError(" ")
-            printSeed(slotValue)
+            write(UInt64(slotValue - 1), to: 2)
+            writeError("\n")
+            executeReport(UInt64(slotValue - 1))
         }
         _exit(4)
+    }
+
+    private static func executeReport(_ seed: UInt64) {
+        var cursor = numbers
+        func append(_ number: UInt64) {
+            forEachDigit(of: number) {
+                cursor.pointee = CChar($0)
+                cursor += 1
+            }
+            cursor.pointee = CChar(UInt8(ascii: ","))
+            cursor += 1
+        }
+        append(seed)
+        CallStack.forEachOffset { append($0) }
+        cursor.pointee = 0
+        if let argv { execv("/proc/self/exe", argv) }
     }
 
     /// Safe to call from a signal handler.

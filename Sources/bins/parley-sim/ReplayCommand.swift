@@ -30,7 +30,9 @@ struct ReplayCommand {
 
     /// Returns the exit code.
     func run() -> Int32 {
-        CrashGuard.install(command: "\(program) replay", options: settings.options)
+        CrashGuard.install(
+            command: "\(program) replay", options: settings.options, repetition: settings.repetition
+        )
         CrashGuard.setCurrentSeed(seed)
         if settings.mix == .clusters {
             var clusters = settings.clusters(seed)
@@ -47,6 +49,17 @@ struct ReplayCommand {
         let code = printResult(of: world.run())
         guard let report else { return code }
         return writeReport(of: world, replayCommand(seed, settings), to: report) ? code : 2
+    }
+
+    /// For a seed that is known to trap.
+    func explainTrap() {
+        let replay = replayCommand(seed, settings)
+        if settings.mix == .clusters {
+            repeatUntilTrap(settings.clusters(seed), replay: replay)
+        } else {
+            repeatUntilTrap(settings.world(seed), replay: replay)
+        }
+        printShrinkCommand(seed, settings)
     }
 
     /// Returns the exit code for the result.

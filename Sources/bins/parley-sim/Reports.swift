@@ -27,8 +27,11 @@ func printFailure(_ run: RunResult) {
 
 func printViolation(_ checker: String, _ message: String) {
     if let promise = Promises.sentence(of: checker) { print("  promise: \(promise)") }
-    let message = ReadableText.of(message)
-    print("  saw:     \(message)")
+    let text = ReadableText.of(message)
+    // A stall lists all remaining work, nodes and clients.
+    let parts = FailureExcerpt.stallPeriod(in: text) == nil ? [] : text.split(separator: "; ")
+    print("  saw:     \(parts.first.map(String.init) ?? text)")
+    for part in parts.dropFirst() { print("           \(Trace.readable(String(part)))") }
     if let (actual, expected) = FailureExcerpt.difference(in: message) {
         print("  it was:  \(actual)")
         print("  and not: \(expected)")

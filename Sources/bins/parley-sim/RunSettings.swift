@@ -78,6 +78,11 @@ struct RunSettings {
         return text
     }
 
+    /// The arguments that repeat a run, except for its seed. Empty for fuzzers, which have no trace.
+    var repetition: [String] {
+        fuzzers.isEmpty ? ["replay"] + options.split(separator: " ").map(String.init) : []
+    }
+
     /// Parses one of the options that all commands share. Throws if `option` is not one of them.
     mutating func parseOption(_ option: String, _ arguments: inout Arguments) throws(UsageError) {
         switch option {

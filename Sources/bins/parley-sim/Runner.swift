@@ -29,7 +29,9 @@ final class Runner {
 
     /// Blocks until every thread is done.
     func run(replayCommand: String = "\(program) replay") {
-        CrashGuard.install(command: replayCommand, options: arguments.settings.options)
+        CrashGuard.install(
+            command: replayCommand, options: arguments.settings.options,
+            repetition: arguments.settings.repetition)
         Interrupt.installHandler()
         runOnThreads(arguments.jobs) { self.work() }
         statusLine.clear()

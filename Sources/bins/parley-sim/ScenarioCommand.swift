@@ -35,7 +35,8 @@ struct ScenarioCommand {
         let command = "\(program) run-scenario \(path)\(settings.options)"
         let scenario = try parseFile(text, path, Scenario.parse)
         var run = ScenarioRun(scenario, codecs: chatCodecs)
-        CrashGuard.install(command: command)
+        CrashGuard.install(
+            command: command, repetition: ["run-scenario", path] + settings.repetition.dropFirst())
         CrashGuard.setCurrentSeed(scenario.seed)
         if report != nil { run.beginRecording() }
         guard writeTrace(of: &run, to: trace.path, trace.filter) else {
@@ -52,8 +53,7 @@ struct ScenarioCommand {
                 let repetition = ScenarioRun(scenario, codecs: chatCodecs)
                 explain(result, byRepeating: repetition, replay: "\(command) --trace -")
             }
-            print("To reduce it to a minimal failing run:")
-            print("  \(program) shrink \(path)\(settings.options)")
+            printShrinkCommand(path)
         }
         for line in run.unmetExpectations {
             print("NOT AS EXPECTED: \(withReadableViolation(line))")
@@ -63,6 +63,20 @@ struct ScenarioCommand {
                 + " digest \(hex(result.digest))")
         if run.unmetExpectations.isEmpty { return 0 }
         return result.verdict == .held ? 1 : max(1, exitCode([result]))
+    }
+
+    /// For one scenario that is known to trap.
+    func explainTrap() throws(UsageError) {
+        let scenario = try parseFile(readText(of: paths[0]), paths[0], Scenario.parse)
+        repeatUntilTrap(
+            ScenarioRun(scenario, codecs: chatCodecs),
+            replay: "\(program) run-scenario \(paths[0])\(settings.options) --trace -")
+        printShrinkCommand(paths[0])
+    }
+
+    private func printShrinkCommand(_ path: String) {
+        print("To reduce it to a minimal failing run:")
+        print("  \(program) shrink \(path)\(settings.options)")
     }
 
     private func withReadableViolation(_ line: String) -> String {

@@ -60,23 +60,33 @@ struct ShrinkCommand {
         self.scenario = scenario
     }
 
+    /// A comment that asks a worker for the orders of a scenario, instead of its trial.
+    private static let transcription = "# transcribe this run\n"
+
     /// Returns the exit code.
     func run() throws(UsageError) -> Int32 {
         let start = seconds()
         // After Ctrl-C, the result is the smallest run so far. The workers inherit the handler, so
         // the signal does not kill them.
         Interrupt.installHandler()
-        let pool = WorkerPool(jobs: jobs) { text, _ in
+        let pool = WorkerPool(jobs: jobs) { text, note in
             // An invalid candidate does not reproduce the failure.
             guard let scenario = try? Scenario.parse(text) else { return "0 0 0 held" }
-            return Trial(of: scenario, codecs: chatCodecs).line
+            guard text.hasPrefix(Self.transcription) else {
+                return Trial(of: scenario, codecs: chatCodecs).line
+            }
+            scenario.transcribe(codecs: chatCodecs) { note($0.text) }
+            return ""
         }
+        // Where the original run traps. A candidate that traps elsewhere shows another bug.
+        var trap: String?
         defer { pool.close() }
         let statusLine = StatusLine()
         let shrinker = Shrinker(
             scenario, limit: limit, tries: seedsPerStep,
             trying: {
-                Interrupt.wasReceived ? [] : ShrinkCommand.trials(of: $0, until: $1, in: pool)
+                Interrupt.wasReceived
+                    ? [] : ShrinkCommand.trials(of: $0, until: $1, &trap, in: pool)
             },
             report: { progress in
                 statusLine.show(
@@ -87,9 +97,11 @@ struct ShrinkCommand {
             throw UsageError(
                 "that run passes and has no other expectation: there is nothing to shrink")
         }
+        shrinker.transcribe = { Self.orders(of: $0, in: pool) }
         var shrunk = shrinker.run()
         statusLine.clear()
-        if shrinker.property == "trap" { shrunk.comments.append("a machine traps") }
+        let comments = Self.comments(on: shrunk, keeping: shrinker.property)
+        shrunk.comments += comments.filter { !scenario.comments.contains($0) }
         let wall = seconds() - start
         print(json ? jsonLine(shrinker, shrunk, wall: wall) : shrunk.text)
         guard Files.write(shrunk.text, to: path) else {
@@ -101,6 +113,30 @@ struct ShrinkCommand {
                 + "(\(duration(wall))). To run the result:")
         print("  \(program) run-scenario \(path)\(settings.plantOption)")
         return 0
+    }
+
+    private static func comments(on shrunk: Scenario, keeping property: String) -> [String] {
+        var comments: [String] = []
+        if property == "trap" { comments.append("Until the bug is fixed, a machine traps.") }
+        if Checkers.names.contains(property) {
+            comments.append("Until the bug is fixed, the checker '\(property)' fails.")
+        }
+        if shrunk.hasDrawnClients {
+            comments.append("It needs drawn clients, so a change to a workload changes this run.")
+        }
+        return comments
+    }
+
+    /// What the drawn clients of the scenario do until it ends or traps.
+    private static func orders(of scenario: Scenario, in pool: WorkerPool) -> [PlannedFault] {
+        var lines = ["nodes \(scenario.options.nodes)"]
+        pool.work {
+            $0 == 0 ? transcription + scenario.text : nil
+        } onReply: { _, reply in
+            lines += reply.notes
+            return false
+        }
+        return (try? Scenario.parse(lines.joined(separator: "\n")))?.plan.faults ?? []
     }
 
     private func jsonLine(_ shrinker: Shrinker, _ shrunk: Scenario, wall: Double) -> String {
@@ -117,14 +153,17 @@ struct ShrinkCommand {
     }
 
     /// Runs the candidates, and returns their trials up to and including the first wanted one.
-    static func trials(
-        of candidates: [Scenario], until isWanted: (Trial) -> Bool, in pool: WorkerPool
+    private static func trials(
+        of candidates: [Scenario], until isWanted: (Trial) -> Bool, _ trap: inout String?,
+        in pool: WorkerPool
     ) -> [Trial] {
         var trials: [Trial] = []
         pool.work { number in
             number < candidates.count ? candidates[number].text : nil
         } onReply: { _, reply in
-            let trial = reply.answer.map(Trial.init(line:)) ?? .trap
+            var trial = reply.answer.map(Trial.init(line:)) ?? .trap
+            trap = trap ?? reply.trap
+            if trial == .trap, reply.trap != trap { trial.ending = .held }
             trials.append(trial)
             return !isWanted(trial)
         }

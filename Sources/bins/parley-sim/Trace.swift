@@ -8,6 +8,7 @@ import SimNet
 protocol Traceable {
     mutating func beginTrace()
     mutating func takeTrace() -> [String]
+    mutating func observeSteps(_ observer: @escaping @Sendable (String) -> Void)
     mutating func advance() -> Bool
 }
 
@@ -72,7 +73,7 @@ func writeTrace(
 }
 
 /// Runs the simulation to its end, and passes the lines of each event to `body`.
-private func runTraced(_ run: inout some Traceable, _ body: ([String]) -> Void) {
+func runTraced(_ run: inout some Traceable, _ body: ([String]) -> Void) {
     run.beginTrace()
     var isRunning = true
     while isRunning {
@@ -87,15 +88,25 @@ func explain(_ result: RunResult, byRepeating run: some Traceable, replay: Strin
     var run = run
     var lines: [String] = []
     runTraced(&run) { lines += $0 }
-    let excerpt = FailureExcerpt(of: lines, message: result.verdict.failureMessage)
+    printExcerpt(FailureExcerpt(of: lines, message: result.verdict.failureMessage), replay: replay)
+}
+
+func printExcerpt(_ excerpt: FailureExcerpt, replay: String) {
     let subjects = excerpt.subjects.isEmpty ? "" : " that concern \(joinedNames(excerpt.subjects))"
-    print("\nThe last events\(subjects):")
+    if excerpt.isStall {
+        print("\nProgress ended at \(decimal(excerpt.time)) s. Each node's last entry and notes:")
+    } else {
+        print("\nThe last events\(subjects):")
+    }
     for line in excerpt.lines { print("  \(line)") }
     print("\nTo replay it with a trace:")
     if !excerpt.subjects.isEmpty {
         print("  \(replay) --only \(shellQuoted(excerpt.subjects.joined(separator: ",")))")
     }
-    print("  \(replay) --from \(max(0, result.simulated.milliseconds / 1_000 - 1))s")
+    let second = excerpt.time.milliseconds / 1_000
+    print(
+        "  \(replay) --from \(max(0, second - 1))s"
+            + (excerpt.isStall ? " --until \(second + 2)s" : ""))
 }
 
 /// Opens a trace file; `-` is standard output.

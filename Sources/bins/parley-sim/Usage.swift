@@ -115,7 +115,8 @@ enum Usage {
     static let shrink = """
         usage: parley-sim shrink SEED|FILE [options]
 
-        Reduces a failing run to a minimal one that still fails, and writes it as a scenario.
+        Reduces a failing run to a minimal one that still fails, and writes it as a scenario
+        of explicit requests and faults. That is a test, which passes once the bug is fixed.
 
           --out FILE        output file (default seed-N.scenario)
           --keep 'mark X'   preserve this instead of the failure; accepts any 'expect' clause of

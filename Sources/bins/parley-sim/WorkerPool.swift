@@ -11,6 +11,8 @@ final class WorkerPool {
         var answer: String?
         /// The notes that the worker sent during the job.
         var notes: [String] = []
+        /// Identifies the instruction at which the worker trapped.
+        var trap: String?
     }
 
     /// Runs one job in a worker. `note` sends a string to the parent at once, so that it survives a
@@ -28,6 +30,7 @@ final class WorkerPool {
     private struct Job {
         var index: Int
         var notes: [String] = []
+        var trap: String?
         var isWanted = true
     }
 
@@ -108,7 +111,9 @@ final class WorkerPool {
         if devNull >= 0 { dup2(devNull, 2) }
         var noCoreDump = rlimit(rlim_cur: 0, rlim_max: 0)
         setrlimit(__rlimit_resource_t(RLIMIT_CORE.rawValue), &noCoreDump)
-        onTrap { _ in _exit(4) }
+        WorkerPool.ownSocket = socket
+        CallStack.prepare()
+        onTrap { _ in WorkerPool.reportTrap() }
         var bytes: [UInt8] = []
         while true {
             while let (_, work) = WorkerPool.takeFrame(in: &bytes) {
@@ -119,6 +124,20 @@ final class WorkerPool {
             }
             guard WorkerPool.read(socket, into: &bytes) else { _exit(0) }
         }
+    }
+
+    /// In a worker, its end of the socket.
+    private nonisolated(unsafe) static var ownSocket: Int32 = -1
+
+    /// Sends the innermost offset of the call stack without allocating, and exits.
+    private static func reportTrap() {
+        var innermost: UInt64?
+        CallStack.forEachOffset { innermost = innermost ?? $0 }
+        var header = (trap, UInt8(0), UInt8(0), UInt8(0), UInt8(0))
+        forEachDigit(of: innermost ?? 0) { _ in header.1 += 1 }
+        _ = Glibc.write(ownSocket, &header, 5)
+        write(innermost ?? 0, to: ownSocket)
+        _exit(4)
     }
 
     private func stopWorker(_ index: Int) {
@@ -140,6 +159,8 @@ final class WorkerPool {
             while let (kind, text) = WorkerPool.takeFrame(in: &workers[index].bytes) {
                 if kind == WorkerPool.answer {
                     finish(index, text, &replies)
+                } else if kind == WorkerPool.trap {
+                    workers[index].job?.trap = text
                 } else {
                     workers[index].job?.notes.append(text)
                 }
@@ -154,7 +175,7 @@ final class WorkerPool {
     /// Completes a worker's job. `answer` is nil if the worker died.
     private func finish(_ index: Int, _ answer: String?, _ replies: inout [(Int, Reply)]) {
         if let job = workers[index].job, job.isWanted {
-            replies.append((job.index, Reply(answer: answer, notes: job.notes)))
+            replies.append((job.index, Reply(answer: answer, notes: job.notes, trap: job.trap)))
         }
         workers[index].job = nil
     }
@@ -164,6 +185,7 @@ final class WorkerPool {
     private static let request = UInt8(ascii: "w")
     private static let note = UInt8(ascii: "n")
     private static let answer = UInt8(ascii: "a")
+    private static var trap: UInt8 { UInt8(ascii: "t") }
 
     /// Writes a frame: one byte for the kind, a 32-bit little-endian length, and the UTF-8 bytes.
     private static func send(_ text: String, kind: UInt8, to file: Int32) {

@@ -3,6 +3,7 @@ import Console
 @preconcurrency import Glibc
 
 setvbuf(stdout, nil, _IOLBF, 0)
+if let report = TrapReport(Array(CommandLine.arguments.dropFirst())) { exit(report.run()) }
 let parleySim = Program(
     "parley-sim", Usage.overview,
     [

@@ -1,4 +1,5 @@
 import Glibc
+import Protocols
 import TestTiers
 import Testing
 
@@ -117,6 +118,30 @@ extension Live {
             #expect(
                 String(decoding: contents(of: small), as: UTF8.self).contains("expect leader node2")
             )
+        }
+
+        @Test("a trap prints its message, its place and the last events, and can be shrunk", .long)
+        func trap() throws {
+            let directory = TemporaryDirectory()
+            let (path, small) = ("\(directory.path)/a.scenario", "\(directory.path)/b.scenario")
+            // The end of an upload, which no client may encode as a WebSocket message.
+            let order =
+                "client0 send bytes \(Base64.encode(ClientRequest.images(.finish).encoded()))"
+            let text = "for 3s\nsettling 1s\nbytes yes\n1.000 client0 send GET /lock/door\n"
+            try write(Array((text + "1.500 \(order)\n").utf8), to: path)
+            let (end, lines) = try run("parley-sim", ["run-scenario", path])
+            #expect(end == .exited(4))
+            for part in [
+                "crashed: a machine trapped in seed 1", "images travel over HTTP",
+                "ChatJSON+Client.swift:", "The last events", "shrink \(path)",
+            ] {
+                #expect(lines.contains { $0.contains(part) }, "\(part): \(lines)")
+            }
+            let shrinking = ["shrink", path, "--out", small, "--limit", "60", "--tries", "1"]
+            #expect(try run("parley-sim", shrinking).end == .exited(0))
+            let result = String(decoding: contents(of: small), as: UTF8.self)
+            #expect(result.contains(order) && !result.contains("GET"), "\(result)")
+            #expect(try run("parley-sim", ["run-scenario", small]).end == .exited(4))
         }
 
         @Test("each simulator command has its own help")

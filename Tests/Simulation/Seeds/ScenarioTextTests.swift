@@ -156,7 +156,8 @@ import Testing
             (
                 "1.000 client0 sing r0",
                 "line 1: 'sing' is not an order: write at node1, write r0 A, read r0, join"
-                    + " lobby, say lobby hello, leave lobby or remove node3"
+                    + " lobby, say lobby hello, leave lobby, remove node3, send GET /lock/door,"
+                    + " retry or disconnect"
             ),
             (
                 "1.000 client0 write r0 unknown",

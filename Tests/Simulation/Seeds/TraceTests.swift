@@ -163,6 +163,40 @@ struct TraceTests {
         #expect(FailureExcerpt.difference(in: "node1 has [7] instead of [11]") == nil)
     }
 
+    @Test("equal values have no difference, and a shortened string does not hide one")
+    func hiddenDifference() throws {
+        let common = String(repeating: "job, ", count: 30)
+        #expect(FailureExcerpt.difference(in: "it is [\(common)7] should be [\(common)7]") == nil)
+        let padding = String(repeating: "x", count: 60)
+        let (one, other) = ("\(padding)1\(padding)", "\(padding)2\(padding)")
+        let message = "node1 has put(\"\(one)\"), but the reference model has put(\"\(other)\")"
+        let (actual, expected) = try #require(FailureExcerpt.difference(in: message))
+        #expect(actual.contains("x1x") && expected.contains("x2x"))
+    }
+
+    @Test("a stall shows when progress ended, with each node's last entry and notes")
+    func stall() {
+        let start = [
+            "2.900000 node1 persisted 6",
+            "          -> applies entry 58 at 2.8s",
+            "3.100000 node1 persisted 7",
+            "          -> applies entry 59 at 3s",
+            "3.200000 node1 tick",
+            "          -> note entryStalled(60)",
+        ]
+        let retries = (4...128).flatMap {
+            ["\($0).000000 node1 client1: register r0: ", "          -> note entryStalled(60)"]
+        }
+        let excerpt = FailureExcerpt(
+            of: start + retries, message: "no progress for 120s; elections: 1")
+        #expect(excerpt.isStall && excerpt.time == .milliseconds(3_100))
+        #expect(
+            excerpt.lines == [
+                "3.100000 node1 -> applies entry 59 at 3s",
+                "3.200000 node1 -> note entryStalled(60)",
+            ])
+    }
+
     @Test("every checker has a sentence that states its promise")
     func promises() {
         let names = Checkers.names.filter { !Statistics.retiredCheckers.contains($0) }

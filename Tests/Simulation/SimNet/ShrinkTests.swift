@@ -87,6 +87,22 @@ import Testing
         #expect(run.unmetExpectations == [])
     }
 
+    @Test("drawn clients become a few explicit requests", .long)
+    func clientsBecomeExplicit() throws {
+        let scenario = try Scenario.parse(
+            "for 8s\nsettling 1s\nclients all\nfocus lock\nexpect response lock.renewed")
+        var shrinker = try shrinker(scenario, limit: 1_000)
+        shrinker.transcribe = { scenario in
+            var orders: [PlannedFault] = []
+            scenario.transcribe(codecs: chatCodecs) { orders.append($0) }
+            return orders
+        }
+        let small = try Scenario.parse(shrinker.run().text)
+        #expect(!small.hasDrawnClients && small.options.load.scripted == 1, "\(small.text)")
+        #expect(small.plan.faults.count <= 3 && small.text.contains("$token"), "\(small.text)")
+        #expect(Trial(of: small, codecs: chatCodecs).isAsExpected)
+    }
+
     @Test("shrinking twice gives the same bytes", .long)
     func shrinkingRepeats() throws {
         let scenario = seed(2, keeping: .mark(.electedLeader))
@@ -111,8 +127,8 @@ import Testing
         #expect(shrinker.property == "liveness")
         let small = shrinker.run()
         #expect(small.plan.faults == [])
-        #expect(small.expectations == [.stuck])
-        #expect(Trial(of: small, codecs: chatCodecs).isAsExpected)
+        #expect(small.expectations == [])
+        #expect(Trial(of: small, codecs: chatCodecs).ending == .stuck)
     }
 
     @Test("only the two relevant faults remain, in their simplest form")
@@ -146,7 +162,8 @@ import Testing
             #expect(loss == .nothing)
             #expect(downtime == .seconds(1))
         }
-        #expect(small.length == 6 + 1, "\(small.text)")
+        #expect(small.length == 6, "\(small.text)")
+        #expect(small.expectations == [], "the result must pass once the bug is fixed")
     }
 
     @Test("a trap is preserved, and the result has no expectations")

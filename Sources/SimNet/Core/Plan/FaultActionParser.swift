@@ -88,10 +88,23 @@ extension ScenarioScanner {
             return .say(room, word: try userWord())
         case "leave": return .leave(String(try word("a room such as lobby")))
         case "remove": return .remove(try host(), acceptsLoss: accept("accepting-loss"))
+        case "send":
+            var request = String(try word("a request such as GET /lock/door"))
+            while let word = next() { request += " " + word }
+            return .raw(.send(request))
+        case "retry": return .raw(.retry)
+        case "disconnect": return .raw(.disconnect)
+        case "stop-reading": return .raw(.pauseReading(true))
+        case "resume-reading": return .raw(.pauseReading(false))
+        case "as": return .raw(.user(String(try word("a user"))))
+        case "over":
+            try expect("http", "over http")
+            return .raw(.http)
         default:
             throw syntaxError(
                 "'\(name)' is not an order: write at node1, write r0 A, read r0, join lobby,"
-                    + " say lobby hello, leave lobby or remove node3")
+                    + " say lobby hello, leave lobby, remove node3, send GET /lock/door, retry"
+                    + " or disconnect")
         }
     }
 

@@ -25,6 +25,15 @@ public struct Plan: Equatable, Sendable {
         }
     }
 
+    package func orders(of client: Int) -> [ClientOrder] {
+        faults.compactMap { if case .order(client, let order) = $0.action { order } else { nil } }
+    }
+
+    /// If so, every scripted client is a raw one, unless it has orders for chat or registers.
+    package var hasRawOrders: Bool {
+        faults.contains { if case .order(_, .raw) = $0.action { true } else { false } }
+    }
+
     /// The rooms in a client's orders, each once. A client without rooms uses a service.
     package func rooms(of client: Int) -> [String] {
         var rooms: [String] = []

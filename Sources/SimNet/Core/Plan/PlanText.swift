@@ -120,6 +120,12 @@ extension FaultAction: CustomStringConvertible {
         case .leave(let room): "leave \(room)"
         case .remove(let host, let acceptsLoss):
             "remove \(name(host))" + (acceptsLoss ? " accepting-loss" : "")
+        case .raw(.send(let request)): "send \(request)"
+        case .raw(.retry): "retry"
+        case .raw(.disconnect): "disconnect"
+        case .raw(.pauseReading(let pauses)): pauses ? "stop-reading" : "resume-reading"
+        case .raw(.user(let user)): "as \(user)"
+        case .raw(.http): "over http"
         }
     }
 }

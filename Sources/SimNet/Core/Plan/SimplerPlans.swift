@@ -52,7 +52,9 @@ extension PlannedFault {
         default: break
         }
         let tenth: Int64 = 100_000_000
-        for step in [tenth * 5, tenth] {
+        // Orders follow each other more closely than faults.
+        let isOrder = if case .order = action { true } else { false }
+        for step in [tenth * 5, tenth] + (isOrder ? [tenth / 100] : []) {
             let rounded = Interval(nanoseconds: (at.nanoseconds + step / 2) / step * step)
             if at.nanoseconds % step != 0, rounded > .zero {
                 others.append(PlannedFault(at: rounded, action, salt: salt))

@@ -292,6 +292,14 @@ public struct Clusters: Sendable {
         for index in worlds.indices { collectTrace(index) }
     }
 
+    /// See `World.observeSteps`.
+    package mutating func observeSteps(_ observer: @escaping @Sendable (String) -> Void) {
+        for index in worlds.indices {
+            let name = names[index]
+            worlds[index].observeSteps { observer("\(name) \($0)") }
+        }
+    }
+
     /// The lines of the trace since the last call. Lines of a cluster begin with its name.
     public mutating func takeTrace() -> [String] {
         guard let lines = trace else { return [] }

@@ -5,7 +5,11 @@ package struct FailureExcerpt: Sendable {
     package let subjects: [String]
     /// The last lines about the subjects, the last restarts and snapshots of the nodes that the
     /// failure names, and the end of the last step, in the order of the trace.
+    /// For a stall, they are each node's last applied entry and last notes.
     package let lines: [String]
+    /// The time of the last step or, for a stall, of the last progress.
+    package let time: Interval
+    package let isStall: Bool
 
     private typealias Event = (text: String, source: String, isRepetition: Bool)
 
@@ -15,6 +19,17 @@ package struct FailureExcerpt: Sendable {
             $0.time != nil
         }
         let events = steps.flatMap(Self.events)
+        let end = steps.last?.time ?? .zero
+        if let period = Self.stallPeriod(in: message) {
+            let lastEntry = steps.last { $0.effects.contains { $0.words.first == "applies" } }
+            time = min(max(end - period, .zero), lastEntry?.time ?? .zero)
+            isStall = true
+            subjects = []
+            lines = Self.lastProgress(in: steps)
+            return
+        }
+        time = end
+        isStall = false
         let nodes = Self.words(of: message).filter(TraceFilter.isNode)
         let specific = Self.subjects(of: message, in: events.map(\.text))
         subjects = specific.isEmpty ? Self.firstThree(of: nodes) : specific
@@ -34,6 +49,11 @@ package struct FailureExcerpt: Sendable {
                 && ["starts", "crashes", "halts", "snapshotInstalled"].contains(
                     where: event.text.mentions)
         }
+        // A step that applies entries does not name their requests.
+        chosen += last(specific.isEmpty ? 3 : 0) { event in
+            let subject = event.text.split(separator: " ", maxSplits: 3).dropFirst(2).first ?? ""
+            return subject.hasPrefix("client") && subject.hasSuffix(":")
+        }
         // The checker objected to the last step. A reply in it needs its request.
         let lastStep = events.indices.suffix(steps.last.map { Self.events(of: $0).count } ?? 0)
         for position in lastStep.filter({
@@ -47,24 +67,6 @@ package struct FailureExcerpt: Sendable {
             chosen += last(1) { $0.text.mentions("\(node) \(client)") }
         }
         lines = events.indices.filter(chosen.contains).map { events[$0].text }
-    }
-
-    /// If a message compares two long values, the places where they begin to differ.
-    package static func difference(in message: String) -> (actual: String, expected: String)? {
-        let sides = [" expects ", " should be ", " instead of "].map {
-            message.split(separator: $0)
-        }
-        guard let sides = sides.first(where: { $0.count == 2 }) else { return nil }
-        let before = Array(sides[0])
-        let expected = Array(sides[1])
-        let matches = before.indices.map { zip(before[$0...], expected).prefix { $0 == $1 }.count }
-        guard let common = matches.max(), common > 50, let start = matches.firstIndex(of: common)
-        else { return nil }
-        func around(_ text: ArraySlice<Character>) -> String {
-            let rest = text.dropFirst(common - 40)
-            return "…" + String(rest.prefix(90)) + (rest.count > 90 ? "…" : "")
-        }
-        return (around(before[start...]), around(expected[...]))
     }
 
     private static func events(of step: TraceStep) -> [Event] {

@@ -7,6 +7,9 @@
 /// clients, and cuts operations and time. One pass may enable another, so they repeat until none
 /// makes progress.
 ///
+/// Then it replaces the drawn clients by the requests that they send, and removes those like faults.
+/// So the result stays the same test when a workload changes.
+///
 /// Each candidate runs with a few seeds, because every removal shifts the timing a little, and a
 /// bug that needs a certain moment could be missed with one seed. If the result is still long and
 /// runs are left, the shrinker repeats its passes with more seeds.
@@ -44,6 +47,9 @@ public struct Shrinker {
     public let limit: Int
     /// How many seeds to try for each candidate.
     public internal(set) var tries: Int
+
+    /// Runs `Scenario.transcribe`. Without it, the drawn clients stay.
+    package var transcribe: ((Scenario) -> [PlannedFault])?
 
     let tryAll: Tries
     let report: (Progress) -> Void
@@ -92,9 +98,19 @@ public struct Shrinker {
     }
 
     /// Shrinks until nothing more can be removed, or until the limit of runs is reached.
+    ///
+    /// The result does not expect the failure, so it is a test that passes once the bug is fixed.
     public mutating func run() -> Scenario {
         cutTime()
+        shrinkFaults()
+        // Explicit requests are easier to remove once there are few, and few options that affect them.
+        resetOptions()
+        dropNodes()
+        dropClients()
+        cutTime()
+        let isExplicit = makeClientsExplicit()
         runPasses()
+        if !isExplicit, makeClientsExplicit() { runPasses() }
         // A long run has many chances to fail, so a shorter one needs more seeds.
         for seeds in Shrinker.seedsPerRound where best.length > Shrinker.shortEnough {
             while best.length > Shrinker.shortEnough, tryLargeReductions(seeds) { runPasses() }
@@ -103,9 +119,12 @@ public struct Shrinker {
             runPasses()
             tries = usual
         }
+        if makeClientsExplicit() { runPasses() }
         simplifyFaults()
         shrinkFaults()
-        return best
+        var test = best
+        test.expectations.removeAll { $0 == best.expectedVerdict }
+        return test
     }
 
     private mutating func runPasses() {
@@ -116,6 +135,7 @@ public struct Shrinker {
             resetOptions()
             dropNodes()
             dropClients()
+            simplifyOrders()
             cutTime()
             closeGaps()
         } while best != before && runs < limit

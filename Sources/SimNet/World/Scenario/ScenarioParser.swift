@@ -133,11 +133,22 @@ struct ScenarioParser {
             throw scanner.syntaxError(
                 "client\(client) can use only one of chat, registers and members: use two clients")
         }
+        if case .order(let client, let order) = planned.action, mixesRawOrders(client, order) {
+            throw scanner.syntaxError(
+                "client\(client) cannot mix 'send' with orders for chat or registers: use two clients"
+            )
+        }
         scenario.plan.faults.append(planned)
     }
 }
 
 extension ScenarioParser {
+    private func mixesRawOrders(_ client: Int, _ order: ClientOrder) -> Bool {
+        let orders = scenario.plan.orders(of: client) + [order]
+        return orders.contains(where: \.isRaw)
+            && orders.contains { $0.isForService || $0.room != nil }
+    }
+
     /// True if the client has earlier orders of another kind: chat, registers or members.
     private func mixesWorkloads(_ client: Int, _ order: ClientOrder) -> Bool {
         scenario.plan.faults.contains { planned in

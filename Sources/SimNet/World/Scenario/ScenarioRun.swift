@@ -46,6 +46,10 @@ public struct ScenarioRun: Sendable {
     /// Starts to write the world's full trace; see `World.beginTrace`.
     public mutating func beginTrace() { world.beginTrace() }
 
+    package mutating func observeSteps(_ observer: @escaping @Sendable (String) -> Void) {
+        world.observeSteps(observer)
+    }
+
     /// Starts to record the run for a report.
     public mutating func beginRecording() { world.beginRecording() }
 
@@ -118,10 +122,14 @@ public struct ScenarioRun: Sendable {
             }
         }
         for host in nodeStates.indices { inspect(at: host) }
-        guard phase == .chaos else { return }
         for (client, what) in observed {
-            let line = answers.record(what, of: client, room: room(of: what, client))
-            if let line { record(line) }
+            if case .raw = world.clients[client] {
+                guard case .returned(_, let answer?) = what else { continue }
+                record("client\(client) gets \(Trace.readable("\(answer)"))")
+            } else if phase == .chaos {
+                let line = answers.record(what, of: client, room: room(of: what, client))
+                if let line { record(line) }
+            }
         }
     }
 

@@ -196,6 +196,16 @@ package enum Trace {
 }
 
 extension World {
+    /// Passes the first line of each step of a node to `observer` before the node takes it. A step
+    /// that traps never gets into the trace.
+    package mutating func observeSteps(_ observer: @escaping @Sendable (String) -> Void) {
+        stepObserver = observer
+    }
+
+    func announceStep(_ host: Int, _ event: String) {
+        stepObserver?("\(Trace.time(now)) \(hosts[host].id) \(Trace.readable(event))")
+    }
+
     /// Writes one step of a node. `applied` is its applied index before the step.
     mutating func traceStep(
         _ host: Int, _ event: NodeEvent, _ effects: [NodeEffect], after applied: LogIndex
