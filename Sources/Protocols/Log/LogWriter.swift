@@ -71,6 +71,8 @@ public struct LogWriter: Equatable, Sendable {
     private var pendingStart: SnapshotPoint?
     /// The indexes of the durable snapshot files, in ascending order.
     private(set) var snapshots: [LogIndex]
+    /// The snapshots whose jobs are planned, in order. Nil for one that a later job deletes.
+    var saving: [LogIndex?] = []
     /// The snapshots that are being written part by part.
     private var unfinished: [SnapshotFileWriter] = []
     /// The next batch starts a new segment, however small the current one is.
@@ -252,6 +254,7 @@ public struct LogWriter: Equatable, Sendable {
         operations.append(.syncDirectory)
         segments.removeFirst(covered)
         snapshots.removeAll { deleted.contains($0) }
+        saving = saving.map { $0.flatMap { deleted.contains($0) ? nil : $0 } }
         files.remove(segmentsBefore: segments[0].number, snapshots: deleted)
         return operations
     }

@@ -107,6 +107,7 @@ extension LogWriter {
         let operations = snapshot.stored == nil ? [] : finish(snapshot)
         var job = StorageJob(.snapshot, index: index, operations, then: .saved(snapshot, token))
         if snapshot.stored == nil { job.snapshot = save(snapshot) }
+        saving.append(snapshot.point.index)
         return [.job(job)]
     }
 
@@ -116,7 +117,7 @@ extension LogWriter {
         case .nothing: return []
         case .result(let result): return [.deliver(result)]
         case .saved(let snapshot, let token):
-            saved(snapshot)
+            if saving.removeFirst() != nil { saved(snapshot) }
             return [.snapshotSaved(token)]
         case .free(let pack): return remove([], fromPack: pack)
         case .read(let read): return [.readBlocks(read)]

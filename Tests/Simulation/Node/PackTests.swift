@@ -150,6 +150,20 @@ struct PackTests {
         directory.expectReadable([1, 2, 3])
     }
 
+    @Test("an old snapshot that is saved again during a compaction is deleted once")
+    func savedAgain() throws {
+        var directory = try PackDirectory()
+        directory.save([1], at: 10)
+        directory.save([1], at: 20)
+        let token = PersistToken(boot: Boot(1), sequence: 30)
+        let again = directory.writer.plan(saving: logSnapshot(10), token)
+        directory.run(again + directory.writer.plan(.compact(through: .zero, keeping: [])))
+        directory.save([1], at: 30)
+        directory.free()
+        let deletion = FileOperation.delete(DataFile.snapshotName(LogIndex(10)))
+        #expect(directory.operations.count { $0 == deletion } == 1)
+    }
+
     @Test("dead blocks become zeros, and an empty pack is deleted")
     func deadBlocks() throws {
         var directory = try PackDirectory()
