@@ -82,6 +82,11 @@ extension ServiceRequest {
         guard message.call != nil, answer.service == message.service,
             ![503, 504].contains(response.status.code), response.body.last == UInt8(ascii: "}")
         else { return }
+        if case .stopped(_, let cause)? = answer.batchAnswer, cause.service == Queues.number,
+            Queues.asksForRetry(cause.body)
+        {
+            return
+        }
         response.body.removeLast()
         HTTPProblem.definite.appendMembers(of: (), to: &response.body)
         response.body.append(UInt8(ascii: "}"))

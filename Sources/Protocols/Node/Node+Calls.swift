@@ -17,12 +17,18 @@ extension Node {
     /// is to the members that are not updated yet. If it was executed like that, so is its retry.
     /// A new cluster has no keys yet, and refuses calls for the moment until its version rises.
     mutating func downgradeCall(of request: inout ClientRequest, from connection: ConnectionID) {
-        guard case .service(var message, let numbering) = request, let call = message.call,
-            core.state.effectiveVersion.supports(.calls)
-                ? call.position == 0 && isOrdinaryKey(call.key, of: core.caller(of: connection))
-                : core.state.effectiveVersion.supports(.services)
-                    && core.inspect({ $0.clusterLacks(.calls) })
-        else { return }
+        guard case .service(var message, let numbering) = request, var call = message.call else {
+            return
+        }
+        if core.state.effectiveVersion.supports(.calls) {
+            // Such a cluster gave out no positions, but a retry may have received one since.
+            call.position = 0
+            guard isOrdinaryKey(call, of: core.caller(of: connection)) else { return }
+        } else {
+            guard core.state.effectiveVersion.supports(.services),
+                core.inspect({ $0.clusterLacks(.calls) })
+            else { return }
+        }
         message.call = nil
         if !call.isAttempt {
             message = ServiceMessage(Batch(message.batch?.commands ?? [message], key: call.key))
@@ -30,8 +36,11 @@ extension Node {
         request = .service(message, request: numbering)
     }
 
-    private func isOrdinaryKey(_ key: String, of caller: TextKey?) -> Bool {
-        let scoped = caller.map { IdempotencyKeys.scope(key, to: $0.text) } ?? key
-        return core.state.services.state(of: IdempotencyKeys.self)?.table[TextKey(scoped)] != nil
+    private func isOrdinaryKey(_ call: Call, of caller: TextKey?) -> Bool {
+        guard let keys = core.state.services.state(of: IdempotencyKeys.self), keys.count > 0 else {
+            return false
+        }
+        let scoped = caller.map { IdempotencyKeys.scope(call.key, to: $0.text) } ?? call.key
+        return keys.table[TextKey(scoped)] != nil
     }
 }

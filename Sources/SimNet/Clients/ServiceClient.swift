@@ -121,7 +121,9 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         let parts = request.operations.flatMap { [$0] + ($0.batch?.commands ?? []) }
         // A batch belongs to no service.
         let since = request.batch == nil ? Services.since(request.service) : Locks.since
-        return parts.reduce(max(minVersion, since)) {
+        // A new cluster refuses calls until its version rises.
+        let forCalls = pending?.named == nil ? 0 : ClusterFeature.services.version
+        return parts.reduce(max(minVersion, since, forCalls)) {
             max($0, Services.traits(of: $1).since)
         }
     }

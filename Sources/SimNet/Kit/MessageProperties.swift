@@ -67,5 +67,8 @@ extension ServiceMessage {
     package var keepsAnswer: Bool { call.map { !$0.isAttempt } ?? (batch?.key != nil) }
 
     /// True for an answer that is no final one: the libraries get 503, and try again.
-    package var asksForRetry: Bool { answer(of: Queues.self) == .unread }
+    package var asksForRetry: Bool {
+        if case .stopped(_, let cause)? = batchAnswer { return cause.asksForRetry }
+        return answer(of: Queues.self) == .unread
+    }
 }

@@ -121,6 +121,41 @@ struct CallsTests {
         #expect(try log.calls.restored(damagingFirst: 80) == log.calls)
     }
 
+    @Test("when many small callers fill the table, the oldest slot goes, not the newest")
+    func manyCallers() {
+        var log = CallLog(slots: 400)
+        for number in 0..<150 {
+            let before = log.position
+            log.driver.now = log.driver.now + .seconds(1)
+            log.apply(increment().named(1, at: log.position), by: "web/u\(1_000 + number)")
+            // This call began before the previous one was executed.
+            #expect(log.count(increment("b").named(1, at: before), by: "web/v\(number)") != nil)
+        }
+        #expect(log.calls.count < 300)
+    }
+
+    @Test("a call that became an ordinary key is refused if it arrives after the update")
+    func lateOrdinaryKey() {
+        var log = CallLog()
+        let call = Call(slot: 1, number: 1, position: 0)
+        for caller in [nil, "web/ann"] {
+            let key = caller.map { IdempotencyKeys.scope(call.key, to: $0) } ?? call.key
+            let late = ServiceMessage(Batch([increment()], key: key))
+            #expect(log.apply(late, by: caller) == .refused(.superseded))
+        }
+        #expect(log.count(increment()) == 1)
+    }
+
+    @Test("the attempts of a revocation are one call, although each node reads its own clock")
+    func revocation() {
+        var log = CallLog()
+        let outcomes = [1, 2].map {
+            let command = RevocationCommand.revokeIssued(before: wall($0))
+            return log.apply(ServiceMessage(Revocations.self, "web/ann", command: command).named(1))
+        }
+        #expect(outcomes[0] == outcomes[1] && outcomes[0] != .refused(.malformed))
+    }
+
     @Test("a later attempt ends the wait of an earlier one")
     func withdrawn() {
         var log = CallLog()
@@ -195,6 +230,7 @@ struct CallsTests {
         net.restart(1)
         net.run(4_000)
         #expect(reply(to: increment().named(1, at: 0)) == first)
+        #expect(reply(to: increment().named(1, at: net[1].state.position)) == first)
         #expect(
             reply(to: increment().named(2, at: 0)) == [
                 .reply(.positionRequired(net[1].state.position))

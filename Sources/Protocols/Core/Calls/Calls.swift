@@ -21,8 +21,9 @@
 ///
 /// ## Size
 /// The table refuses nothing, so that a full cluster can always delete, renew and release. It has
-/// a fixed share of memory outside the state's limit. When that is used up, the caller who holds
-/// the most loses its oldest slots, and only its own horizon moves.
+/// a fixed share of memory outside the state's limit. When that is used up, a caller who holds
+/// more than a sixteenth of it loses its oldest slots, and only its own horizon moves. Without such
+/// a caller, the oldest slots of all are forgotten.
 public struct Calls: Service {
     /// What a call means for its request.
     enum Verdict {
@@ -121,10 +122,20 @@ public struct Calls: Service {
     ) {
         let (position, stamp, life) = (entry.fence, entry.stamp, entry.limits.idempotencyKeyLife)
         update(caller) { $0.store(record, of: call, at: position, stamp, life: life) }
-        while weight > Self.capacity(entry.limits), let largest = sizes.lastKey?.second {
+        let capacity = Self.capacity(entry.limits)
+        while weight > capacity, let owner = nextToForget(capacity: capacity) {
             entry.work += Work.item
-            update(largest) { $0.forgetOldest() }
+            update(owner) { $0.forgetOldest() }
         }
+    }
+
+    /// Among many small callers, the largest may well be the newest. If it lost its last slot, the
+    /// horizon of all would jump to the present.
+    private func nextToForget(capacity: Int) -> TextKey? {
+        guard let largest = sizes.lastKey, largest.first > capacity / 16,
+            owners.read(largest.second, { $0.slots.count > 1 }) == true
+        else { return expiries.first?.key.second }
+        return largest.second
     }
 
     /// Room for as many slots as there can be ordinary keys, and for a few owners: about 26 MB.

@@ -24,12 +24,21 @@ extension ReplicatedState {
         if !call.isAttempt {
             // Otherwise nothing was done, and the client is told to try again.
             guard case .answered(let answer) = outcome.unpacked(from: entry.effects.answers.bytes),
-                services.type(of: command.service)?.asksForRetry(answer) != true
+                !services.asksForRetry(answer, from: command.service)
             else { return outcome }
             record = .answer(answer, fingerprint: fingerprint)
         }
         services.change(Calls.self) { $0.store(record, of: call, by: caller, &entry) }
         return outcome
+    }
+
+    /// True for a call that a node made into an ordinary key before the cluster supported calls, and
+    /// that arrives afterward. Its retry may have been executed as a call meanwhile.
+    func isLateCall(_ batch: Batch, _ entry: borrowing AppliedEntry) -> Bool {
+        guard let key = batch.key, entry.version.supports(.calls) else { return false }
+        let prefix = entry.caller.map { IdempotencyKeys.scope(Call.keyPrefix, to: $0) }
+        return key.utf8.starts(with: (prefix ?? Call.keyPrefix).utf8)
+            && services.state(of: IdempotencyKeys.self)?.table[TextKey(key)] == nil
     }
 
     /// Ends the wait of an attempt that its client has given up.
@@ -46,6 +55,17 @@ extension ReplicatedState {
 extension ServiceTable {
     package var calls: Calls { state(of: Calls.self) ?? Calls() }
 
+    /// True if nothing was done, and the answer tells the client to try again.
+    fileprivate func asksForRetry(_ answer: [UInt8], from service: UInt8) -> Bool {
+        guard service == Batch.service else {
+            return type(of: service)?.asksForRetry(answer) == true
+        }
+        guard case .stopped(_, let cause)? = try? BatchAnswer(decoding: answer) else {
+            return false
+        }
+        return asksForRetry(cause.body, from: cause.service)
+    }
+
     /// Equal for all attempts of a call, whichever nodes have proposed them.
     fileprivate func fingerprint(of command: EncodedCommand) -> UInt64 {
         var digest = Digest()
@@ -53,7 +73,9 @@ extension ServiceTable {
             let identity = type(of: command.service)?.identity(of: command) ?? command
             digest.combine(UInt64(identity.service))
             digest.combine(identity.key)
-            digest.combine(identity.body)
+            // Each node reads `issued_before=now` from its own clock.
+            let isTimed = identity.service == Revocations.number
+            digest.combine(isTimed ? Array(identity.body.prefix(1)) : identity.body)
         }
         let message = ServiceMessage(copying: command, withCall: false)
         if let batch = message.batch { batch.commands.forEach(add) } else { add(message) }

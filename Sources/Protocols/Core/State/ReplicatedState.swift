@@ -330,6 +330,7 @@ public struct ReplicatedState: Equatable, Sendable {
         guard since <= effectiveVersion else { return .plain(.refused(.malformed)) }
         defer { if !entry.roomChanges.isEmpty { services.reactToRoomChanges(&entry) } }
         if let batch {
+            guard !isLateCall(batch, entry) else { return .plain(.refused(.superseded)) }
             let answer = services.apply(batch, &entry)
             if case .done = answer {
                 for command in batch.commands {

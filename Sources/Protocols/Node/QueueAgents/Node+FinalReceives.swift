@@ -24,7 +24,8 @@ extension Node {
     private static let unread = QueueAnswer.unread.encoded()
 
     /// Submits a receive again if its queue has moved on to other blocks. In a bulk, or in a batch
-    /// with other commands, the client gets that answer and retries.
+    /// with other commands, the client gets that answer and retries. So it does for an attempt of a
+    /// call, which has used up its number.
     mutating func retryIfUnread(_ pending: PendingCommand, _ outcome: Outcome) -> Bool {
         guard case .answered(let answer) = outcome, answer.last == Self.unread.last else {
             return false
@@ -34,7 +35,7 @@ extension Node {
 
     private mutating func retry(_ pending: PendingCommand, after answer: [UInt8]) -> Bool {
         guard case .service(let message) = pending.operation, pending.numbering == nil,
-            pending.retries < Self.maxReceiveRetries,
+            pending.retries < Self.maxReceiveRetries, message.call?.isAttempt != true,
             case let commands = message.batch?.commands ?? [message], commands.count == 1,
             var options = commands[0].finalReceive,
             answer == Self.unread
@@ -47,9 +48,7 @@ extension Node {
         options = core.withContext {
             options.addingBlocks(of: commands[0].key, retries: pending.retries + 1, &$0)
         }
-        var next = message.mapCommands { .queue($0.key, .receive(options)) }
-        // An attempt has used up its number.
-        if next.call?.isAttempt == true { next.call = nil }
+        let next = message.mapCommands { .queue($0.key, .receive(options)) }
         var info = RequestInfo(next)
         info.caller = pending.caller
         info.retries = pending.retries + 1
