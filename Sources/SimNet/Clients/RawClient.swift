@@ -12,14 +12,27 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
 
     /// A request to a service that has no definite answer yet.
     private struct Operation: Equatable, Sendable {
-        let number: Int
-        let request: ClientRequest
+        /// Nil for a late attempt of an earlier call, which is no operation of its own.
+        let number: Int?
+        var request: ClientRequest
         let message: ServiceMessage
         var attempts = 0
         var isSent = false
 
         var hasKey: Bool { message.batch?.key != nil }
-        var isIdempotent: Bool { if case .service(_, _?) = request { true } else { hasKey } }
+        var isIdempotent: Bool {
+            if case .service(_, _?) = request { return true }
+            return hasKey || message.operations.allSatisfy { $0.call?.isAttempt == false }
+        }
+
+        /// A key records only a success, and a call all that is final. Otherwise an earlier attempt
+        /// may still succeed.
+        func mayStillExecute(after answer: ServiceMessage) -> Bool {
+            guard attempts > 1 else { return false }
+            if case .done? = answer.batchAnswer { return false }
+            let isOpen = answer.asksForRetry || answer.service == Bulk.service
+            return hasKey || isOpen && !message.callIDs.isEmpty
+        }
     }
 
     /// How long the nodes get to notice that the client has left.
@@ -38,6 +51,7 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
     private var orders: [RawOrder] = []
     private var operation: Operation?
     private var operationCount = 0
+    private var usedCalls: [Call] = []
     private var isOpeningSession = false
     /// The highest number that it has used in its session.
     private var lastSequence: UInt64 = 0
@@ -89,7 +103,7 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
         case .raw(.user(let name)): user = name
         case .raw(.http): speaksHTTP = true
         case .raw(let order): orders.append(order)
-        case .write, .read, .join, .say, .leave: break
+        case .write, .read, .join, .say, .leave, .remove: break
         }
     }
 
@@ -106,17 +120,16 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
             guard answer.bulkAnswer != .unsupported else {
                 return endAttempt(mayHaveExecuted: false, into: &out)
             }
-            // A key records only a success, so an earlier attempt may still succeed.
-            let isSuccess = if case .done? = answer.batchAnswer { true } else { false }
-            guard isSuccess || !current.hasKey || current.attempts == 1 else {
+            guard let number = current.number, !current.mayStillExecute(after: answer) else {
                 return abandon(into: &out)
             }
             operation = nil
-            out.emit(.record(.returned(operation: current.number, answer)))
+            out.emit(.record(.returned(operation: number, answer)))
         case .serviceFailed(let service, let key, let error):
             guard inFlight(service, key) != nil else { return }
             let refusals: [RequestError] = [.unavailable, .overloaded, .stateFull, .rateLimited]
             endAttempt(mayHaveExecuted: !refusals.contains(error), into: &out)
+        case .positionRequired: endAttempt(mayHaveExecuted: false, into: &out)
         case .chat, .images: break
         }
     }
@@ -136,8 +149,15 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
     }
 
     private mutating func send(_ text: String, into out: inout Outbox<ClientEffect>) {
+        let parsed = notation.request(from: text)
+        let calls = parsed?.serviceMessage?.callIDs ?? []
+        // The same call, with a new position.
+        if let parsed, !calls.isEmpty, calls == operation?.message.callIDs {
+            operation?.request = parsed
+            return attempt(into: &out)
+        }
         abandon(into: &out)
-        guard let request = notation.request(from: text) else {
+        guard let request = parsed else {
             if !RequestNotation.dependsOnAnswers(text), unexpectedAnswer == nil {
                 unexpectedAnswer = "the scenario's '\(text)' is not a valid request"
             }
@@ -153,9 +173,14 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
             isOpeningSession = request == .openSession
             return out.emit(.request(request))
         }
-        operation = Operation(number: operationCount, request: request, message: message)
-        out.emit(.record(.invoked(operation: operationCount, message)))
-        operationCount += 1
+        let isLate = calls.contains(where: usedCalls.contains)
+        usedCalls += calls
+        operation = Operation(
+            number: isLate ? nil : operationCount, request: request, message: message)
+        if !isLate {
+            out.emit(.record(.invoked(operation: operationCount, message)))
+            operationCount += 1
+        }
         attempt(into: &out)
     }
 
@@ -179,8 +204,8 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
     }
 
     private mutating func abandon(into out: inout Outbox<ClientEffect>) {
-        guard let current = operation.take() else { return }
-        out.emit(.record(.abandoned(operation: current.number)))
+        guard let number = operation.take()?.number else { return }
+        out.emit(.record(.abandoned(operation: number)))
     }
 
     // MARK: Connection
@@ -200,5 +225,12 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
         connection = .closed
         isOpeningSession = false
         if operation?.isSent == true { endAttempt(mayHaveExecuted: true, into: &out) }
+    }
+}
+
+extension ServiceMessage {
+    /// The calls of its operations, without their positions.
+    fileprivate var callIDs: [Call] {
+        operations.compactMap(\.call).map { Call(slot: $0.slot, number: $0.number, position: 0) }
     }
 }

@@ -6,8 +6,8 @@
 /// shrinks when the node starts to overwrite a suffix of its log, which must not contain committed
 /// entries.
 ///
-/// A node in repair keeps its claim even though entries may be missing, because it votes for no
-/// candidate that lacks them. The claim is checked when the repair ends.
+/// A node whose log a fault has damaged keeps its claim even though entries may be missing, because
+/// it votes for no candidate that lacks them. The claim is checked when its repair ends.
 package struct CommittedDurableChecker: Checker {
     package static let name = "committed-durable"
     /// How many commits and restarts were compared with claims.
@@ -54,6 +54,7 @@ package struct CommittedDurableChecker: Checker {
     }
 
     private var records = PerNode(Record())
+    private var isUndamaged = PerNode(false)
 
     package init() {}
 
@@ -155,6 +156,9 @@ package struct CommittedDurableChecker: Checker {
 
     // MARK: Restarts
 
+    /// Only damage can take acknowledged entries. A power failure cannot, so a repair is no excuse.
+    package mutating func willStart(_ id: NodeID, isDamaged: Bool) { isUndamaged[id] = !isDamaged }
+
     /// Checks the claim of a node that has restarted or finished a repair. A new incarnation has an
     /// empty directory and claims nothing.
     public mutating func restarted(
@@ -165,6 +169,9 @@ package struct CommittedDurableChecker: Checker {
             records[id] = Record()
         }
         if now.isInRepair {
+            if isUndamaged[id], !records[id].isInRepair {
+                try checkNotDropped(id, after: now.start.index, committed) { node.term(at: $0) }
+            }
             records.update(id) {
                 $0.incarnation = now.incarnation
                 $0.isInRepair = true

@@ -1,5 +1,6 @@
 /// A leader changes one voter at a time, and only once the previous change and an entry of its own
-/// term are committed (section 4.1 of Ongaro's thesis, and its correction of 2015).
+/// term are committed (section 4.1 of Ongaro's thesis, and its correction of 2015). A new voter must
+/// have caught up.
 ///
 /// Otherwise two majorities need not overlap. That does harm only if further changes and elections
 /// follow in a rare order, so each change is judged when it is written.
@@ -10,8 +11,18 @@ package struct OneChangeChecker: Checker {
 
     /// The memberships that any node has written, also those that were replaced later.
     private var written: [(point: SnapshotPoint, voters: [NodeID])] = []
+    /// The highest entry that each node has ever acknowledged.
+    private var acknowledged = PerNode(LogIndex.zero)
 
     package init() {}
+
+    package mutating func sent(_ id: NodeID, _ message: RaftMessage) {
+        switch message.body {
+        case .appendResponse(.matched(let index)), .snapshotResponse(.installed(let index)):
+            acknowledged[id] = max(acknowledged[id], index)
+        default: break
+        }
+    }
 
     public mutating func willWrite(
         _ id: NodeID, _ entries: [Entry], _ now: ReplicaSummary, _ node: some Replica,
@@ -47,6 +58,12 @@ package struct OneChangeChecker: Checker {
                 voters.count { !previous.voters.contains($0) }
                 + previous.voters.count { !voters.contains($0) }
             try Self.require(changed <= 1 && voters.contains(id), "\(change) in one step")
+            for voter in voters where !previous.voters.contains(voter) {
+                try Self.require(
+                    acknowledged[voter] >= previous.point.index,
+                    "\(change) before \(voter) has acknowledged entry "
+                        + "\(previous.point.index.rawValue)")
+            }
         }
     }
 }

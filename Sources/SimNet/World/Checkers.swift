@@ -42,7 +42,8 @@ public struct Checkers: Sendable {
     private var failover = FailoverChecker()
     private var deletion = DeletionChecker()
     /// Nil for a cluster that was not observed from its start.
-    private var modelChecker: ModelChecker?
+    private(set) var modelChecker: ModelChecker?
+    private(set) var removalRequests = RemovalRequests()
     var calm = CalmChecker()
     /// The world tells it which version each node starts with.
     var rollback: RollbackChecker
@@ -130,6 +131,7 @@ public struct Checkers: Sendable {
         switch event {
         case .request, .disconnected:
             if case .request(_, let request) = event { messages.count(request) }
+            if case .request(_, .service(let sent, _)) = event { removalRequests.record(sent) }
             memory.willStep(event)
             freshReads.willStep(id, event, committed: committed.last)
             presence.willStep(id, event)

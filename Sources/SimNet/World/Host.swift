@@ -132,6 +132,8 @@ package struct HostStorage: Sendable {
     /// The file operations of the background job in progress.
     var backgroundOperations: [FileOperation] = []
     var isBackgroundBusy = false
+    /// The completed jobs that have saved a snapshot or removed something.
+    var riskyJobCount = 0
     /// Background jobs, in order. The first one is in progress if `isBackgroundBusy`.
     var backgroundJobs: [StorageJob] = []
     /// Blocks may have been freed since the packs were last checked.

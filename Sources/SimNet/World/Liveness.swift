@@ -105,7 +105,7 @@ extension World {
         }
     }
 
-    private func isMajority(_ core: [Int], of voters: [NodeID]) -> Bool {
+    func isMajority(_ core: [Int], of voters: [NodeID]) -> Bool {
         let present = core.count { voters.contains(hosts[$0].id) }
         return present > voters.count / 2
     }

@@ -48,6 +48,7 @@ extension World: Driver {
             return
         }
         environment.hosts[host].deadline = nodes[host].deadline
+        checkers.committedDurable.willStart(hosts[host].id, isDamaged: hosts[host].isDamaged)
         // The node started, so at most the tail of the log was damaged, and recovery has truncated
         // it.
         hosts[host].isDamaged = hosts[host].isDamaged && nodes[host].core.raft.isInRepair

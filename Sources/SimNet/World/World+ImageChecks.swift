@@ -79,6 +79,15 @@ extension World {
                 + "them, or has other bytes")
     }
 
+    /// Only the length is compared, because bytes that are not safe yet may be any.
+    mutating func checkStored(_ count: UInt64, of id: String, _ host: Int) {
+        let key = TextKey(id)
+        guard isSimulatedImage(id), UInt64(hosts[host].images.synced[key]?.count ?? 0) < count,
+            !hosts[host].images.removed.contains(key), !hosts[host].hasLost(id)
+        else { return }
+        failImages("\(hosts[host].id) acknowledges \(count) bytes of \(id), which it has not synced")
+    }
+
     /// True if the first bytes of the image are synced and correct.
     private func has(_ count: UInt64, of id: String, _ host: Int) -> Bool {
         begins(hosts[host].images.synced[TextKey(id)] ?? [], with: count, of: id)

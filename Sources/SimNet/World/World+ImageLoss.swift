@@ -75,13 +75,21 @@ extension World {
             }
             accepted.append(item.id)
         }
-        if !accepted.isEmpty { step(host, .giveUpImages(accepted)) }
+        let kept = report.items.filter { !$0.possibleHolders.isEmpty }.map(\.id)
+        if !accepted.isEmpty { giveUp(images: accepted, keeping: kept, host) }
         guard imageChecks.inspectionCount.isMultiple(of: 3) else { return }
         let hasDamage = images.held(by: hosts[host].id).contains { id in
             hosts[host].images.corrupted.contains(id) && isSimulatedImage(id)
                 && images[id].map { !isIntact($0, id, on: [host]) } == true
         }
         if hasDamage || report.damagedCount > 0 { step(host, .verifyImages) }
+    }
+
+    private mutating func giveUp(images: [String], keeping kept: [String], _ host: Int) {
+        for case .service(let message) in operations(after: .giveUpImages(images), host)
+        where message.command(to: Images.self) == .remove && kept.contains(message.key) {
+            failImages("\(hosts[host].id) gives up \(message.key), which a member may still have")
+        }
     }
 
     private mutating func acceptLoss(ofImage id: String) {

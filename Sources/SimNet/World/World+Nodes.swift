@@ -131,6 +131,9 @@ extension World {
             if hosts[host].packs.isIncomplete, case .raft(let message) = message {
                 checkAbstention(message, host)
             }
+            if case .images(.stored(let id, _, let count, _)) = message {
+                checkStored(count, of: id, host)
+            }
             // Messages to an earlier directory of the host are lost.
             if !hosts.indices.contains(other) || hosts[other].id == peer {
                 if !defersUntilRead(message, host, other) { send(message, host, other) }

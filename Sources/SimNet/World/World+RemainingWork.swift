@@ -32,8 +32,9 @@ extension World {
             return clients[client].requiredVersion > nodes[host].core.state.clusterVersion
         case .removals(let leader):
             switch nodes[leader].memberObstacle {
-            case .learner(let id)?: return !isLeaving(id, at: leader)
-            case .majority?: return true
+            case .learner(let id)?: return !isLeaving(id, at: leader) && !coreIDs.contains(id)
+            case .majority(let leaver, _)?:
+                return !isMajority(coreHosts, of: nodes[leader].members.filter { $0 != leaver })
             case .verification(_, let member, _)?: return !coreIDs.contains(member)
             case .repairs(let leaver, let member, _)?:
                 guard let host = coreHosts.first(where: { hosts[$0].id == member }) else {
@@ -99,9 +100,21 @@ extension World {
                 committed - nodes[host].core.raft.commitIndex)
             found += work("starts of \(id)", isUp ? 0 : 1)
             found += work("entries that \(id) is behind", lag)
-            // Until it has a new session, the users of its previous boot stay in their rooms.
-            let isUnready = [.behind, .noSession].contains(nodes[host].notReady)
+            let mayWrite = hasSpace(host) && hosts[host].storage.space.blockedWrite == nil
+            let isUnready =
+                switch nodes[host].notReady {
+                // Until it has a new session, the users of its previous boot stay in their rooms.
+                case .behind?, .noSession?: true
+                case .diskStalled?: mayWrite
+                case .diskFull?: mayWrite && !options.disks.areSmall
+                case .fetchingBlocks?:
+                    mayWrite && core.count == hosts.count
+                        && hosts.allSatisfy(\.packs.struck.isEmpty)
+                default: false
+                }
             found += work("the readiness of \(id)", isUnready ? 1 : 0)
+            let isInRepair = nodes[host].core.raft.isInRepair && nodes[host].core.session != nil
+            found += work("the repair of the log of \(id)", isInRepair && mayWrite ? 1 : 0)
             // In a stalled node, their number rises and falls for as long as clients retry.
             found += work("a backlog of requests at \(id)", min(1, nodes[host].pendingCount))
             found += work(

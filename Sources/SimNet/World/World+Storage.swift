@@ -142,6 +142,7 @@ extension World {
         let rest = write(hosts[host].storage.backgroundOperations, for: event)
         hosts[host].storage.backgroundOperations = rest
         guard rest.isEmpty else { return }
+        tryPowerFailure(after: hosts[host].storage.backgroundJobs[0], host)
         finishBackgroundJob(host)
         if hosts[host].storage.backgroundJobs.isEmpty { checkPacksAfterCompaction(host) }
     }

@@ -68,7 +68,7 @@ struct StepCheckerTests {
         "a change needs the previous one and the leader's term committed, and changes one voter",
         arguments: [
             (3, [1, 2], true), (1, [1, 2], false), (2, [1, 2], false), (3, [1, 2, 5], false),
-            (3, [2, 3], false),
+            (3, [2, 3], false), (3, [1, 2, 3, 4], false),
         ] as [(Int, [UInt32], Bool)])
     func change(committedCount: Int, voters: [UInt32], isAllowed: Bool) throws {
         var leader = FakeReplica.with([1, 1, 2]).modified { $0.role = .leader }

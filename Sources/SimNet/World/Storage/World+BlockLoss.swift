@@ -105,7 +105,24 @@ extension World {
         }
         hosts[host].packs.noticed = hosts[host].packs.unreadable
         step(host, .verifyBlocks)
-        if !reported.isEmpty { step(host, .giveUpBlocks(reported.map(\.name))) }
+        if !reported.isEmpty { giveUp(blocks: reported.map(\.name), host) }
+    }
+
+    private mutating func giveUp(blocks names: [BlockName], _ host: Int) {
+        let unrecoverable = nodes[host].core.damagedBlocks(limit: .max / 2)
+            .filter(\.possibleHolders.isEmpty).map(\.loss)
+        for case .giveUp(let loss) in operations(after: .giveUpBlocks(names), host)
+        where !unrecoverable.contains(loss) {
+            fail(World.blocks, "\(hosts[host].id) gives up \(loss), which a member may still have")
+        }
+    }
+
+    /// Steps a node, and returns what it has submitted for itself.
+    mutating func operations(after event: NodeEvent, _ host: Int) -> [Operation] {
+        let last = nodes[host].core.requests.commands.last?.key ?? 0
+        step(host, event)
+        return nodes[host].core.requests.commands
+            .filter { $0.key > last && $0.value.client == nil }.map(\.value.operation)
     }
 
     /// True if a block has left with a member, and cannot be given up because another member stays away.

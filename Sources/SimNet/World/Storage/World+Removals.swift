@@ -74,8 +74,13 @@ extension World {
         let node = nodes[leader]
         let blocks = lastBlocks(at: leaver, remaining: remaining)
         removals.lostBlocks += blocks
+        // A run that continues a recording has not seen all requests.
+        let asked = checkers.modelChecker == nil ? true : checkers.removalRequests.acceptsLoss[id]
+        guard let mayAcceptLoss = asked else {
+            return fail(MembershipChecker.name, "\(id) is removed, although no operator has asked")
+        }
         guard node.state.effectiveVersion.supports(.retirement),
-            node.core.desiredMembers?[id]?.acceptsLoss != true
+            !mayAcceptLoss || node.core.desiredMembers?[id]?.acceptsLoss != true
         else { return }
         // The entry of an earlier leader may never have been committed.
         let demotedAt = node.members.contains(id) ? nil : removals.demotedAt[id]
