@@ -181,12 +181,12 @@ extension Subject {
     package static let faults = [
         Subject(
             "quiet", "No fault of a host or a link is planned.",
-            weight: 9, mixes: [.swarm, .calm],
+            weight: 6, mixes: [.swarm, .calm],
             reaches: "calm",
             draws: ""),
         Subject(
             "few-faults", "One or two kinds of faults, which nothing masks.",
-            weight: 26, mixes: [.swarm, .bytes],
+            weight: 17, mixes: [.swarm, .bytes],
             reaches: "restart steppedDownOnHigherTerm",
             draws: """
                 @one-fault
@@ -195,7 +195,7 @@ extension Subject {
                 """),
         Subject(
             "many-faults", "Any faults together.",
-            weight: 32, mixes: [.swarm, .bytes],
+            weight: 22, mixes: [.swarm, .bytes],
             reaches: "restart partition syncFailed",
             draws: """
                 85% @messages; @links
@@ -216,35 +216,35 @@ extension Subject {
             weight: 5, mixes: [.swarm, .bytes, .network],
             reaches: "messageLost staleAppendIgnored",
             draws: """
-                nodes 3/3/3/5; @messages
+                nodes 2/3/3/3/4/5; @messages
                 50% @links
                 """),
         Subject(
             "elections", "Leaders are cut off, often with entries that only they have.",
-            weight: 7, mixes: [.swarm, .bytes, .network],
+            weight: 9, mixes: [.swarm, .bytes, .network],
             reaches: "truncatedConflictingSuffix steppedDownWithoutQuorum",
             draws: """
-                nodes 3/3/3/5; longest-cut 2s..10s; @links
+                nodes 3/3/3/4/5; longest-cut 2s..10s; @links
                 partition 3s..10s | oneWayPartition 3s..10s | partialPartition 2s..6s
                 50% failing +isolation
                 33% @messages
                 """),
         Subject(
             "late-votes", "Votes and snapshots arrive after later ones, or arrive again.",
-            weight: 3, mixes: [.swarm, .bytes, .network],
+            weight: 5, mixes: [.swarm, .bytes, .network],
             reaches: "messageLate messageEchoed campaigned",
             draws: """
-                nodes 3/3/5; late 1024<<4096; lateness 512ms<<2048ms; reorder 4096<<16384
+                nodes 3/3/4/5; late 1024<<4096; lateness 512ms<<2048ms; reorder 4096<<16384
                 duplicate 4096<<16384; echo 1024<<8192
                 partition 1500ms..4s; longest-cut 3s..6s | lag 4s..8s
                 50% loss 1024<<8192
                 """),
         Subject(
             "handovers", "Leaders hand over, pause and restart while clocks drift.",
-            weight: 4, mixes: [.swarm, .bytes],
+            weight: 5, mixes: [.swarm, .bytes],
             reaches: "timeoutNowReceived pause",
             draws: """
-                nodes 3; transfer 1.5s..6s; longest-pause 2s..12s
+                nodes 2/3/3/3/4; transfer 1.5s..6s; longest-pause 2s..12s
                 80% pause 3s..12s
                 50% drain 5s..20s
                 50% @clocks
@@ -252,11 +252,11 @@ extension Subject {
                 """),
         Subject(
             "leases", "Nodes answer reads under long leases, while links break and leaders change.",
-            weight: 3, mixes: [.swarm, .bytes, .network],
+            weight: 4, mixes: [.swarm, .bytes, .network],
             partners: "cache",
             reaches: "readAlone commitWaitedForLease",
             draws: """
-                nodes 3; election-from 1500ms..3s; read-lease 2s
+                nodes 3/3/3/4/5; election-from 1500ms..3s; read-lease 2s
                 linkReset 2s..6s; longest-cut 2s..12s
                 partition 4s..10s | oneWayPartition 4s..10s | partialPartition 3s..8s
                 | linkClogged 3s..8s
@@ -276,10 +276,10 @@ extension Subject {
                 """),
         Subject(
             "rotten-logs", "Bits flip, writes go astray and directories are set back.",
-            weight: 4, mixes: [.swarm, .bytes, .disk],
+            weight: 6, mixes: [.swarm, .bytes, .disk],
             reaches: "recoveryRefused repairEnded",
             draws: """
-                nodes 3/3/3/5; @restarts
+                nodes 3/3/3/4/5; @restarts
                 bitRot 8s..20s | writeMisdirected 8s..20s | tailRot 2s..8s | tailRot 2s..8s | setBack 4s
                 """),
         Subject(
@@ -291,8 +291,17 @@ extension Subject {
                 50% @restarts
                 """),
         Subject(
-            "image-files", "Files of images rot, vanish, or cannot be written.",
+            "hung-disks", "Disks stall for so long that their nodes step down and drop entries.",
             weight: 3, mixes: [.swarm, .bytes, .disk],
+            reaches: "steppedDownOnStalledDisk appendDroppedOnStalledDisk",
+            draws: """
+                nodes 3; diskStall 3s..8s; longest-stall 6s..12s; disk-stall 600ms..900ms
+                33% @restarts
+                33% @frequent-snapshots
+                """),
+        Subject(
+            "image-files", "Files of images rot, vanish, or cannot be written.",
+            weight: 4, mixes: [.swarm, .bytes, .disk],
             partners: "images",
             reaches: "imageRotten imageDiskFailed imageRepaired",
             draws: """
@@ -302,7 +311,7 @@ extension Subject {
                 """),
         Subject(
             "shared-images", "Nodes share one image directory, and some of them write late.",
-            weight: 2, mixes: [.swarm, .bytes, .disk],
+            weight: 3, mixes: [.swarm, .bytes, .disk],
             partners: "images",
             reaches: "pause",
             draws: """
@@ -326,10 +335,10 @@ extension Subject {
                 """),
         Subject(
             "snapshots", "Members need snapshots, whose transfers break.",
-            weight: 4, mixes: [.swarm, .bytes],
+            weight: 5, mixes: [.swarm, .bytes],
             reaches: "snapshotInstalled encodedInParts",
             draws: """
-                nodes 3; snapshot-log 1K<<4K; snapshot-part 64<<4K; trailing 0/0/0/32K
+                nodes 3/3/3/4; snapshot-log 1K<<4K; snapshot-part 64<<4K; trailing 0/0/0/32K
                 longest-cut 3s..8s; longest-downtime 3s..8s
                 partition 4s..10s | crash 4s..10s | oneWayPartition 4s..10s; crashMidStep 4s..10s
                 50% failing +snapshot-transfer
@@ -340,8 +349,19 @@ extension Subject {
                 33% @restarts
                 """),
         Subject(
+            "late-snapshots", "Snapshots and the entries that they cover overtake each other.",
+            weight: 4, mixes: [.swarm, .bytes, .network],
+            reaches: "snapshotIgnoredStale snapshotKeptSuffix",
+            draws: """
+                nodes 3; snapshot-log 1K<<2K; snapshot-part 1K<<64K; trailing 0
+                late 4096<<8192; lateness 256ms<<1024ms; reorder 8192<<16384; duplicate 4096<<16384
+                50% diskSlow 2s..6s
+                50% transfer 2s..8s
+                33% @restarts
+                """),
+        Subject(
             "overtaken", "Changes reach a node and its clients only inside snapshots.",
-            weight: 11, mixes: [.swarm, .bytes, .network],
+            weight: 10, mixes: [.swarm, .bytes, .network],
             partners:
                 "moderation moderation moderation moderation tokens chat queues locks sources",
             reaches: "snapshotInstalled snapshot:chat.roomNotice fanOutCaughtUp",
@@ -360,11 +380,11 @@ extension Subject {
                 """),
         Subject(
             "members", "Operators add, remove and replace members, also while leaders change.",
-            weight: 5, mixes: [.swarm, .bytes, .members],
+            weight: 8, mixes: [.swarm, .bytes, .members],
             partners: "everything images registers cache",
             reaches: "membersChanged learnerPromoted removedNodeTold",
             draws: """
-                nodes 3/3/3/5; changes-members yes; wiped 5s..20s; for 6s
+                nodes 2/3/3/3/4/5; changes-members yes; wiped 5s..20s; for 6s
                 50% failing +isolation
                 33% failing +operator-command
                 50% @links
@@ -390,16 +410,16 @@ extension Subject {
                 """),
         Subject(
             "undone-changes", "A leader is cut off as it changes the members or the version.",
-            weight: 2, mixes: [.swarm, .bytes, .members],
+            weight: 5, mixes: [.swarm, .bytes, .members],
             partners: "operators",
             reaches: "stepFailed truncatedConflictingSuffix",
             draws: """
-                nodes 3/5/5; changes-members yes; failing +isolation; aimed-at leaderReplaced
+                nodes 3/4/5/5; changes-members yes; failing +isolation; aimed-at leaderReplaced
                 25% @upgrade
                 """),
         Subject(
             "lost-disks", "A disk is lost while the other members restart.",
-            weight: 1, mixes: [.swarm, .bytes, .members],
+            weight: 3, mixes: [.swarm, .bytes, .members],
             partners: "registers images",
             reaches: "wiped newDirectoryNamed",
             draws: """
@@ -409,7 +429,7 @@ extension Subject {
                 """),
         Subject(
             "learner", "Most clients try a new member while it is a learner.",
-            weight: 2, mixes: [.swarm, .bytes, .members],
+            weight: 3, mixes: [.swarm, .bytes, .members],
             partners: "cache moderation everything",
             reaches: "learnerPromoted",
             draws: "nodes 3; replacement 4s..12s; for 6s"),
@@ -436,13 +456,13 @@ extension Subject {
                 """),
         Subject(
             "last-copy", "One member after another has the last good copy of a block.",
-            weight: 1, mixes: [.swarm, .bytes, .disk],
+            weight: 2, mixes: [.swarm, .bytes, .disk],
             partners: "archive backlog",
             reaches: "blockRepaired",
             draws: "nodes 3; @packs; block-cache 1; last-copy 200ms; for 8s; pace 4"),
         Subject(
             "lost-blocks", "A block is destroyed everywhere, and the operator gives it up.",
-            weight: 1, mixes: [.swarm, .bytes, .disk],
+            weight: 2, mixes: [.swarm, .bytes, .disk],
             partners: "registers",
             reaches: "blockDestroyed",
             draws: """
@@ -471,7 +491,7 @@ extension Subject {
                 """),
         Subject(
             "full-disk", "A client fills small disks.",
-            weight: 8, mixes: [.swarm, .bytes, .disk],
+            weight: 6, mixes: [.swarm, .bytes, .disk],
             partners: "registers",
             reaches: "diskLimitHit applyAwaitedRoom",
             draws: """
