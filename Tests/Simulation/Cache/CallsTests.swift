@@ -149,8 +149,8 @@ struct CallsTests {
     @Test("the attempts of a revocation are one call, although each node reads its own clock")
     func revocation() {
         var log = CallLog()
-        let outcomes = [1, 2].map {
-            let command = RevocationCommand.revokeIssued(before: wall($0))
+        let outcomes = ([1, 2] as [Int64]).map { (time: Int64) -> Outcome? in
+            let command = RevocationCommand.revokeIssued(before: wall(time))
             return log.apply(ServiceMessage(Revocations.self, "web/ann", command: command).named(1))
         }
         #expect(outcomes[0] == outcomes[1] && outcomes[0] != .refused(.malformed))
