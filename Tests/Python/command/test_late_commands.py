@@ -4,6 +4,7 @@ A gateway holds an attempt back, and delivers it to the node after the command h
 """
 
 import json
+import time
 
 import pytest
 from test_attachments import create_room
@@ -67,6 +68,17 @@ def test_a_late_request_of_lock_run_is_not_executed(
     held = answer_with(gateway, page(502), method=method)
     parley(gateway.url, "lock", "run", name, "--ttl=1h", *wait.split(), "true")
     assert (gateway.deliver(held[0]), lock(cluster, name)["owners"]) == (status, [])
+
+
+def test_a_node_that_holds_a_change_leaves_time_for_the_next(
+    cluster: Cluster, gateway: Gateway, name: str
+) -> None:
+    """Like a node without a leader, the first one is healthy. Renewals have such short timeouts."""
+    with Gateway(cluster.url(1)) as distant:
+        gateway.intercept = lambda it: time.sleep(7 if it.key else 0)
+        distant.intercept = lambda _: time.sleep(0.2)
+        parley(f"{gateway.url},{distant.url}", "queue", "pause", name, "--timeout=6s")
+    assert keys(distant)[0] == keys(gateway)[0]
 
 
 def test_a_late_erasure_spares_a_user_who_was_added_again(own_cluster: Cluster) -> None:

@@ -169,7 +169,11 @@ struct NodeClient {
                             try Self.checkHealth(of: node, within: share)
                         }
                         var time = deadline - Self.now
-                        if key?.isRepeatable == true { time = min(time, Self.attemptTimeout) }
+                        if key?.isRepeatable == true {
+                            // One node must not use up a short timeout, such as a renewal's.
+                            let isShort = timeout <= Self.attemptTimeout
+                            time = isShort ? share : min(time, Self.attemptTimeout)
+                        }
                         time = max(time, share)
                         return try exchange(
                             with: node, method, path, body, within: time, maxWait: maxWait, &key)
