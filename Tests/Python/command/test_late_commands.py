@@ -91,6 +91,31 @@ def test_a_late_erasure_spares_a_user_who_was_added_again(own_cluster: Cluster) 
     assert own_cluster.call("GET", users)["users"] == ["ann"]
 
 
+def test_only_a_definite_refusal_ends_the_doubt_of_an_erasure(own_cluster: Cluster) -> None:
+    def in_bulk(**members: object) -> bytes:
+        responses = [{"status": 403, "body": {"detail": "Never", **members}}]
+        return page(200, json.dumps({"responses": responses}), "application/json")
+
+    def erase(path: str, *responses: bytes, code: int) -> str:
+        rest = list(responses)
+        with Gateway(own_cluster.url(1)) as gateway:
+            gateway.intercept = lambda it: rest.pop(0) if it.path.startswith(path) else None
+            return parley(gateway.url, "erase", "web/ann", "--yes", code=code)
+
+    create_room(own_cluster, "tea", ["ann"])
+    for path, last, is_definite in [
+        ("/access/revoked/", refusal(401, "Never"), False),
+        ("/access/revoked/", refusal(403, "Never"), False),
+        ("/access/revoked/", refusal(403, "Never", definite=True), True),
+        ("/bulk", refusal(403, "Never"), False),
+        ("/bulk", in_bulk(), False),
+        ("/bulk", in_bulk(definite=True), True),
+    ]:
+        assert "unknown" not in erase(path, last, code=1)
+        said = erase(path, page(502), last, code=1 if is_definite else 3)
+        assert ("outcome is unknown" in said) != is_definite
+
+
 def test_lines_share_a_slot_and_a_position(cluster: Cluster, gateway: Gateway, name: str) -> None:
     gateway.shows_positions = True
     # Without a position, the first attempt leaves no doubt.

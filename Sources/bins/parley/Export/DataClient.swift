@@ -175,11 +175,14 @@ final class DataClient {
                         continue
                     }
                     let reason = "DELETE \(path): \(problem?.cell("detail") ?? "")"
-                    guard Self.temporaryStatuses.contains(status) else { throw DataError(reason) }
-                    guard NodeClient.now < deadline else {
-                        throw HTTPClient.Failure.unavailable(reason)
-                    }
                     if status == 504 { keys[index].doubt = reason }
+                    guard Self.temporaryStatuses.contains(status) else {
+                        throw NodeClient.failure(DataError(reason), after: keys[index].doubt)
+                    }
+                    guard NodeClient.now < deadline else {
+                        let failure = HTTPClient.Failure.unavailable(reason)
+                        throw NodeClient.failure(failure, after: keys[index].doubt)
+                    }
                     failed.append((path, keys[index]))
                 }
                 pending = failed
@@ -220,10 +223,22 @@ final class DataClient {
         }
     }
 
-    /// Gives up once `--timeout` has passed since the first failure and every node has been tried.
+    /// After an attempt in doubt, any failure but a definite refusal leaves the outcome unknown.
     ///
     /// - Parameter encode: Builds an attempt from the text of each key.
     private func request(
+        _ method: String, _ path: String, _ keys: inout [CallKey],
+        encode: ([String?]) -> (headers: HTTPFields, body: [UInt8])
+    ) throws -> [UInt8]? {
+        do {
+            return try exchange(method, path, &keys, encode: encode)
+        } catch {
+            throw NodeClient.failure(error, after: keys.compactMap(\.doubt).first)
+        }
+    }
+
+    /// Gives up once `--timeout` has passed since the first failure and every node has been tried.
+    private func exchange(
         _ method: String, _ path: String, _ keys: inout [CallKey],
         encode: ([String?]) -> (headers: HTTPFields, body: [UInt8])
     ) throws -> [UInt8]? {

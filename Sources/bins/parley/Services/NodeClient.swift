@@ -113,9 +113,7 @@ struct NodeClient {
         do {
             outcome = try exchange(method, path, body, maxWait: maxWait, &key)
         } catch {
-            guard let doubt = key?.doubt else { throw error }
-            let isRefusal = !(error is HTTPClient.Failure || error is Interruption.Pending)
-            throw isRefusal ? Self.refusedRetry(doubt, "\(error)") : .unknown(doubt)
+            throw Self.failure(error, after: key?.doubt)
         }
         switch outcome {
         case .answered(let response):
@@ -126,6 +124,13 @@ struct NodeClient {
             guard isJSON else { throw refusal }
             return refusal.response
         }
+    }
+
+    /// What to report for a call whose last attempt has ended with `error`.
+    static func failure(_ error: any Error, after doubt: String?) -> any Error {
+        guard let doubt else { return error }
+        let isRefusal = !(error is HTTPClient.Failure || error is Interruption.Pending)
+        return isRefusal ? refusedRetry(doubt, "\(error)") : HTTPClient.Failure.unknown(doubt)
     }
 
     private static func refusedRetry(_ doubt: String, _ refusal: String) -> HTTPClient.Failure {
