@@ -214,7 +214,7 @@ struct ImageTransfer: Equatable, Sendable {
             isFinished = true
             return [.stored(offset, isComplete: offset == creation?.length)]
         case (.upload, .failed) where creation != nil,
-            (.upload, .notFound) where creation != nil:
+            (.upload, .notFound) where creation != nil && !mustStoreBody:
             isFinished = true
             return [.stored(0, isComplete: false)]
         case (.upload, .wrongOffset(let offset)):

@@ -84,6 +84,12 @@ def test_a_repeated_post_continues_only_its_own_file(nodes: Cluster) -> None:
     assert send(nodes, "", "GET", place)[2] == b"abcde"
 
 
+def test_a_repeated_post_gets_no_path_to_a_deleted_image(nodes: Cluster) -> None:
+    place = post(nodes, b"abc", "deleted")[1]
+    assert send(nodes, "", "DELETE", place)[0] == 204
+    assert post(nodes, b"abc", "deleted", node=2) == (404, None, None)
+
+
 def test_of_concurrent_posts_with_different_bytes_one_succeeds(nodes: Cluster) -> None:
     bodies = {node: os.urandom(300_000) for node in NODES}
     with ThreadPoolExecutor() as pool:
