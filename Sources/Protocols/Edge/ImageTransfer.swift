@@ -244,7 +244,9 @@ struct ImageTransfer: Equatable, Sendable {
         guard error != .invalidContent else {
             return HTTPProblem(
                 HTTPStatus(422), "Key used before",
-                "The Idempotency-Key came with other bytes in the last ten minutes.")
+                "The body has other bytes than were stored with this Idempotency-Key, or fewer. "
+                    + "If it is the same file, repeat the request without a body to learn the offset."
+            )
         }
         // An ordinary refusal would say that nothing was done, although there is a new upload.
         let cause = HTTPProblem(error)

@@ -84,6 +84,14 @@ def test_a_repeated_post_continues_only_its_own_file(nodes: Cluster) -> None:
     assert send(nodes, "", "GET", place)[2] == b"abcde"
 
 
+def test_a_shorter_repetition_is_told_how_to_continue(nodes: Cluster) -> None:
+    place = post(nodes, b"abc", "shorter", length=5)[1]
+    fields = {"Upload_Length": "5", "Idempotency_Key": "shorter", "Content_Type": BYTES}
+    status, _, body = send(nodes, "", "POST", "/images", b"ab", 2, **fields)
+    assert status == 422 and b"or fewer" in body and b"without a body" in body
+    assert post(nodes, b"", "shorter", length=5) == (201, place, "3")
+
+
 def test_a_repeated_post_gets_no_path_to_a_deleted_image(nodes: Cluster) -> None:
     place = post(nodes, b"abc", "deleted")[1]
     assert send(nodes, "", "DELETE", place)[0] == 204
