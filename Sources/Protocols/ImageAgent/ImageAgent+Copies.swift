@@ -120,6 +120,7 @@ extension ImageAgent {
         {
             reconcileSoon(at: key, &node)
         }
+        advanceOvertakenUploads(of: key.text, &node)
     }
 
     /// An upload is complete as soon as a majority has it, so most need a `hold` from the slowest

@@ -34,6 +34,19 @@ extension ImageAgent {
         return node.state.images[upload.id]?.lease ?? 0 > own
     }
 
+    /// Their pieces become safe through another attempt's entries, for which they get no answer.
+    mutating func advanceOvertakenUploads(of id: String, _ node: inout AgentContext) {
+        for (connection, upload) in uploads where upload.id == id && isOvertaken(upload, node) {
+            advanceUpload(connection, &node)
+        }
+    }
+
+    /// True if an overtaken upload waits in vain. The attempt that took its lease may have been refused.
+    func hasStalledWinner(_ upload: Upload, _ node: AgentContext) -> Bool {
+        guard let next = upload.pieces.first, !next.hash.isEmpty else { return false }
+        return isOvertaken(upload, node) && node.now - upload.lastProgressAt >= Upload.shortTimeout
+    }
+
     /// Drops the pieces that another attempt has made safe, and ends the upload if one differs.
     mutating func compareWithSafePieces(_ connection: ConnectionID, _ node: inout AgentContext) {
         while let upload = uploads[connection], upload.kind != .append, !upload.isAdding,

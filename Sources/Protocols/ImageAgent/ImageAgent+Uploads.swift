@@ -329,6 +329,8 @@ extension ImageAgent {
             let waits = upload.bufferedCount > 0 || upload.isFinished || !upload.hasChecksum
             if upload.bufferedCount > 0, !upload.isAdding, node.state.images[upload.id] == nil {
                 end(connection, .notFound, &node)
+            } else if waits, !upload.isAdding, hasStalledWinner(upload, node) {
+                end(connection, .failed(.unavailable), &node)
             } else if !upload.pieces.isEmpty, waits,
                 node.now - upload.lastProgressAt >= node.imageStallTimeout
             {

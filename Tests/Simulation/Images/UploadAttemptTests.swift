@@ -87,6 +87,23 @@ struct UploadAttemptTests {
         #expect(net.hasIntactImage("a", on: [1, 2, 3]))
     }
 
+    @Test(
+        "an overtaken attempt is answered with the winner, or after a second without one",
+        arguments: [true, false])
+    func waitingAttempt(hasWinner: Bool) {
+        var net = NodeNet.newest()
+        makeImage([], &net)
+        let (client, winner) = (net.connectClient(1), net.connectClient(2))
+        send([repetition], to: 1, on: client, &net)
+        send([repetition], to: 2, on: winner, &net)
+        send([piece(bytes), .finish], to: 1, on: client, &net)
+        let requests: [ImageRequest] = hasWinner ? [piece(bytes), .finish] : [.discard]
+        send(requests, to: 2, on: winner, &net)
+        net.run(hasWinner ? 100 : 2_000)
+        let expected: ImageReply = hasWinner ? .safe(100, isComplete: true) : .failed(.unavailable)
+        #expect(net.received(1, client).last == reply(expected))
+    }
+
     @Test("a POST with a key and bytes gets no path unless they are stored")
     func failedPost() {
         func status(_ error: RequestError, hasKey: Bool = true, body: [UInt8] = [1], of id: String)
