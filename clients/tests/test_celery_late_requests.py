@@ -1,6 +1,7 @@
 """kombu's attempts to publish a message count as one call."""
 
 import contextlib
+import json
 from collections.abc import Iterator
 
 import pytest
@@ -45,3 +46,15 @@ def test_kombus_retry_keeps_the_doubt(gateway: Gateway, name: str) -> None:
     gateway.intercept = lambda it: responses.pop(0) if responses and it.key else None
     with producer(gateway, name) as it, pytest.raises(OperationalError, match="may have been sent"):
         it.publish({}, routing_key="jobs", retry=True, retry_policy={"max_retries": 1})
+
+
+def test_a_published_message_can_be_serialized_and_published_again(
+    cluster: Cluster, gateway: Gateway, name: str
+) -> None:
+    with producer(gateway, name) as it:
+        message = it.channel.prepare_message("{}")
+        before = json.dumps(message)
+        for _ in range(2):
+            it.channel.basic_publish(message, "", "jobs")
+            assert json.dumps(message) == before
+    assert queue(cluster, f"{name}.jobs")["sent_total"] == 2

@@ -188,6 +188,8 @@ class RoutingChannel(virtual.Channel):
                 wait_for_room(lambda: self._publish(self._patient, *what), id)
             else:
                 self._publish(self._prompt, *what)
+        # After a failure it stays, for kombu's retry.
+        del properties[_PUBLICATION]
 
     def _publish(
         self,
