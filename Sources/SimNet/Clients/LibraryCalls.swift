@@ -70,9 +70,7 @@ struct LibraryCalls: Equatable, Sendable {
 
 extension ServiceMessage {
     /// Transforms the message, or each operation of a bulk.
-    fileprivate func mapOperations(_ transform: (ServiceMessage) -> ServiceMessage)
-        -> ServiceMessage
-    {
+    func mapOperations(_ transform: (ServiceMessage) -> ServiceMessage) -> ServiceMessage {
         guard !isQuery else { return self }
         guard var bulk else { return transform(self) }
         bulk.items = bulk.items.map { item in item.message.map { .message(transform($0)) } ?? item }

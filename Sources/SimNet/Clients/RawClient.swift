@@ -52,6 +52,8 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
     private var operation: Operation?
     private var operationCount = 0
     private var usedCalls: [Call] = []
+    /// The highest position that it has received. Every call comes after the first entry.
+    private var position: UInt64 = 1
     private var isOpeningSession = false
     /// The highest number that it has used in its session.
     private var lastSequence: UInt64 = 0
@@ -129,7 +131,9 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
             guard inFlight(service, key) != nil else { return }
             let refusals: [RequestError] = [.unavailable, .overloaded, .stateFull, .rateLimited]
             endAttempt(mayHaveExecuted: !refusals.contains(error), into: &out)
-        case .positionRequired: endAttempt(mayHaveExecuted: false, into: &out)
+        case .positionRequired(let offered):
+            position = max(position, offered)
+            endAttempt(mayHaveExecuted: false, into: &out)
         case .chat, .images: break
         }
     }
@@ -149,7 +153,7 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
     }
 
     private mutating func send(_ text: String, into out: inout Outbox<ClientEffect>) {
-        let parsed = notation.request(from: text)
+        let parsed = notation.request(from: text).map(withKnownPositions)
         let calls = parsed?.serviceMessage?.callIDs ?? []
         // The same call, with a new position.
         if let parsed, !calls.isEmpty, calls == operation?.message.callIDs {
@@ -182,6 +186,21 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
             operationCount += 1
         }
         attempt(into: &out)
+    }
+
+    /// Shrinking shortens the log, so a call's position may be one that nobody could know yet.
+    private func withKnownPositions(_ request: ClientRequest) -> ClientRequest {
+        guard case .service(let message, let numbering) = request, !message.callIDs.isEmpty else {
+            return request
+        }
+        let known = message.mapOperations { operation in
+            var operation = operation
+            if let stated = operation.call?.position {
+                operation.call?.position = min(stated, position)
+            }
+            return operation
+        }
+        return .service(known, request: numbering)
     }
 
     private mutating func attempt(into out: inout Outbox<ClientEffect>) {

@@ -94,6 +94,10 @@ package struct RequestNotation: Equatable, Sendable {
         let pieces = Self.pieces(of: text)
         return pieces.indices.map { index in
             let value = pieces[index]
+            // The number and the position of a call, in `SLOT/NUMBER/POSITION`, refer to no answer.
+            for slot in [index - 2, index - 4] where slot >= 0 && slot + 4 < pieces.count {
+                if Call(attempt: pieces[slot...slot + 4].joined()) != nil { return value }
+            }
             let label = index < 2 ? " " : pieces[index - 1] == "/" ? "id" : pieces[index - 2]
             // A short value may equal a field by chance.
             let candidates = fields.filter {

@@ -81,6 +81,7 @@ extension NodeLimits {
     /// True if correct clients may exceed a rate or a budget. They never reach production's.
     package var throttlesClients: Bool {
         (1..<Self.production.rateLimit).contains(rateLimit)
+            || rateLimit > 0 && rateBurst < Self.production.rateBurst
             || (1..<Self.production.callerRate).contains(callerRate) || callerConnections > 0
             || callerWork > 0 && workUnit > Self.production.workUnit
     }

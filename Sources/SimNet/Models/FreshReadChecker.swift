@@ -11,6 +11,8 @@ package struct FreshReadChecker: Checker {
 
     /// For each pending read, oldest first: the highest commit index on any node when it began.
     private var pendingReads = PerConnection<[LogIndex]>([])
+    /// The same for the pages of a room's history.
+    private var pendingPages = PerConnection<[LogIndex]>([])
 
     private var rounds = ReadRounds()
 
@@ -33,7 +35,11 @@ package struct FreshReadChecker: Checker {
         switch event {
         case .request(let connection, let request) where request.isRead:
             pendingReads.update(id, connection) { $0.append(committed) }
-        case .disconnected(let connection): pendingReads.remove(id, connection)
+        case .request(let connection, .chat(.getHistory)):
+            pendingPages.update(id, connection) { $0.append(committed) }
+        case .disconnected(let connection):
+            pendingReads.remove(id, connection)
+            pendingPages.remove(id, connection)
         case .request, .connected, .backlog, .tick, .peerUp, .peerDown, .peer, .persisted,
             .snapshotSaved, .wallClock, .drain, .transfer, .called, .imageFile, .found,
             .verifyBlocks, .giveUpBlocks, .verifyImages, .giveUpImages, .access, .job,
@@ -48,7 +54,10 @@ package struct FreshReadChecker: Checker {
         _ id: NodeID, _ connection: ConnectionID, _ message: ServerMessage, from applied: LogIndex
     ) throws(Violation) {
         let isValue: Bool
+        var pending = \Self.pendingReads
         switch message {
+        case .chat(.history): (isValue, pending) = (true, \.pendingPages)
+        case .chat(.requestFailed(.history, _)): (isValue, pending) = (false, \.pendingPages)
         case .answered(let answer) where answer.isQuery: isValue = !answer.refusesWholeBulk
         // The answer is marked as possibly stale.
         case .chat(.globalRoomsList(_, let reach)) where reach.isOld: isValue = false
@@ -56,8 +65,8 @@ package struct FreshReadChecker: Checker {
         case .failed, .serviceFailed: isValue = false
         default: return
         }
-        guard let oldest = pendingReads[id, connection].first else { return }
-        pendingReads.update(id, connection) { $0.removeLast() }
+        guard let oldest = self[keyPath: pending][id, connection].first else { return }
+        self[keyPath: pending].update(id, connection) { $0.removeLast() }
         guard isValue else { return }
         exercised += 1
         try Self.require(
@@ -68,6 +77,7 @@ package struct FreshReadChecker: Checker {
 
     package mutating func crashed(_ id: NodeID) {
         pendingReads.removeAll(of: id)
+        pendingPages.removeAll(of: id)
         rounds.crashed(id)
     }
 }

@@ -10,7 +10,7 @@ extension Checkers {
             case .send(let receiver, .raft(let message)):
                 try muted.filter(termAndVote.sent(id, to: receiver, message, now))
                 committedDurable.sent(id, message, now)
-                oneChange.sent(id, message)
+                try muted.filter(oneChange.sent(id, to: receiver, message, committed, now))
                 try muted.filter(
                     freshReads.sent(message, to: receiver, by: id, voters: node.voters))
                 try muted.filter(leaderAppendOnly.sent(id, to: receiver, message, now))

@@ -131,7 +131,11 @@ public struct Checkers: Sendable {
         switch event {
         case .request, .disconnected:
             if case .request(_, let request) = event { messages.count(request) }
-            if case .request(_, .service(let sent, _)) = event { removalRequests.record(sent) }
+            if case .request(_, .service(let sent, _)) = event {
+                for leaver in removalRequests.record(sent) {
+                    oneChange.removalRequested(of: leaver, after: committed.last)
+                }
+            }
             memory.willStep(event)
             freshReads.willStep(id, event, committed: committed.last)
             presence.willStep(id, event)

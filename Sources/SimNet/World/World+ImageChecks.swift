@@ -85,7 +85,8 @@ extension World {
         guard isSimulatedImage(id), UInt64(hosts[host].images.synced[key]?.count ?? 0) < count,
             !hosts[host].images.removed.contains(key), !hosts[host].hasLost(id)
         else { return }
-        failImages("\(hosts[host].id) acknowledges \(count) bytes of \(id), which it has not synced")
+        failImages(
+            "\(hosts[host].id) acknowledges \(count) bytes of \(id), which it has not synced")
     }
 
     /// True if the first bytes of the image are synced and correct.

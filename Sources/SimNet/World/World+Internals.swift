@@ -10,10 +10,10 @@ extension World {
         }
     }
 
-    /// An entry has just been committed. A read that arrived now must not miss it, at whatever node.
-    mutating func checkLeases() -> Violation? {
+    /// A read that arrived now at one of these hosts must not miss a committed entry.
+    mutating func checkLeases(of judged: Range<Int>) -> Violation? {
         let committed = checkers.lastCommitted
-        for host in hosts.indices where environment.hosts[host].status == .up {
+        for host in judged where environment.hosts[host].status == .up {
             let clock = environment.hosts[host].clock.monotonic(at: now)
             let reading = max(clock, environment.hosts[host].lastNow)
             let applied = nodes[host].core.state.applied.index

@@ -35,7 +35,10 @@ extension World {
             violation = error
         }
         if violation == nil { violation = checkInvariants(host) }
-        if violation == nil, checkers.lastCommitted > committed { violation = checkLeases() }
+        if violation == nil {
+            let isNew = checkers.lastCommitted > committed
+            violation = checkLeases(of: isNew ? hosts.indices : host..<host + 1)
+        }
         shrinkBlocks(host)
         if !out.marks.isEmpty { onMarks(of: out, host, &violation) }
         if !options.failingSteps.isEmpty { aimFailure(after: event, out, host) }

@@ -156,7 +156,7 @@ struct HTTPClientEnd: Sendable {
         if let position = response.fields[HostCodec.positionField].flatMap({ UInt64($0) }) {
             return .positionRequired(position)
         }
-        if request.postedImage != nil, [422, 460].contains(response.status.code) {
+        if request.postedImage != nil, [404, 422, 460].contains(response.status.code) {
             // No error stands for a key that came with other bytes, so a similar one does here.
             let error: RequestError = response.status.code == 422 ? .nameTaken : .invalidContent
             return .serviceFailed(service: Images.number, key: "", error)

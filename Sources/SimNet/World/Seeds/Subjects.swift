@@ -222,6 +222,7 @@ extension Subject {
         Subject(
             "elections", "Leaders are cut off, often with entries that only they have.",
             weight: 9, mixes: [.swarm, .bytes, .network],
+            partners: "queues queues moderation moderation sources everything",
             reaches: "truncatedConflictingSuffix steppedDownWithoutQuorum",
             draws: """
                 nodes 3/3/3/4/5; longest-cut 2s..10s; @links
@@ -259,7 +260,17 @@ extension Subject {
                 nodes 3/3/3/4/5; election-from 1500ms..3s; read-lease 2s
                 linkReset 2s..6s; longest-cut 2s..12s
                 partition 4s..10s | oneWayPartition 4s..10s | partialPartition 3s..8s
-                | linkClogged 3s..8s
+                | linkClogged 3s..8s | pause 3s..8s; longest-pause 4s..12s
+                """),
+        Subject(
+            "leased-removals", "Members are removed while they answer reads under long leases.",
+            weight: 3, mixes: [.swarm, .bytes, .members],
+            partners: "cache",
+            reaches: "readAlone removedNodeTold",
+            draws: """
+                nodes 3/4/5; election-from 1500ms..2s; read-lease 2s; for 8s; pace 4
+                changes-members yes; removes-members yes
+                50% oneWayPartition 2s..6s | linkClogged 2s..6s | pause 2s..6s
                 """),
         Subject(
             "crashes", "Processes crash, pause and restart.",
@@ -361,13 +372,14 @@ extension Subject {
                 """),
         Subject(
             "overtaken", "Changes reach a node and its clients only inside snapshots.",
-            weight: 10, mixes: [.swarm, .bytes, .network],
+            weight: 14, mixes: [.swarm, .bytes, .network],
             partners:
                 "moderation moderation moderation moderation tokens chat queues locks sources",
             reaches: "snapshotInstalled snapshot:chat.roomNotice fanOutCaughtUp",
             draws: """
                 nodes 3; lag 4s..8s; busy-backend yes
                 20% @messages
+                20% failing +snapshot-transfer
                 """),
         Subject(
             "slow-link", "A follower gets everything, but too late to serve its clients.",

@@ -3,7 +3,9 @@ struct RemovalRequests: Sendable {
     /// For each member that was to be removed, whether any request has accepted a loss.
     private(set) var acceptsLoss = SortedMap<NodeID, Bool>()
 
-    mutating func record(_ request: ServiceMessage) {
+    /// Returns the members that the request would remove.
+    mutating func record(_ request: ServiceMessage) -> [NodeID] {
+        var leavers: [NodeID] = []
         for operation in request.operations {
             for message in operation.batch?.commands ?? [operation]
             where message.service == Members.number {
@@ -16,7 +18,9 @@ struct RemovalRequests: Sendable {
                     }
                 guard let leaver else { continue }
                 acceptsLoss[leaver] = acceptsLoss[leaver] == true || command == .removeAcceptingLoss
+                leavers.append(leaver)
             }
         }
+        return leavers
     }
 }

@@ -32,7 +32,8 @@ extension World {
             let names = BlockManifest.names(inChunks: chunks.count, { chunks[$0] })
         else { return }
         let present = Set(packs.read(names).perform(on: DiskFiles(disk: disk)).blocks.map(\.name))
-        for name in names where !present.contains(name) && !hosts[host].packs.struck.contains(name) {
+        for name in names where !present.contains(name) && !hosts[host].packs.struck.contains(name)
+        {
             fail(World.blocks, "\(id) would lack the block \(name) after a power failure now")
         }
     }
