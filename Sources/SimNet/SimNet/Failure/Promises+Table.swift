@@ -26,7 +26,7 @@ extension Promises {
         durable-first: A node votes, acknowledges and counts itself only for what its disk has confirmed (Raft, figure 2).
         edge: Runs single client connections against the edge, without a cluster behind it.
         election-safety: A term has at most one leader (Raft section 5.2).
-        endless: Virtual time advances: nothing asks to be woken at the same instant forever, or retries without bound.
+        endless: Virtual time advances: nothing asks to be woken at the same instant forever.
         erasure: An erased text leaves all files within the erasure delay.
         exclusion: While a client holds an exclusive lock, no other client holds it, and each later grant has a higher fence.
         expiry: A leader proposes the expiry of leases, waits, values and sessions as soon as it is due.
@@ -36,7 +36,7 @@ extension Promises {
         freshness: No client reads a value that was replaced or removed before the read began.
         groups: The jobs of a group are delivered in order, and no two of them are leased at once, even if the first is canceled or purged while its worker runs.
         halt: A node stops only for a cause, such as a lost disk or its removal.
-        images: An image grows only through entries from the coordinator that was valid at that point in the log, and no client learns of an image whose room does not exist.
+        images: An image keeps the bytes that a client was told are safe, and grows only through entries from the coordinator that was valid at that point in the log. No client learns of an image whose room does not exist.
         invariant: The invariants that the machines state in their `checkInvariants` methods hold between steps.
         isolation: Authenticated callers do not interfere with each other.
         job-proposals: What a node decides about jobs before it writes to the log is right.
@@ -51,7 +51,7 @@ extension Promises {
         members: A removed member never returns under the same ID, each ID belongs to one incarnation, and all nodes compute quorums from the agreed membership. `World.checkRemovals` verifies that a member leaves only when no data depends on it.
         memory: Every queue, buffer and log stays within its limit.
         mirror: A mirror has the messages of its host's room in the same order, and a private room has no mirror.
-        one-change: A leader changes one voter at a time, and only once the previous change and an entry of its own term are committed (section 4.1 of Ongaro's thesis, and its correction of 2015).
+        one-change: A leader changes one voter at a time, and only once the previous change and an entry of its own term are committed (section 4.1 of Ongaro's thesis, and its correction of 2015). A new voter must have caught up, and a removal needs a majority of the remaining voters to have responded.
         peer-fault: A node accepts the messages of a correct member, and rejects forged ones.
         presence: Only members and watchers of a room receive its messages, and an idle member is removed once and not too early.
         ready: A load balancer can rely on what the nodes say about their readiness:
