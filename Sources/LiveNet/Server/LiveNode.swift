@@ -223,7 +223,8 @@ public final class LiveNode: PeerLinkOwner {
         storage.onFailure = { [unowned self] in end(.failed("\($0)")) }
         loop.onDeadline = { [unowned self] in onDeadline($0) }
         loop.onIterationEnd { [self] in
-            let (now, deadline) = (loop.now, node.deadline)
+            let now = loop.now
+            let deadline = node.deadline
             pauses.endIteration(at: now, deadline: deadline)
             clients.pauses.endIteration(at: now, deadline: deadline)
         }

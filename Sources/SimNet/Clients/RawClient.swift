@@ -16,6 +16,8 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
         let number: Int?
         var request: ClientRequest
         let message: ServiceMessage
+        /// It has the idempotency key of an earlier operation, and may get the answer to that.
+        let reusesKey: Bool
         var attempts = 0
         var isSent = false
 
@@ -51,7 +53,9 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
     private var orders: [RawOrder] = []
     private var operation: Operation?
     private var operationCount = 0
-    private var usedCalls: [Call] = []
+    private var usedKeys: [String] = []
+    /// The first attempt of each call.
+    private var firstAttempts: [ServiceMessage] = []
     /// The highest position that it has received. Every call comes after the first entry.
     private var position: UInt64 = 1
     private var isOpeningSession = false
@@ -122,9 +126,9 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
             guard answer.bulkAnswer != .unsupported else {
                 return endAttempt(mayHaveExecuted: false, into: &out)
             }
-            guard let number = current.number, !current.mayStillExecute(after: answer) else {
-                return abandon(into: &out)
-            }
+            guard let number = current.number, !current.reusesKey,
+                !current.mayStillExecute(after: answer)
+            else { return abandon(into: &out) }
             operation = nil
             out.emit(.record(.returned(operation: number, answer)))
         case .serviceFailed(let service, let key, let error):
@@ -153,7 +157,7 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
     }
 
     private mutating func send(_ text: String, into out: inout Outbox<ClientEffect>) {
-        let parsed = notation.request(from: text).map(withKnownPositions)
+        let parsed = notation.request(from: text).map(asAttempt)
         let calls = parsed?.serviceMessage?.callIDs ?? []
         // The same call, with a new position.
         if let parsed, !calls.isEmpty, calls == operation?.message.callIDs {
@@ -177,10 +181,13 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
             isOpeningSession = request == .openSession
             return out.emit(.request(request))
         }
-        let isLate = calls.contains(where: usedCalls.contains)
-        usedCalls += calls
+        let isLate = firstAttempts.contains { $0.callIDs == calls }
+        if !isLate, !calls.isEmpty { firstAttempts.append(message) }
+        let keys = message.operations.compactMap(\.batch?.key)
         operation = Operation(
-            number: isLate ? nil : operationCount, request: request, message: message)
+            number: isLate ? nil : operationCount, request: request, message: message,
+            reusesKey: keys.contains(where: usedKeys.contains))
+        usedKeys += keys
         if !isLate {
             out.emit(.record(.invoked(operation: operationCount, message)))
             operationCount += 1
@@ -188,19 +195,20 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
         attempt(into: &out)
     }
 
-    /// Shrinking shortens the log, so a call's position may be one that nobody could know yet.
-    private func withKnownPositions(_ request: ClientRequest) -> ClientRequest {
-        guard case .service(let message, let numbering) = request, !message.callIDs.isEmpty else {
-            return request
-        }
-        let known = message.mapOperations { operation in
+    /// Shrinking changes the log. So the references in a repeated call may have other values than in
+    /// its first attempt, and its position may be one that nobody could know yet.
+    private func asAttempt(_ request: ClientRequest) -> ClientRequest {
+        guard case .service(let message, let numbering) = request,
+            let stated = message.operations.compactMap(\.call).first?.position
+        else { return request }
+        let calls = message.callIDs
+        let first = firstAttempts.first { $0.callIDs == calls } ?? message
+        let attempt = first.mapOperations { operation in
             var operation = operation
-            if let stated = operation.call?.position {
-                operation.call?.position = min(stated, position)
-            }
+            operation.call?.position = min(stated, position)
             return operation
         }
-        return .service(known, request: numbering)
+        return .service(attempt, request: numbering)
     }
 
     private mutating func attempt(into out: inout Outbox<ClientEffect>) {

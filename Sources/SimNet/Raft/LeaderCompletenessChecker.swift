@@ -30,7 +30,8 @@ package struct LeaderCompletenessChecker: Checker {
         _ id: NodeID, for candidate: NodeID, _ request: VoteRequest, _ now: ReplicaSummary
     ) throws(Violation) {
         exercised += 1
-        let (own, other) = (now.last, request.last)
+        let own = now.last
+        let other = request.last
         try Self.require(
             (other.term, other.index) >= (own.term, own.index),
             "\(id) votes for \(candidate), whose log ends with entry \(other.index.rawValue) of term "

@@ -10,9 +10,11 @@ extension World {
         }
     }
 
-    /// A read that arrived now at one of these hosts must not miss a committed entry.
-    mutating func checkLeases(of judged: Range<Int>) -> Violation? {
+    /// A read that arrived now must not miss a committed entry: at the host that has just stepped,
+    /// and at all if that step has committed one.
+    mutating func checkLeases(_ stepped: Int, since before: LogIndex) -> Violation? {
         let committed = checkers.lastCommitted
+        let judged = committed > before ? hosts.indices : stepped..<stepped + 1
         for host in judged where environment.hosts[host].status == .up {
             let clock = environment.hosts[host].clock.monotonic(at: now)
             let reading = max(clock, environment.hosts[host].lastNow)

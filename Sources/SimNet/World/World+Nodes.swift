@@ -35,10 +35,7 @@ extension World {
             violation = error
         }
         if violation == nil { violation = checkInvariants(host) }
-        if violation == nil {
-            let isNew = checkers.lastCommitted > committed
-            violation = checkLeases(of: isNew ? hosts.indices : host..<host + 1)
-        }
+        if violation == nil { violation = checkLeases(host, since: committed) }
         shrinkBlocks(host)
         if !out.marks.isEmpty { onMarks(of: out, host, &violation) }
         if !options.failingSteps.isEmpty { aimFailure(after: event, out, host) }
@@ -158,17 +155,27 @@ extension World {
         case .close(let connection, _) where ClusterCalls.isCaller(connection):
             sendToCluster(effect, host)
         case .close(let connection, let reason): close(connection, reason, host)
-        case .note(.peerFaulty(let peer, let fault)):
+        case .note(let note): onNote(note, host)
+        case .call, .abandonCall: sendToCluster(effect, host)
+        case .imageFile(let number, let step): submitImageOperation(step, number, host)
+        case .halt(let reason): return reason
+        }
+        return nil
+    }
+
+    private mutating func onNote(_ note: Note, _ host: Int) {
+        switch note {
+        case .peerFaulty(let peer, let fault):
             guard !isForging else { break }
             fail("peer-fault", "\(hosts[host].id) reports a faulty peer \(peer): \(fault)")
-        case .note(.contradicted(let leader, let index)):
+        case .contradicted(let leader, let index):
             fail(
                 "contradiction",
                 "\(hosts[host].id) says that \(leader) lacks the committed entry "
                     + "\(index.rawValue)")
-        case .note(.outdatedCopy), .note(.secondCluster):
-            fail("halt", "\(hosts[host].id) withdraws without cause: \(effect)")
-        case .note(.entriesLost(let last, let through)):
+        case .outdatedCopy, .secondCluster:
+            fail("halt", "\(hosts[host].id) withdraws without cause: \(note)")
+        case .entriesLost(let last, let through):
             guard through > hosts[host].restoredFrom ?? .zero, !nodes[host].core.raft.isInRepair
             else {
                 break
@@ -177,9 +184,7 @@ extension World {
                 "committed-durable",
                 "\(hosts[host].id) says that its disk lost the entries after \(last.rawValue) to "
                     + "\(through.rawValue)")
-        case .call, .abandonCall: sendToCluster(effect, host)
-        case .imageFile(let number, let step): submitImageOperation(step, number, host)
-        case .note(.membersChanged):
+        case .membersChanged:
             if case let index = nodes[host].core.state.applied.index, index > voters.index {
                 recordVotersOfImages()
                 voters = (nodes[host].members, index)
@@ -188,16 +193,14 @@ extension World {
                 let member = Member(id: hosts[other].id, incarnation: hosts[other].incarnation)
                 hosts[other].isWiped = !nodes[host].core.state.members.contains(member)
             }
-        case .note(.repaired):
+        case .repaired:
             if hosts[host].isTailDamaged { hosts[host].isDamaged = false }
             hosts[host].isTailDamaged = false
-        case .note(.blockRepaired(let name)): onRepairReported(name, host)
-        case .note(.fetchingBlocks): onFetchingBlocks(host)
-        case .note(.blocksFetched(let count)): onBlocksFetched(unavailable: count, host)
-        case .note: break
-        case .halt(let reason): return reason
+        case .blockRepaired(let name): onRepairReported(name, host)
+        case .fetchingBlocks: onFetchingBlocks(host)
+        case .blocksFetched(let count): onBlocksFetched(unavailable: count, host)
+        default: break
         }
-        return nil
     }
 
     /// True for a host whose directory was replaced, and that still has the old binary.

@@ -36,7 +36,7 @@ extension Live {
 
         @Test("--with runs only the seeds that have all given options")
         func filter() throws {
-            let counts = try [1, 3, 5].map { nodes in
+            let counts = try (1...5).map { nodes in
                 try #require(
                     run(jobs: 2, "--seeds", "0..<40", "--with", "swarm,nodes=\(nodes)")["seeds"]
                         as? Int)

@@ -292,7 +292,7 @@ def test_conditional_writes_of_a_library_need_only_a_few_keys(nodes: Cluster) ->
     command = ["node", "--input-type=module", "-e", WRITER, str(library), str(count)]
     subprocess.run(command, env=nodes.environment, check=True, timeout=900)
     seconds = time.monotonic() - start
-    keys = nodes.request("GET", "/metrics", node=nodes.leader())[1]["idempotency_key_count"]
-    print(f"\n{count} conditional writes in {seconds:.0f} s left {keys} keys")
+    keys = nodes.request("GET", "/metrics", node=nodes.leader())[1]["call_count"]
+    print(f"\n{count} conditional writes in {seconds:.0f} s left {keys} slots")
     assert nodes.request("GET", "/cache/k49")[1]["data"] == count // 50 - 1
     assert 0 < keys <= 50

@@ -62,7 +62,7 @@ import Testing
     /// Shrinking relies on this: otherwise its result could fail with the bug fixed.
     @Test(
         "the transcript of a passing seed passes, with any part of its orders", .long,
-        arguments: 20..<32 as Range<UInt64>)
+        arguments: 20..<44 as Range<UInt64>)
     func transcriptsHold(seed: UInt64) throws {
         let drawn = Scenario(seed: seed, duration: .seconds(12))
         var orders: [PlannedFault] = []

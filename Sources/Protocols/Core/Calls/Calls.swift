@@ -120,7 +120,9 @@ public struct Calls: Service {
     mutating func store(
         _ record: CallSlots.Record, of call: Call, by caller: TextKey, _ entry: inout AppliedEntry
     ) {
-        let (position, stamp, life) = (entry.fence, entry.stamp, entry.limits.idempotencyKeyLife)
+        let position = entry.fence
+        let stamp = entry.stamp
+        let life = entry.limits.idempotencyKeyLife
         update(caller) { $0.store(record, of: call, at: position, stamp, life: life) }
         let capacity = Self.capacity(entry.limits)
         while weight > capacity, let owner = nextToForget(capacity: capacity) {

@@ -24,6 +24,10 @@ extension World {
         options.undersizedRoomLimit = 0
         options.undersizedMemberLimit = 0
         options.upgrades = false
+        if live[0].configuration.access != .closed {
+            options.load.tokens = false
+            options.load.hasGreedyCaller = false
+        }
         options.rolloutAt = .zero
         options.load.replacementAt = .zero
         options.segmentBytes = LogWriter.defaultSegmentLimit

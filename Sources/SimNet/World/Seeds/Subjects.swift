@@ -195,7 +195,7 @@ extension Subject {
                 """),
         Subject(
             "many-faults", "Any faults together.",
-            weight: 22, mixes: [.swarm, .bytes],
+            weight: 28, mixes: [.swarm, .bytes],
             reaches: "restart partition syncFailed",
             draws: """
                 85% @messages; @links
@@ -243,6 +243,7 @@ extension Subject {
         Subject(
             "handovers", "Leaders hand over, pause and restart while clocks drift.",
             weight: 5, mixes: [.swarm, .bytes],
+            partners: "cache cache queues everything",
             reaches: "timeoutNowReceived pause",
             draws: """
                 nodes 2/3/3/3/4; transfer 1.5s..6s; longest-pause 2s..12s
@@ -260,7 +261,7 @@ extension Subject {
                 nodes 3/3/3/4/5; election-from 1500ms..3s; read-lease 2s
                 linkReset 2s..6s; longest-cut 2s..12s
                 partition 4s..10s | oneWayPartition 4s..10s | partialPartition 3s..8s
-                | linkClogged 3s..8s | pause 3s..8s; longest-pause 4s..12s
+                | linkClogged 3s..8s
                 """),
         Subject(
             "leased-removals", "Members are removed while they answer reads under long leases.",
@@ -361,7 +362,7 @@ extension Subject {
                 """),
         Subject(
             "late-snapshots", "Snapshots and the entries that they cover overtake each other.",
-            weight: 4, mixes: [.swarm, .bytes, .network],
+            weight: 4, mixes: [.swarm, .bytes],
             reaches: "snapshotIgnoredStale snapshotKeptSuffix",
             draws: """
                 nodes 3; snapshot-log 1K<<2K; snapshot-part 1K<<64K; trailing 0
@@ -503,7 +504,7 @@ extension Subject {
                 """),
         Subject(
             "full-disk", "A client fills small disks.",
-            weight: 6, mixes: [.swarm, .bytes, .disk],
+            weight: 9, mixes: [.swarm, .bytes, .disk],
             partners: "registers",
             reaches: "diskLimitHit applyAwaitedRoom",
             draws: """
