@@ -83,6 +83,17 @@ extension JobLease {
 
 @Suite("The headroom of a full cluster")
 private struct HeadroomTests {
+    @Test("the slots of calls on a full disk leave the headroom to workers", .long)
+    func calls() throws {
+        var node = FullNode(.disk)
+        for slot in 1...600 as ClosedRange<UInt64> {
+            var removal = ServiceMessage.cache("absent", .remove(ifVersion: nil))
+            removal.call = Call(slot: slot, number: 1, position: 1)
+            #expect(node.error(removal) == nil)
+        }
+        #expect(try node.storeResults(in: "a").count > 2)
+    }
+
     @Test("kept results stop only their own queue", .long, arguments: FullNode.Kind.allCases)
     func shares(kind: FullNode.Kind) throws {
         var node = FullNode(kind)

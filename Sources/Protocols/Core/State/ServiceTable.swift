@@ -50,9 +50,8 @@ public struct ServiceTable: Sendable {
     /// See `Service.snapshotExcess`.
     private(set) var snapshotExcess = 0
     /// Only the items of queues and the slots of calls have such an excess.
-    var hasJobs: Bool {
-        snapshotExcess > index(of: Calls.number).map { summaries[$0].values.snapshotExcess } ?? 0
-    }
+    var hasJobs: Bool { snapshotExcess > callBytes }
+    var callBytes: Int { index(of: Calls.number).map { summaries[$0].values.snapshotExcess } ?? 0 }
 
     public var sizes: [ServiceSize] {
         all.map { ServiceSize(name: Swift.type(of: $0).name, count: $0.count, bytes: $0.byteCount) }

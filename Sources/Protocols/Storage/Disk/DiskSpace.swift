@@ -192,6 +192,11 @@ extension NodeStorage {
             limits.log = min(limits.log, budget.logRoom / 2)
             limits.logForGrowth = min(limits.logForGrowth, (budget.logRoom - budget.margin / 2) / 2)
         }
+        // The table of calls grows even in a full cluster. That must not take the workers' room.
+        if limits.headroom > 0 {
+            limits.stateForJobs += summary.callBytes
+            limits.headroom += summary.callBytes
+        }
         disk.limits = limits
         emit(.limitsChanged)
     }
