@@ -1,5 +1,5 @@
-/// A read reflects every entry that was committed when the read began. ReadIndex guarantees this
-/// for any key (section 6.4 of Ongaro's thesis).
+/// A read reflects every entry that was committed when the read began. ReadIndex and read leases
+/// guarantee this for any key (section 6.4 of Ongaro's thesis).
 ///
 /// A majority confirms the leader after the read began, so the leader has every entry that any node
 /// knew to be committed. If a connection has several pending reads, an answer is compared with the

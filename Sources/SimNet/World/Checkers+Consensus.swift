@@ -10,6 +10,7 @@ extension Checkers {
             case .send(let receiver, .raft(let message)):
                 try muted.filter(termAndVote.sent(id, to: receiver, message, now))
                 committedDurable.sent(id, message, now)
+                try muted.filter(snapshotTransfer.sent(id, to: receiver, message))
                 try muted.filter(oneChange.sent(id, to: receiver, message, committed, now))
                 try muted.filter(
                     freshReads.sent(message, to: receiver, by: id, voters: node.voters))

@@ -19,6 +19,7 @@ public struct Checkers: Sendable {
     var committedDurable = CommittedDurableChecker()
     var durableFirst = DurableFirstChecker()
     var oneChange = OneChangeChecker()
+    var snapshotTransfer = SnapshotTransferChecker()
     private var stateAgreement = StateAgreementChecker()
     private var restore = RestoreChecker()
     private var memory = MemoryChecker()
@@ -88,6 +89,7 @@ public struct Checkers: Sendable {
             stateMachineSafety, committedDurable, stateAgreement, restore, memory, clusterTime,
             freshReads, copyAge, expiry, jobProposals, presence, calm, readiness, access, isolation,
             failover, conversation, invariants, rollback, loadBalancer, durableFirst, oneChange,
+            snapshotTransfer,
         ]
         return first.map { (type(of: $0).name, $0.exercised) } + [
             (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
@@ -146,6 +148,7 @@ public struct Checkers: Sendable {
             }
         case .peer(let sender, .raft(let message)):
             freshReads.received(message, from: sender, at: id)
+            snapshotTransfer.received(message, from: sender, at: id)
             if case .appendResponse(.rejected) = message.body {
                 leaderAppendOnly.rejected(id, by: sender)
             }

@@ -31,7 +31,7 @@ enum FallibleStep: String, NamedChoice {
     case indexWrite = "index-write"
     /// A process stops just after some node has taken a path that is rare in this run.
     case rarePath = "rare-path"
-    /// Another member goes down while a node handles an operator's command.
+    /// Another member goes down or falls silent while a node handles an operator's command.
     case operatorCommand = "operator-command"
     /// The packs are damaged again while the node repairs them.
     case repair
@@ -167,6 +167,12 @@ extension World {
         else { return }
         guard step != .repair else {
             return damagePacks(host, stepFailures.prng.pick([.flip, .truncate, .delete]))
+        }
+        if step == .operatorCommand, !options.ablation.excludes(.partition),
+            stepFailures.prng.chance(1, in: 2)
+        {
+            isCalm = false
+            return environment.isolate(host, for: options.raft.electionUpper * 2)
         }
         environment.hosts[host].downtime =
             stepFailures.drawDowntime() * stepFailures.prng.pick([1, 8])

@@ -19,6 +19,7 @@ package struct Host: Sendable {
     var isStepping = false
     /// The applied index at the last `shrinkBlocks`.
     var shrunkAt = LogIndex.zero
+    var hasTriedPause = false
     var deferredEvents: [NodeEvent] = []
     /// The host's ends of HTTP connections and WebSockets.
     var http: [ConnectionID: HTTPServerEnd] = [:]

@@ -27,7 +27,27 @@ extension World {
                 "\(hosts[host].id) would answer a read from its state at \(applied.rawValue), and "
                     + "\(committed.rawValue) is committed")
         }
-        return nil
+        return tryPause(stepped)
+    }
+
+    /// Pauses a copy of a node that holds a lease, once per run. The lease must be over afterward.
+    private mutating func tryPause(_ host: Int) -> Violation? {
+        let applied = nodes[host].core.state.applied.index
+        let reading = environment.hosts[host].lastNow
+        // The only voter needs nobody to renew its lease.
+        guard !hosts[host].hasTriedPause,
+            nodes[host].core.raft.canReadLocally(at: applied, reading),
+            nodes[host].members.count > 1, !checkers.isMuted(FreshReadChecker.name)
+        else { return nil }
+        hosts[host].hasTriedPause = true
+        let pause = options.raft.readLease
+        var copy = nodes[host]
+        var out = Outbox<NodeEffect>()
+        copy.step(.paused(pause), at: reading + pause, into: &out)
+        guard copy.core.raft.canReadLocally(at: applied, reading + pause) else { return nil }
+        return Violation(
+            FreshReadChecker.name,
+            "\(hosts[host].id) would still read under its lease after a pause of \(pause)")
     }
 
     mutating func checkCalm(_ host: Int) -> Violation? {

@@ -84,4 +84,17 @@ struct StepCheckerTests {
             fails { try checker.willWrite(one, next, leader.summary, leader, committed) }
                 == !isAllowed)
     }
+
+    @Test("a leader must turn to the chunk that its follower asks for", arguments: [0, 1, 2])
+    func chunks(wanted: Int) {
+        let point = SnapshotPoint(index: LogIndex(9), term: Term(1))
+        let chunk = SnapshotChunk(point: point, number: 2, count: 4, bytes: [])
+        let request = SnapshotResponse.wants(number: wanted, of: point.index)
+        var checker = SnapshotTransferChecker()
+        let failures = (0..<3).map { _ in
+            checker.received(message(.snapshotResponse(request), term: 1), from: two, at: one)
+            return fails { try checker.sent(one, to: two, message(.snapshotChunk(chunk), term: 1)) }
+        }
+        #expect(failures == [false, false, wanted != 2])
+    }
 }

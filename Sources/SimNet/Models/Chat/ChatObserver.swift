@@ -17,6 +17,8 @@ struct ChatObserver: Sendable {
         var subscriptions: [Subscription] = []
         /// Its pending query about rooms, or bulk of such queries, in the service interface.
         var read: ServiceMessage?
+        /// The messages that were delayed. They act with the token that is valid when they start.
+        var delayed: [ChatRequest] = []
     }
 
     private var clients = PerConnection(Client())
@@ -43,10 +45,15 @@ struct ChatObserver: Sendable {
         _ step: ChatStep, _ event: NodeEvent, _ effects: [NodeEffect]
     ) throws(Violation) -> Int {
         switch event {
-        case .access(let id, let token, _): clients.update(step.id, id) { $0.token = token }
+        case .access(let id, let token, _):
+            clients.update(step.id, id) { $0.token = token }
+            for request in clients[step.id, id].delayed { record(.chat(request), from: id, step) }
         case .disconnected(let id): clients.remove(step.id, id)
         case .request(let id, let request):
             record(request, from: id, step)
+            if step.delaysRequest, case .chat(let message) = request {
+                clients.update(step.id, id) { $0.delayed.append(message) }
+            }
             guard !step.delaysRequest, !answers.isClosed(id, step) else { break }
             try checkMemberLimit(request, from: id, effects, step)
         default: break

@@ -32,6 +32,8 @@ struct LockModel: Sendable {
     }
 
     private(set) var locks = SortedMap<TextKey, Lock>()
+    /// The longest lease that a renewal has given each fence.
+    private(set) var longestRenewals = SortedMap<UInt64, Interval>()
     private var lastNumber: UInt64 = 0
     var limits = StateLimits()
 
@@ -51,6 +53,7 @@ struct LockModel: Sendable {
             }
             var holder = lock.holders[index]
             holder.expiresAt = entry.stamp + lease
+            longestRenewals[fence] = max(longestRenewals[fence] ?? .zero, lease)
             // Since version 7, a renewed lock is not revoked when its client disconnects.
             if entry.version.supports(.renewalKeepsLock) {
                 holder.commandID = entry.version.supports(.detachedRenewals) ? nil : commandID

@@ -234,7 +234,10 @@ extension ModelChecker {
         case .granted(var other)?, .renewed(var other)?:
             let lease = exchange(&other.lease, with: grant.lease)
             guard grant == other, actual.isGrant == expected.isGrant else { break }
-            let remaining = grant.lease - (isImmediate ? elapsed : .zero)
+            // A late attempt learns of the lease that a later renewal has given.
+            let renewed =
+                pending.mayBeRetry ? model.services.locks.longestRenewals[grant.fence] : nil
+            let remaining = max(grant.lease, renewed ?? .zero) - (isImmediate ? elapsed : .zero)
             if isExact ? lease == remaining : lease <= remaining { return nil }
             return .reason(
                 "it reports a lease of \(lease) for lock \(actual.key), but "

@@ -271,6 +271,7 @@ extension Subject {
             draws: """
                 nodes 3/4/5; election-from 1500ms..2s; read-lease 2s; for 8s; pace 4
                 changes-members yes; removes-members yes
+                50% failing +operator-command
                 50% oneWayPartition 2s..6s | linkClogged 2s..6s | pause 2s..6s
                 """),
         Subject(
@@ -348,7 +349,7 @@ extension Subject {
         Subject(
             "snapshots", "Members need snapshots, whose transfers break.",
             weight: 5, mixes: [.swarm, .bytes],
-            reaches: "snapshotInstalled encodedInParts",
+            reaches: "snapshotInstalled encodedInParts snapshot-transfer",
             draws: """
                 nodes 3/3/3/4; snapshot-log 1K<<4K; snapshot-part 64<<4K; trailing 0/0/0/32K
                 longest-cut 3s..8s; longest-downtime 3s..8s
@@ -399,7 +400,7 @@ extension Subject {
             draws: """
                 nodes 2/3/3/3/4/5; changes-members yes; wiped 5s..20s; for 6s
                 50% failing +isolation
-                33% failing +operator-command
+                50% failing +operator-command
                 50% @links
                 33% @messages
                 50% @processes
@@ -416,7 +417,7 @@ extension Subject {
                 @packs; block-cache 1; last-copy 200ms; failing +image-last-copy
                 33% outage 3s..5s
                 33% failing +image-write; image-failures 16384
-                25% failing +operator-command
+                50% failing +operator-command
                 25% failing +block-request
                 20% @restarts
                 20% @links
