@@ -156,6 +156,17 @@ struct CallsTests {
         #expect(outcomes[0] == outcomes[1] && outcomes[0] != .refused(.malformed))
     }
 
+    @Test("the attempts of a room's command are one call, whoever each node takes to be acting")
+    func requester() {
+        var log = CallLog()
+        let room = "\(UniqueID(high: 1, low: 2))"
+        let outcomes = ["ann", "backend"].map { (user: String) -> Outcome? in
+            let command = RoomCommand(.unsubscribe("ann"), by: user)
+            return log.apply(ServiceMessage.room(room, command).named(1))
+        }
+        #expect(outcomes[0] == outcomes[1] && outcomes[0] != .refused(.malformed))
+    }
+
     @Test("a later attempt ends the wait of an earlier one")
     func withdrawn() {
         var log = CallLog()

@@ -70,15 +70,28 @@ extension ServiceTable {
     fileprivate func fingerprint(of command: EncodedCommand) -> UInt64 {
         var digest = Digest()
         func add(_ command: ServiceMessage) {
-            let identity = type(of: command.service)?.identity(of: command) ?? command
+            let identity = callIdentity(of: command)
             digest.combine(UInt64(identity.service))
             digest.combine(identity.key)
-            // Each node reads `issued_before=now` from its own clock.
-            let isTimed = identity.service == Revocations.number
-            digest.combine(isTimed ? Array(identity.body.prefix(1)) : identity.body)
+            digest.combine(identity.body)
         }
         let message = ServiceMessage(copying: command, withCall: false)
         if let batch = message.batch { batch.commands.forEach(add) } else { add(message) }
         return digest.value
+    }
+
+    /// Leaves out more than `Service.identity`, whose results are stored since earlier versions.
+    private func callIdentity(of command: ServiceMessage) -> ServiceMessage {
+        var identity = command
+        if let room = command.roomCommand {
+            // Who acts can depend on what the node knows of the room.
+            identity.body = room.action.encoded()
+        } else if command.service == Revocations.number {
+            // Each node reads `issued_before=now` from its own clock.
+            identity.body = Array(command.body.prefix(1))
+        } else {
+            identity = type(of: command.service)?.identity(of: command) ?? command
+        }
+        return identity
     }
 }

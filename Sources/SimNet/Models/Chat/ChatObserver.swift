@@ -17,8 +17,8 @@ struct ChatObserver: Sendable {
         var subscriptions: [Subscription] = []
         /// Its pending query about rooms, or bulk of such queries, in the service interface.
         var read: ServiceMessage?
-        /// The messages that were delayed. They act with the token that is valid when they start.
-        var delayed: [ChatRequest] = []
+        /// Its commands for rooms.
+        var commands: [ChatRequest] = []
     }
 
     private var clients = PerConnection(Client())
@@ -45,14 +45,12 @@ struct ChatObserver: Sendable {
         _ step: ChatStep, _ event: NodeEvent, _ effects: [NodeEffect]
     ) throws(Violation) -> Int {
         switch event {
-        case .access(let id, let token, _):
-            clients.update(step.id, id) { $0.token = token }
-            for request in clients[step.id, id].delayed { record(.chat(request), from: id, step) }
+        case .access(let id, let token, _): onToken(token, of: id, step)
         case .disconnected(let id): clients.remove(step.id, id)
         case .request(let id, let request):
             record(request, from: id, step)
-            if step.delaysRequest, case .chat(let message) = request {
-                clients.update(step.id, id) { $0.delayed.append(message) }
+            if case .chat(let message) = request, message.roomCommand != nil {
+                clients.update(step.id, id) { $0.commands.append(message) }
             }
             guard !step.delaysRequest, !answers.isClosed(id, step) else { break }
             try checkMemberLimit(request, from: id, effects, step)
@@ -82,6 +80,20 @@ struct ChatObserver: Sendable {
             count += 1
         }
         return count
+    }
+
+    /// A message that has to wait acts with the token that its connection has when it goes on.
+    private mutating func onToken(_ token: Access?, of id: ConnectionID, _ step: ChatStep) {
+        for command in clients[step.id, id].commands {
+            requested.record(.chat(command), token: token)
+        }
+        clients.update(step.id, id) { client in
+            client.token = token
+            for old in client.subscriptions {
+                let new = Subscription(room: old.room, user: old.user, token: token)
+                if !client.subscriptions.contains(new) { client.subscriptions.append(new) }
+            }
+        }
     }
 
     private mutating func record(_ request: ClientRequest, from id: ConnectionID, _ step: ChatStep)
