@@ -46,7 +46,11 @@ extension World {
                     || !coreIDs.contains(leaver) && nodes[host].connectedMembers.contains(leaver)
             // Only the operator can end this wait.
             case .lastCopy(let leaver)?: return !coreIDs.contains(leaver)
-            case .images?, nil: return false
+            // The others cannot fetch its images over a link that works in one direction only.
+            case .images(let leaver, _)?:
+                return !coreIDs.contains(leaver) && nodes[leader].connectedMembers.contains(leaver)
+                    && plan.finalPhase.condition(of: Int(leaver.number) - 1) != .connected
+            case nil: return false
             }
         case .fetching(let id, let host): return isOutOfReach(id, for: host)
         case .writing(let host): return !hasSpace(host)
@@ -104,7 +108,9 @@ extension World {
             let isUnready =
                 switch nodes[host].notReady {
                 // Until it has a new session, the users of its previous boot stay in their rooms.
-                case .behind?, .noSession?: true
+                case .noSession?: true
+                // A leader outside the healthy majority may keep pausing, and still lead.
+                case .behind?: core.contains { nodes[$0].core.raft.role == .leader }
                 case .diskStalled?: mayWrite
                 case .diskFull?: mayWrite && !options.disks.areSmall
                 case .fetchingBlocks?:
