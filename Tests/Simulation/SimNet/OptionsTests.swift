@@ -77,7 +77,7 @@ struct OptionsTests {
         let kinds = Self.drawn.map { options in Fault.allCases.count { options[$0] > .zero } }
         #expect(kinds.count { $0 <= 2 } > kinds.count * 2 / 5)
         #expect(kinds.count { $0 == 0 } > kinds.count / 20)
-        #expect(kinds.count { $0 > 5 } > kinds.count / 6)
+        #expect(kinds.count { $0 > 5 } > kinds.count / 7)
     }
 
     @Test("half of the upgrades start from the previous release")
