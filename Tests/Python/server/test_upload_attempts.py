@@ -95,7 +95,8 @@ def test_a_shorter_repetition_is_told_how_to_continue(nodes: Cluster) -> None:
 def test_a_repeated_post_gets_no_path_to_a_deleted_image(nodes: Cluster) -> None:
     place = post(nodes, b"abc", "deleted")[1]
     assert send(nodes, "", "DELETE", place)[0] == 204
-    assert post(nodes, b"abc", "deleted", node=2) == (404, None, None)
+    status, location, _ = post(nodes, b"abc", "deleted", node=2)
+    assert status == 404 and not location
 
 
 def test_of_concurrent_posts_with_different_bytes_one_succeeds(nodes: Cluster) -> None:

@@ -156,7 +156,7 @@ struct CallsTests {
         #expect(outcomes[0] == outcomes[1] && outcomes[0] != .refused(.malformed))
     }
 
-    @Test("the attempts of a room's command are one call, even if nodes resolve its user differently")
+    @Test("a room's command is one call, even if nodes resolve its user differently")
     func requester() {
         var log = CallLog()
         let room = "\(UniqueID(high: 1, low: 2))"
