@@ -2,6 +2,9 @@
 
 export const version = "1.3.0";
 
+/** The cluster version that this library needs. */
+export const clusterVersion = 29;
+
 /**
  * @typedef {{
  *   method: string, path: string, query: string[], headers: string[],
@@ -525,7 +528,7 @@ export const routes = {
 /** @type {Record<string, number>} The status of each error code of WebSocket. */
 export const statuses = {
   "ADMIN_NODE_UNAVAILABLE": 503,
-  "ALREADY_ACKNOWLEDGED": 400,
+  "ALREADY_ACKNOWLEDGED": 409,
   "DELETION_FAILED": 409,
   "INVALID_CONTENT": 400,
   "INVALID_REQUEST": 400,
@@ -533,14 +536,14 @@ export const statuses = {
   "MAJORITY_AT_RISK": 409,
   "MESSAGE_NOT_FOUND": 404,
   "NAME_TAKEN": 409,
-  "NOT_MEMBER": 503,
+  "NOT_MEMBER": 409,
   "OUTCOME_UNKNOWN": 504,
-  "OVERLOADED": 429,
+  "OVERLOADED": 503,
   "RATE_LIMITED": 429,
-  "ROOM_FULL": 507,
-  "ROOM_LIMIT": 507,
+  "ROOM_FULL": 429,
+  "ROOM_LIMIT": 429,
   "ROOM_NOT_FOUND": 404,
-  "SESSION_EXPIRED": 504,
+  "SESSION_EXPIRED": 409,
   "STATE_FULL": 507,
   "UNAUTHENTICATED": 401,
   "UNAUTHORIZED": 403,

@@ -17,20 +17,8 @@ VERSION = (ROOT / "VERSION").read_text().strip()
 NOTE = "Written by scripts/generators/clients.py from clients/openapi.yaml. Do not edit."
 DESCRIPTION = yaml.safe_load((ROOT / "clients/openapi.yaml").read_text())
 
-#: Where a library reports a WebSocket error with another status than HTTP has for its code.
-#: Callers already see these, and the status selects the type of the error. Add no more.
-STATUS_EXCEPTIONS = {
-    "Python": {"ALREADY_ACKNOWLEDGED": 400, "SESSION_EXPIRED": 504},
-    "JavaScript": {
-        "ALREADY_ACKNOWLEDGED": 400,
-        "NOT_MEMBER": 503,
-        "OVERLOADED": 429,
-        "ROOM_FULL": 507,
-        "ROOM_LIMIT": 507,
-        "SESSION_EXPIRED": 504,
-    },
-    "Swift": {"SESSION_EXPIRED": 400},
-}
+#: The cluster version that the libraries need. Raise it when they begin to use a newer feature.
+CLUSTER_VERSION = 29
 
 #: `repeat` is a keyword.
 SWIFT_RULES = {"repeat": "unchanged", "key": "key", "attempt": "attempt", "never": "never"}
@@ -62,21 +50,9 @@ def routes() -> list[Route]:
     return found
 
 
-def statuses(library: str, indent: int) -> str:
-    table = DESCRIPTION["x-error-statuses"] | STATUS_EXCEPTIONS[library]
+def statuses(indent: int) -> str:
+    table = DESCRIPTION["x-error-statuses"]
     return "".join(f'{" " * indent}"{code}": {table[code]},\n' for code in sorted(table))
-
-
-def guide() -> str:
-    """docs/reference/Libraries.md, with the current table of exceptions."""
-    head = f"| `error_code` | HTTP | {' | '.join(STATUS_EXCEPTIONS)} |\n|---|---|---|---|---|\n"
-    rows = ""
-    for code, status in sorted(DESCRIPTION["x-error-statuses"].items()):
-        cells = [str(table.get(code, "")) for table in STATUS_EXCEPTIONS.values()]
-        if any(cells):
-            rows += f"| `{code}` | {status} | {' | '.join(cells)} |\n"
-    text = (ROOT / "docs/reference/Libraries.md").read_text()
-    return re.sub(r"\| `error_code` .*\n(\|.*\n)*", head + rows, text)
 
 
 def python(table: list[Route]) -> str:
@@ -90,6 +66,9 @@ def python(table: list[Route]) -> str:
 from typing import Literal, NamedTuple
 
 VERSION = "{VERSION}"
+
+#: The cluster version that this library needs.
+CLUSTER_VERSION = {CLUSTER_VERSION}
 
 
 class Route(NamedTuple):
@@ -109,7 +88,7 @@ ROUTES: dict[str, Route] = {{
 
 #: The status of each error code of WebSocket.
 STATUSES: dict[str, int] = {{
-{statuses("Python", 4)}}}
+{statuses(4)}}}
 '''
 
 
@@ -124,6 +103,9 @@ def javascript(table: list[Route]) -> str:
 
 export const version = "{VERSION}";
 
+/** The cluster version that this library needs. */
+export const clusterVersion = {CLUSTER_VERSION};
+
 /**
  * @typedef {{{{
  *   method: string, path: string, query: string[], headers: string[],
@@ -136,7 +118,7 @@ export const routes = {{
 
 /** @type {{Record<string, number>}} The status of each error code of WebSocket. */
 export const statuses = {{
-{statuses("JavaScript", 2)}}};
+{statuses(2)}}};
 """
 
 
@@ -169,13 +151,16 @@ struct Route: Sendable {{
 
     static let version = "{VERSION}"
 
+    /// The cluster version that this library needs.
+    static let clusterVersion = {CLUSTER_VERSION}
+
     static let all: [String: Route] = [
 {rows}    ]
 }}
 
 /// The status of each error code of WebSocket.
 let errorStatuses: [String: Int] = [
-{statuses("Swift", 4)}]
+{statuses(4)}]
 """
 
 
@@ -200,7 +185,6 @@ def main() -> int:
         "clients/python/parley/_routes.py": python(table),
         "clients/javascript/routes.js": javascript(table),
         "clients/swift/Sources/ParleyClient/Routes.swift": swift(table),
-        "docs/reference/Libraries.md": guide(),
         "Sources/LiveNet/CPage/files.h": embedded(),
         "package.json": re.sub(r'(?<="version": ")[^"]*', VERSION, package, count=1),
         "deployment/helm/Chart.yaml": re.sub(r"(?<=ersion: )\d.*", VERSION, chart),

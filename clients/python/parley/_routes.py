@@ -4,6 +4,9 @@ from typing import Literal, NamedTuple
 
 VERSION = "1.3.0"
 
+#: The cluster version that this library needs.
+CLUSTER_VERSION = 29
+
 
 class Route(NamedTuple):
     method: str
@@ -431,7 +434,7 @@ ROUTES: dict[str, Route] = {
 #: The status of each error code of WebSocket.
 STATUSES: dict[str, int] = {
     "ADMIN_NODE_UNAVAILABLE": 503,
-    "ALREADY_ACKNOWLEDGED": 400,
+    "ALREADY_ACKNOWLEDGED": 409,
     "DELETION_FAILED": 409,
     "INVALID_CONTENT": 400,
     "INVALID_REQUEST": 400,
@@ -446,7 +449,7 @@ STATUSES: dict[str, int] = {
     "ROOM_FULL": 429,
     "ROOM_LIMIT": 429,
     "ROOM_NOT_FOUND": 404,
-    "SESSION_EXPIRED": 504,
+    "SESSION_EXPIRED": 409,
     "STATE_FULL": 507,
     "UNAUTHENTICATED": 401,
     "UNAUTHORIZED": 403,

@@ -19,6 +19,9 @@ struct Route: Sendable {
 
     static let version = "1.3.0"
 
+    /// The cluster version that this library needs.
+    static let clusterVersion = 29
+
     static let all: [String: Route] = [
         "register.get": Route(
             method: "GET", path: "/registers/{key}",
@@ -449,7 +452,7 @@ let errorStatuses: [String: Int] = [
     "ROOM_FULL": 429,
     "ROOM_LIMIT": 429,
     "ROOM_NOT_FOUND": 404,
-    "SESSION_EXPIRED": 400,
+    "SESSION_EXPIRED": 409,
     "STATE_FULL": 507,
     "UNAUTHENTICATED": 401,
     "UNAUTHORIZED": 403,
