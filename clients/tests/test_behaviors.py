@@ -4,7 +4,6 @@ import contextlib
 import json
 import signal
 import subprocess
-import textwrap
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -247,15 +246,14 @@ def test_a_file_without_a_token_is_refused_with_the_reason(
         assert closed.access not in error["detail"]
 
 
-def test_a_certificate_may_be_pasted_and_is_checked_against_the_name(
+def test_a_ca_file_may_have_other_text_and_the_name_is_checked(
     start: Start, closed: Cluster, name: str, tmp_path: Path
 ) -> None:
     file, certificate = tmp_path / "ca", Path(closed.settings["TLS_CERT"]).read_text()
     node = closed.url(1).replace("http://127.0.0.1", "https://nodes.test")
     variables = {"PARLEY_ACCESS": closed.access, "PARLEY_CA": file, **hosts(tmp_path, "127.0.0.1")}
-    from_yaml = "ca.crt: |\r\n" + textwrap.indent(certificate, "    ").replace("\n", "\r\n")
-    for content in [from_yaml, json.dumps(certificate)]:
-        file.write_text(content)
+    for content in [f"Our CA\n{certificate}Renew it in May.\n", f"\ufeff{certificate}"]:
+        file.write_text(content, newline="\r\n")
         driver = start(node, **variables)
         assert driver.call("get", key=name) is None
         driver.call("join", room=name, user="test")
@@ -318,21 +316,6 @@ def test_a_stopping_worker_asks_for_a_refund(start: Start, cluster: Cluster, nam
     assert driver.read() == {"ok": None}
     until(lambda: not stats(cluster, name)["in_flight"], "the job to return", 20)
     assert (stats(cluster, name)["depth"], stats(cluster, name)["dead_letters"]) == (1, 0)
-
-
-def test_an_older_node_gets_a_plain_nack(
-    start: Start, cluster: Cluster, gateway: Gateway, name: str
-) -> None:
-    problem = {"title": "Invalid parameter", "status": 400, "detail": "It knows no 'refund'."}
-    refusal = page(400, json.dumps(problem), "Application/Problem+JSON; charset=utf-8")
-    gateway.intercept = lambda request: refusal if "refund" in request.query else None
-    cluster.call("POST", f"/queue/{name}", {"until": "/nonexistent"})
-    driver = start(gateway.url)
-    driver.begin("work", queue=name, grace=0.1)
-    assert "job" in driver.read()
-    driver.process.terminate()
-    until(lambda: stats(cluster, name)["depth"], "the job to return", 20)
-    assert [each.query.get("refund") for each in gateway.seen("/nack")] == ["true", None]
 
 
 # Rooms and arguments

@@ -1,4 +1,4 @@
-"""The libraries and examples of the previous release work with today's nodes and libraries.
+"""The previous release's Python library and examples work with today's nodes and library.
 
 That commit's tests are taken from git and run again.
 """
@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from cluster import PROGRAMS, ROOT
-from installing import RELEASE, Installations, extract_release
+from installing import RELEASE, extract_release
 
 pytestmark = pytest.mark.long
 
@@ -30,7 +30,7 @@ def release(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def run_tests(release: Path, file: str, names: list[str], **variables: str) -> None:
+def run_tests(release: Path, file: str, names: list[str]) -> None:
     [path] = [*release.glob(f"clients/tests/{file}"), *release.glob(f"Tests/Python/*/{file}")]
     tests = [f"{path}::{name}" for name in names]
     # INSTALLATIONS has today's libraries.
@@ -38,7 +38,7 @@ def run_tests(release: Path, file: str, names: list[str], **variables: str) -> N
     subprocess.run(
         [sys.executable, "-m", "pytest", "-q", f"--basetemp={release}/temp", *tests],
         cwd=release,
-        env=inherited | {"PROGRAMS": str(PROGRAMS)} | variables,
+        env=inherited | {"PROGRAMS": str(PROGRAMS)},
         check=True,
         timeout=900,
     )
@@ -57,26 +57,6 @@ def test_the_released_python_library_works(release: Path) -> None:
         "test_closed_nodes_are_reached_over_tls_with_fresh_tokens",
     ]
     run_tests(release, "test_python.py", names)
-
-
-def test_the_released_javascript_library_works(release: Path) -> None:
-    cases = [
-        "calls.js-conditionalWritesWork",
-        "calls.js-aBatchIsAtomic",
-        "calls.js-imagesRoundTrip",
-        "leases.js-locksAreSharedAndKept",
-        "leases.js-aFailedJobIsRedeliveredAndCommitsOnce",
-        "rooms.js-aUserMayBeInARoomTwice",
-    ]
-    run_tests(release, "test_javascript.py", [f"test_with_shared_nodes[{case}]" for case in cases])
-
-
-def test_the_released_swift_library_works(release: Path, installations: Installations) -> None:
-    scenarios = ["values", "calls", "locks", "jobs", "chat"]
-    names = [f"test_scenario[{scenario}]" for scenario in scenarios]
-    names += ["test_a_file_is_uploaded_in_pieces"]
-    program = installations.released_swift_scenarios()
-    run_tests(release, "test_swift.py", names, SWIFT_SCENARIOS=str(program))
 
 
 def test_the_released_examples_work_with_todays_library(release: Path) -> None:

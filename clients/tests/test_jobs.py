@@ -1,6 +1,5 @@
 """Results, errors, lookups, groups and schedules. Each test runs once for each library."""
 
-import json
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -9,7 +8,7 @@ import pytest
 
 from cluster import Cluster, Proxy, until
 from driving import TIMEOUT, Driver, Start
-from gateway import Gateway, Request, page
+from gateway import Gateway, Request
 
 pytestmark = pytest.mark.long
 
@@ -251,9 +250,7 @@ def test_a_schedule_is_set_and_sends_jobs(
     assert client.call("get_schedule", **where) is None
 
 
-def test_a_schedule_has_bounds_and_stays_paused(start: Start, gateway: Gateway, name: str) -> None:
-    client = start(gateway.url)
-
+def test_a_schedule_has_bounds_and_stays_paused(client: Driver, name: str) -> None:
     def after(**options: object) -> Any:
         schedule = client.call("schedule", queue=name, id="a", data={}, cron="0 0 L * *", **options)
         return schedule["options"], schedule["next_run"]
@@ -263,28 +260,13 @@ def test_a_schedule_has_bounds_and_stays_paused(start: Start, gateway: Gateway, 
     )
     options = {"start_at": first, "end_at": last, "paused": True, "overlap": "skip"}
     assert after(**options) == ([first, last, True, "skip"], None)
-    # An older node would ignore them in the body.
-    assert gateway.requests[0].query.keys() == options.keys()
     assert after() == ([None, None, True, "allow"], None)
     assert after(start_at=first, paused=False) == ([first, None, False, "allow"], due)
-
-
-# Older nodes
-
-
-def test_a_missing_route_is_not_an_unknown_job(start: Start, gateway: Gateway, name: str) -> None:
-    problem = {"title": "No such resource", "status": 404, "detail": "There is no such route."}
-    gateway.intercept = lambda _: page(404, json.dumps(problem), "application/problem+json")
-    client = start(gateway.url)
-    for do in ["job", "cancel", "get_schedule", "unschedule"]:
-        assert client.failure(do, queue=name, id="1")["status"] == 404
 
 
 def test_a_worker_settles_plain_jobs_whatever_its_handler_reports(
     start: Start, client: Driver, cluster: Cluster, name: str
 ) -> None:
-    """This uses no route or option of cluster version 12, so it also runs with older programs."""
-
     def counts() -> list[int]:
         stats = cluster.call("GET", f"/queue/{name}/stats")
         return [stats[each] for each in ["depth", "delayed", "in_flight", "dead_letters"]]

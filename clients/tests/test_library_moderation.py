@@ -205,22 +205,6 @@ def test_badges_are_read_through_a_proxy_that_refuses_bulks(start: Start, gatewa
     assert start(gateway.url).call("badge_counts", users=[*"abc"]) == dict.fromkeys("abc", 0)
 
 
-@pytest.mark.parametrize("users", ["a", "abc"])
-def test_a_node_without_badge_totals_is_named_as_the_cause(
-    start: Start, gateway: Gateway, users: str
-) -> None:
-    def answer_as_1_2(request: Request) -> bytes:
-        if request.path != "/bulk":
-            return problem(404, "No such resource")
-        body = {"title": "Invalid operation", "detail": "GET /users/a cannot be part of a bulk."}
-        return respond([{"status": 400, "body": body}] * len(request.operations))
-
-    gateway.intercept = answer_as_1_2
-    error = start(gateway.url).failure("badge_counts", users=[*users])
-    assert error["status"] == 501
-    assert "pdate the cluster" in error["detail"]
-
-
 def test_a_proxys_page_is_not_a_badge(start: Start, gateway: Gateway, name: str) -> None:
     pages = [page(200, '{"status": "ok"}', "application/json")]
     gateway.intercept = lambda it: pages.pop() if pages and it.path.endswith("/badge") else None

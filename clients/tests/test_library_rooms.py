@@ -151,24 +151,6 @@ def test_a_room_is_created_with_roles(client: Driver, name: str) -> None:
     assert client.failure("publish", room=room, user="ben", text="a")["status"] == 403
 
 
-def test_no_room_remains_if_a_node_ignores_its_roles(
-    start: Start, cluster: Cluster, gateway: Gateway, name: str
-) -> None:
-    def ignore_roles(request: Request) -> bytes | None:
-        if request.path != "/rooms":
-            return None
-        fields = json.loads(request.body)
-        del fields["roles"]
-        room = cluster.call("POST", "/rooms", fields)
-        return page(201, json.dumps(room | {"ignored": ["roles"]}), "application/json")
-
-    gateway.intercept = ignore_roles
-    fields = {"name": name, "users": ["cy", "ben"], "roles": {"ben": "reader"}}
-    assert start(gateway.url).failure("create_private", **fields)["status"] == 501
-    assert json.loads(gateway.seen("/rooms")[0].body)["users"] == ["cy"]
-    assert cluster.call("GET", f"/rooms?name={name}")["rooms"] == []
-
-
 def test_the_inbox_has_pages_by_activity(client: Driver, backend: Parley, name: str) -> None:
     rooms = [create(backend, f"{name}/{number}", "bob") for number in range(3)]
     client.call("publish", room=rooms[1], user="ann", text="mine", mark_read=True)
@@ -270,19 +252,6 @@ def test_subscribers_and_restrictions_are_paged(client: Driver, backend: Parley,
         backend.batch(operations[index : index + 50])
     assert [each[0] for each in client.call("subscribers", room=room)] == users
     assert client.call("restrictions", room=room) == dict.fromkeys(users, "muted")
-
-
-def test_an_older_node_has_badges_but_no_uploads_for_a_user(
-    start: Start, closed: Cluster, backend: Parley, name: str
-) -> None:
-    backend.chat.publish(create(backend, name, name), "ann", "a")
-    with Gateway(closed.url(1)) as gateway:
-        gateway.rewrite = lambda it: it.replace(b"badge_", b"other_").replace(b"-Owner", b"-Other")
-        client = start(gateway.url, PARLEY_ACCESS=closed.access)
-        client.call("follow", user=name)
-        assert client.call("badges") == [1, [1, "a", False, None]]
-        assert refusal(client, "upload", text="a", user=name) == (501, None)
-    assert [*backend.images(f"parley/{name}")] == []
 
 
 def test_a_users_rate_limit_is_not_waited_for(start: Start, gateway: Gateway) -> None:

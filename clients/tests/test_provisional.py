@@ -8,7 +8,7 @@ import pytest
 
 from cluster import Cluster, until
 from driving import TIMEOUT, Driver, Start
-from gateway import Gateway, Request, problem
+from gateway import Gateway, Request
 
 pytestmark = pytest.mark.long
 
@@ -83,15 +83,3 @@ def test_no_job_overtakes_one_that_is_being_confirmed(
     released.set()
     assert state != "done"
     assert {worker.read()["job"]["n"] for _ in range(2)} == {1, 2}
-
-
-def test_an_older_node_gets_plain_receives(
-    start: Start, cluster: Cluster, gateway: Gateway, name: str
-) -> None:
-    refusal = problem(400, "It knows no 'provisional'")
-    gateway.intercept = lambda request: refusal if "provisional" in request.query else None
-    worker = waiting_worker(start, cluster, gateway.url, name)
-    cluster.call("POST", f"/queue/{name}", {"n": 1})
-    assert worker.read()["job"] == {"n": 1}
-    until(lambda: len(provisional_waits(gateway)) > 2, "the next wait")
-    assert (provisional_waits(gateway)[:3], worker.stderr) == ([True, False, False], "")

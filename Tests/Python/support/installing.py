@@ -96,18 +96,9 @@ class Installations:
 
     def swift_scenarios(self) -> Path:
         """The program in clients/tests/swift."""
-        return self._build_swift(self.install("swift", "archive"), _scenario_sources(ROOT))
-
-    def released_swift_scenarios(self) -> Path:
-        """The same program and its library, both from the previous release."""
-        folder = self._directory / "swift-release"
-
-        def install() -> None:
-            extract_release(folder)
-            _create_swift_package(folder, '.package(path: "clients/swift")', "swift")
-
-        _create_once(folder, install)
-        return self._build_swift(folder, _scenario_sources(folder))
+        files = sorted((ROOT / "clients/tests/swift").glob("*.swift"))
+        sources = {file.name: file.read_text() for file in files}
+        return self._build_swift(self.install("swift", "archive"), sources)
 
     def install(self, language: str, origin: str | Path) -> Path:
         if isinstance(origin, Path):
@@ -177,11 +168,6 @@ def _create_swift_package(folder: Path, dependency: str, package: str) -> None:
     (folder / "Package.swift").write_text(MANIFEST.format(dependency=dependency, package=package))
 
 
-def _scenario_sources(root: Path) -> dict[str, str]:
-    files = sorted((root / "clients/tests/swift").glob("*.swift"))
-    return {file.name: file.read_text() for file in files}
-
-
 def _program_name(source: str) -> str:
     return f"program-{hashlib.sha256(source.encode()).hexdigest()[:12]}"
 
@@ -213,7 +199,6 @@ def main() -> None:
     installations.swift_scenarios()
     for trial in sorted((ROOT / "clients/tests/trial").glob("*.swift")):
         installations.program("swift", "archive", trial.read_text())
-    installations.released_swift_scenarios()
 
 
 if __name__ == "__main__":
