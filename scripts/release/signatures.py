@@ -3,7 +3,8 @@
 
     signatures.py [COMMIT]    compares the working tree with COMMIT, by default RELEASE
 
-Keep the old form of what it reports. Put new fields and parameters last, with defaults.
+Put new fields and parameters last, with defaults. To accept a deliberate break, copy its line of
+the report to Tests/Promises/Breaks.txt. A line there that is no longer reported fails too.
 """
 
 import json
@@ -22,6 +23,7 @@ import griffe
 ROOT = Path(__file__).resolve().parents[2]
 #: Move this forward after a release, so that what it has added is protected too.
 RELEASE = "14c8963c"
+ACCEPTED = "Tests/Promises/Breaks.txt"
 
 
 def run(*words: str | Path) -> str:
@@ -83,20 +85,32 @@ def symbol_graph(sources: Path) -> Any:
         return json.loads(Path(folder, "ParleyClient.symbols.json").read_text())
 
 
+def problems(breaks: list[str], accepted_list: str) -> list[str]:
+    """The breaks that the list lacks, and the lines of the list that are not breaks."""
+    accepted = [line for line in accepted_list.splitlines() if line and not line.startswith("#")]
+    return [it for it in breaks if it not in accepted] + [
+        f"no longer a break, so remove it: {it}" for it in accepted if it not in breaks
+    ]
+
+
 def main(release: str = RELEASE) -> int:
     archive = subprocess.run(["git", "archive", release, "clients"], cwd=ROOT, capture_output=True)
     if archive.returncode:
         print(f"Signatures were not compared: commit {release} is missing.", file=sys.stderr)
         # A shallow clone is no fault of the sources, but CI must not skip the check.
         return 1 if os.environ.get("CI") or release != RELEASE else 0
-    code = 0
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
-        for compare in (python, javascript, swift):
-            for problem in compare(Path(folder, "clients"), ROOT / "clients"):
-                print(f"clients/{compare.__name__} breaks {release}: {problem}", file=sys.stderr)
-                code = 1
-    return code
+        breaks = [
+            f"{compare.__name__}: {change}"
+            for compare in (python, javascript, swift)
+            for change in compare(Path(folder, "clients"), ROOT / "clients")
+        ]
+    if found := problems(breaks, (ROOT / ACCEPTED).read_text()):
+        heading = f"The libraries' breaks since {release} differ from those in {ACCEPTED}:"
+        print(heading, *found, sep="\n", file=sys.stderr)
+        return 1
+    return 0
 
 
 if __name__ == "__main__":

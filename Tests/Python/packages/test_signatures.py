@@ -9,6 +9,7 @@ import pytest
 from cluster import ROOT
 
 pytestmark = pytest.mark.long
+SCRIPT = str(ROOT / "scripts/release/signatures.py")
 
 #: A file, a part of it, its replacement, and what the report must name; None if it is compatible.
 CHANGES = {
@@ -49,8 +50,19 @@ def test_exactly_the_breaks_are_reported(library: str, tmp_path: Path) -> None:
         file = min(tmp_path.rglob(name), key=lambda path: len(path.parts))
         assert old in file.read_text()
         file.write_text(file.read_text().replace(old, new, 1))
-    compare = runpy.run_path(str(ROOT / "scripts/release/signatures.py"))[library]
+    compare = runpy.run_path(SCRIPT)[library]
     problems = list(compare(ROOT / "clients", tmp_path))
     expected = [word for *_, word in CHANGES[library] if word]
     assert [word for word in expected if word not in str(problems)] == []
     assert [each for each in problems if not any(word in each for word in expected)] == []
+
+
+def test_the_accepted_breaks_are_exactly_the_real_ones() -> None:
+    problems = runpy.run_path(SCRIPT)["problems"]
+    accepted = "# Swift\n\nswift: missing: struct Lock\n"
+    assert problems(["swift: missing: struct Lock"], accepted) == []
+    breaks = ["swift: missing: struct Lock", "swift: missing: struct LockState"]
+    assert problems(breaks, accepted) == ["swift: missing: struct LockState"]
+    assert problems([], accepted) == [
+        "no longer a break, so remove it: swift: missing: struct Lock"
+    ]
