@@ -36,7 +36,7 @@ func printViolation(_ checker: String, _ message: String) {
         print("  it was:  \(actual)")
         print("  and not: \(expected)")
     }
-    print("  checker: \(checker)\(checker == ModelChecker.name ? " (the reference model)" : "")")
+    print("  checker: \(checker)")
 }
 
 /// Prints the events that concern the failure of a seed, and the commands that replay it.

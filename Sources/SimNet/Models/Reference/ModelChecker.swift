@@ -8,7 +8,7 @@
 /// Messages are observed at the node, so it does not matter if they are lost on the way to a
 /// client. All times are on the node's own clock, so drift and pauses need no allowance.
 package struct ModelChecker: Checker {
-    package static let name = "told"
+    package static let name = "model"
     /// How many answers, events and views were compared with the model.
     package var exercised = 0
 

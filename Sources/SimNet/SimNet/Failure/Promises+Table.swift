@@ -51,6 +51,7 @@ extension Promises {
         members: A removed member never returns under the same ID, each ID belongs to one incarnation, and all nodes compute quorums from the agreed membership. `World.checkRemovals` verifies that a member leaves only when no data depends on it.
         memory: Every queue, buffer and log stays within its limit.
         mirror: A mirror has the messages of its host's room in the same order, and a private room has no mirror.
+        model: Everything that clients are told is true: all answers, lists and room events agree with the reference model, as of the entry that the node had applied.
         one-change: A leader changes one voter at a time, and only once the previous change and an entry of its own term are committed (section 4.1 of Ongaro's thesis, and its correction of 2015). A new voter must have caught up, and a removal needs a majority of the remaining voters to have responded.
         peer-fault: A node accepts the messages of a correct member, and rejects forged ones.
         presence: Only members and watchers of a room receive its messages, and an idle member is removed once and not too early.
@@ -66,7 +67,6 @@ extension Promises {
         state-machine-safety: No two nodes apply different entries at the same index (Raft section 5.4.3). Between restarts, a node's commit index and applied index never decrease.
         term-and-vote: Terms never decrease, and a node votes at most once per term, even across a crash (Raft section 5.2; figure 2, persistent state). A node whose directory was wiped does not vote under its old ID.
         throttle: A paused queue delivers nothing, and a queue with a rate limit no more than that in any period.
-        told: Everything that clients are told is true: all answers, lists and room events agree with the reference model, as of the entry that the node had applied.
         unready: A node that is unable to serve for some time refuses requests that it could only answer much later, and keeps no client waiting for a lock or a message.
         upload-jobs: Each finished upload gets exactly one job from a source that follows uploads, or else is covered by a gap.
         waiting: No client waits for an available lock or message, locks are granted in request order, and no work is kept for disconnected clients.
