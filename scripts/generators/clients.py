@@ -18,7 +18,7 @@ NOTE = "Written by scripts/generators/clients.py from clients/openapi.yaml. Do n
 DESCRIPTION = yaml.safe_load((ROOT / "clients/openapi.yaml").read_text())
 
 #: The cluster version that the libraries need. Raise it when they begin to use a newer feature.
-CLUSTER_VERSION = 29
+CLUSTER_VERSION = DESCRIPTION["x-cluster-version"]
 
 #: `repeat` is a keyword.
 SWIFT_RULES = {"repeat": "unchanged", "key": "key", "attempt": "attempt", "never": "never"}

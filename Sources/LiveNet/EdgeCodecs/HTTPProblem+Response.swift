@@ -21,6 +21,9 @@ extension HTTPProblem {
             $0.cause?.rawValue
         }
         $0.optional("position", "With 428: the position for the next calls.") { $0.position }
+        $0.optional(
+            "newest_version", "With 400: the newest cluster version that this node supports."
+        ) { $0.status == .badRequest ? Int(NodeConfiguration.newestVersion) : nil }
         $0.include(optional: RoomShapes.restrictionDetails) { $0.restriction }
         $0.include(optional: timesShape) { $0.tokenTimes }
     }

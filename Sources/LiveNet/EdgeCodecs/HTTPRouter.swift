@@ -5,6 +5,8 @@ public protocol HTTPHost: AnyObject {
     /// Reads the requests of this thread.
     var routeRequest: RouteRequest { get }
     var requiresTokens: Bool { get }
+    /// A version that the cluster has reached. It never falls, so a lagging copy is safe.
+    var clusterVersion: UInt32 { get }
     /// The origins whose pages may use the node.
     var allowedOrigins: AllowedOrigins { get }
     /// The cached permissions, if the previous request on this connection had the same

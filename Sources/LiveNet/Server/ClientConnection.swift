@@ -511,6 +511,7 @@ extension ClientConnection: ConversationCodec {
 
 extension ClientConnection: HTTPHost {
     var routeRequest: RouteRequest { server.routeRequest }
+    var clusterVersion: UInt32 { server.view.version }
     func timeZoneFile(named name: String) -> [UInt8]? { SystemTimeZones.file(named: name) }
     var allowedOrigins: AllowedOrigins { server.settings.pages }
     func access(cachedFor fields: HTTPFields) -> Access? {

@@ -109,6 +109,7 @@ extension ServiceRequest {
 /// A node whose clients use only its services.
 private final class SimulatedHost: HTTPHost {
     let routeRequest = RouteRequest(JSONReader())
+    let clusterVersion = NodeConfiguration.newestVersion
 
     // The simulated node authorizes its clients itself.
     let requiresTokens = false

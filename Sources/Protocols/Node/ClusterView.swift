@@ -8,6 +8,8 @@ public struct ClusterView: Sendable {
     /// The member that coordinates uploads.
     public private(set) var coordinator: Coordinator?
     public private(set) var revocations = Revocations()
+    /// The cluster version that the node has applied.
+    public private(set) var version: UInt32 = 0
     /// What the above was computed from.
     private var applied: LogIndex?
     private var voters: [Member] = []
@@ -30,6 +32,10 @@ public struct ClusterView: Sendable {
         }
         guard applied != node.core.state.applied.index else { return isChanged }
         applied = node.core.state.applied.index
+        if version != node.core.state.effectiveVersion {
+            version = node.core.state.effectiveVersion
+            isChanged = true
+        }
         let coordinator = node.core.state.services.state(of: Images.self)?.coordinator
         let revocations = node.core.state.services.state(of: Revocations.self) ?? Revocations()
         if coordinator != self.coordinator || revocations != self.revocations {

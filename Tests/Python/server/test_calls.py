@@ -1,5 +1,6 @@
 """Calls over plain HTTP, and what a paused node does for clients without keys."""
 
+import contextlib
 import http.client
 import json
 import secrets
@@ -170,3 +171,36 @@ def test_after_a_pause_a_node_starts_no_change_for_a_client_that_has_hung_up(
         assert waiting.recv(12) == b"HTTP/1.1 200"
     until(lambda: cluster.is_ready(paused), "the node to resume")
     assert cluster.call("GET", "/cache/abandoned", node=paused)["data"] == "new"
+
+
+def test_a_request_for_a_newer_cluster_is_refused(cluster: Cluster, name: str) -> None:
+    version = cluster.call("GET", "/cluster")["newest_version"]
+    path = f"/cache/{name}?cluster_version="
+
+    def post(target: str, body: object) -> tuple[int, Any]:
+        connection = http.client.HTTPConnection("127.0.0.1", cluster.port(1), timeout=30)
+        with contextlib.closing(connection):
+            connection.request("POST", target, json.dumps(body))
+            response = connection.getresponse()
+            return response.status, json.load(response)
+
+    newer = {"method": "POST", "path": f"{path}{version + 1}", "body": {"data": 1}}
+    [in_bulk] = send(cluster, "POST", "/bulk", {"operations": [newer]})[1]["responses"]
+    for status, problem in [
+        post(f"{path}{version + 1}", {"data": 1}),
+        post("/batch", {"operations": [newer]}),
+        (in_bulk["status"], in_bulk["body"]),
+    ]:
+        assert status == 503
+        assert "Update the nodes first" in problem["detail"]
+    assert send(cluster, "GET", f"{path}{version}")[0] == 404
+    assert send(cluster, "POST", f"{path}new", {"data": 1})[1]["newest_version"] == version
+
+
+def test_the_cluster_version_is_no_part_of_a_call(cluster: Cluster, slot: Slot, name: str) -> None:
+    first, second = (
+        send(cluster, "POST", f"/cache/{name}{query}", {"data": 1}, Idempotency_Key=slot.key(1))
+        for query in ["?cluster_version=29", ""]
+    )
+    assert first == second
+    assert (first[0], first[1].get("ignored")) == (200, None)

@@ -25,6 +25,7 @@ struct JobRoutesTests {
         final class Host: HTTPHost {
             let routeRequest = RouteRequest(JSONReader())
             let requiresTokens = false
+            let clusterVersion = NodeConfiguration.newestVersion
             let allowedOrigins = AllowedOrigins.on(hosts: [])
             func access(cachedFor fields: HTTPFields) -> Access? { nil }
             func access(by token: HTTPToken?) -> Access? { nil }

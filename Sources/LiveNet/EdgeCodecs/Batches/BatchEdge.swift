@@ -47,6 +47,8 @@ public enum BatchEdge: ServiceEdge {
             do throws(HTTPProblem) {
                 commands.append(try command(index, of: batchRequest))
             } catch {
+                // The cluster is too old for the operation, which may well be valid.
+                guard error.status != .serviceUnavailable else { throw error }
                 throw .invalid("operation", "Operation \(index): \(error.detail)")
             }
         }

@@ -3,6 +3,9 @@ import Protocols
 
 /// The fields that the routes of several services share.
 enum CommonFields {
+    /// `OpenAPI` describes it once, and not as a parameter of each route.
+    static let clusterVersion = Field("cluster_version", .integer(0...UInt32.max), "")
+
     // MARK: Reads
 
     static let consistency = Field(

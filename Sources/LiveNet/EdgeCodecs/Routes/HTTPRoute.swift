@@ -67,9 +67,10 @@ public final class HTTPRoute: Sendable {
         self.method = method
         self.path = template
         self.summary = summary
+        let ofReads = [CommonFields.consistency, CommonFields.index, CommonFields.wait]
         self.query = merged(
-            query, [CommonFields.consistency, CommonFields.index, CommonFields.wait],
-            if: method == .get && handler != nil)
+            query, (method == .get ? ofReads : []) + [CommonFields.clusterVersion],
+            if: handler != nil)
         self.headers = merged(
             headers, [CommonFields.idempotencyKey], if: isChange && handler != nil)
         self.body = body

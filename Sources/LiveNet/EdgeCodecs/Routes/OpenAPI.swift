@@ -7,13 +7,16 @@ public enum OpenAPI {
         let routes = ServiceRoutes.all.map(\.route) + ImageEdge.streamingRoutes + others
         var statuses = ["ADMIN_NODE_UNAVAILABLE": HTTPProblem(.unavailable).status]
         for error in RequestError.allCases { statuses["\(error.code)"] = HTTPProblem(error).status }
-        var lines = [introduction, "x-error-statuses:"]
+        var lines = [
+            introduction, "x-cluster-version: \(NodeConfiguration.newestVersion)",
+            "x-error-statuses:",
+        ]
         lines += statuses.map { "  \($0): \($1.code)" }.sorted() + ["paths:"]
         var paths: Set<String> = []
         for path in routes.map(\.path) where paths.insert(path).inserted {
             lines += ["  \(path):"] + routes.filter { $0.path == path }.flatMap(operation)
         }
-        lines += ["components:", "  responses:"]
+        lines += ["components:", "  parameters:", clusterVersion, "  responses:"]
         lines += errors.map { "    \($0.key): \(response($0.value))" }
         lines += [
             "    Refused: \(response(HTTPResponseSpec(400, "why it was not done")))",
@@ -39,8 +42,20 @@ public enum OpenAPI {
             Any JSON response may have `ignored`, which lists the request's fields that had no effect.
             `x-retry` says how a request is retried after a lost response: `repeat` it, use the same `key`,
             make a new `attempt`, or `never` retry it.
+            `x-cluster-version` is the newest cluster version that this node supports.
         # An open node needs no token.
         security: [{bearer: []}, {}]
+        """
+
+    private static let clusterVersion = """
+            ClusterVersion:
+              name: \(CommonFields.clusterVersion.name)
+              in: query
+              required: false
+              description: >-
+                The lowest cluster version that may execute this request. A cluster at a lower one answers 503.
+                All routes accept it, except those about the node itself, `image.get` and `image.append`.
+              schema: \(CommonFields.clusterVersion.schema.text)
         """
 
     private static func operation(_ route: HTTPRoute) -> [String] {

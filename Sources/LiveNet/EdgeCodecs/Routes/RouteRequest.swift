@@ -68,6 +68,7 @@ public final class RouteRequest {
         }
         try readBody(of: request, route)
         if request.fields.count > 0 { try read(request.fields, route) }
+        try checkClusterVersion()
         try checkRelations(route)
         for (index, field) in route.pathFields {
             try add(RawValue(field: field, content: .text(target.segments[index])))
@@ -180,6 +181,16 @@ public final class RouteRequest {
                 try add(RawValue(field: field, content: .text(line)))
             }
         }
+    }
+
+    private func checkClusterVersion() throws(HTTPProblem) {
+        guard let required = self[CommonFields.clusterVersion],
+            let current = context.host?.clusterVersion, current < required
+        else { return }
+        throw HTTPProblem(
+            .serviceUnavailable, "Older cluster",
+            "The request needs cluster version \(required), but this node is at \(current); nothing "
+                + "was done. Update the nodes first. If all are updated, try again in a moment.")
     }
 
     private func checkRelations(_ route: HTTPRoute) throws(HTTPProblem) {
