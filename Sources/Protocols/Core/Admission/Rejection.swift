@@ -24,8 +24,8 @@ public enum Rejection: Equatable, Sendable {
     }
 }
 
-/// The cause of an error, which the driver gets beside the reply: `ServerMessage` is stable, and the
-/// errors of a bulk are logged.
+/// The cause of an error, which the driver gets beside the reply, because the errors of a bulk are
+/// logged.
 package struct Explanation: Equatable, Sendable {
     package let error: RequestError
     package let cause: FailureCause

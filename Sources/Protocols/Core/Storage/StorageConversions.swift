@@ -1,5 +1,4 @@
-// `Note` and `NodeConfiguration` are stable interfaces, so they cannot nest the types of
-// `NodeStorage`.
+// `Note` and `NodeConfiguration` are public, so they cannot nest storage's `package` types.
 
 extension Note {
     init(_ note: NodeStorage.Note) {

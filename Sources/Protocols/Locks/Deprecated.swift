@@ -1,4 +1,0 @@
-// Earlier names that programs may still use.
-
-@available(*, deprecated, renamed: "AcquireOptions")
-public typealias LockWish = AcquireOptions
