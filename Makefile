@@ -6,7 +6,7 @@ MAKEFLAGS += --no-print-directory
 
 .PHONY: help help-all up down status logs build build-node test test-all try lint format clean docs recording \
 	sim replay demo-bug soak coverage kill-matrix mutants bench load-test bench-peers bench-node \
-	bench-instructions bench-services bench-images live-check rolling-restart rolling-update partition trial isolation-trial celery-trial \
+	bench-instructions live-check rolling-restart rolling-update partition trial \
 	dist deb wheel libraries test-portable test-deb test-servers test-docker test-kubernetes test-examples test-pythons \
 	release-check
 
@@ -161,9 +161,3 @@ release-check: ### run all long checks on the last commit, and print a table; re
 
 help-all: ## list all targets
 	@$(call list,/^##@/ { print "\n" substr($$0, 5) } /^[a-z-]+: ###? /)
-
-# Former targets.
-bench-services bench-images: bench-peers
-
-celery-trial isolation-trial:
-	@scripts/faults/trial $(@:-trial=)

@@ -34,17 +34,7 @@ public struct Statistics: Equatable, Sendable {
     package var snapshotResponses: [Count] = []
     package var mechanisms: [Mechanism] = []
 
-    /// Names that options and `checkers` keep for compatibility. They compare nothing in a run.
-    package static let retiredCheckers = [
-        "raft", "peering", "requests", "upkeep", "drain", "operators", "redis-copy",
-    ]
-
     package init() {}
-
-    /// Like `checkers`, but without the retired ones.
-    package var activeCheckers: [Count] {
-        checkers.filter { !Self.retiredCheckers.contains($0.name) }
-    }
 
     /// Something that is always on in production, with the number of runs to which it applies, in
     /// which it was on, and in which it did something.
@@ -86,7 +76,7 @@ public struct Statistics: Equatable, Sendable {
         [
             ("marks", Mark.allCases.filter { marks[Int($0.rawValue)] == 0 }.map { "\($0)" }),
             ("faults", Fault.allCases.filter { faults[Int($0.rawValue)] == 0 }.map { "\($0)" }),
-            ("checkers", activeCheckers.filter { $0.count == 0 }.map(\.name)),
+            ("checkers", checkers.filter { $0.count == 0 }.map(\.name)),
             ("requests", requests.filter { $0.count == 0 }.map(\.name)),
             ("responses", responses.filter { $0.count == 0 }.map(\.name)),
             ("errors", errors.filter { $0.count == 0 }.map(\.name)),

@@ -71,8 +71,7 @@ public struct Checkers: Sendable {
         Checkers().nonServiceCounts.map(\.name) + [
             "recovery", "halt", "peer-fault", "contradiction", "addressing", "edge", "codec",
             "convergence", World.liveness, "endless", World.backup, World.leftovers,
-            World.diskSpace,
-            World.blocks, World.erasure,
+            World.diskSpace, World.blocks, World.erasure, "redis-copy",
         ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
 
     func isMuted(_ name: String) -> Bool { muted.contains(name) }
@@ -94,7 +93,7 @@ public struct Checkers: Sendable {
         return first.map { (type(of: $0).name, $0.exercised) } + [
             (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
             ("answers", answersChecked),
-        ] + Statistics.retiredCheckers.map { ($0, 0) }
+        ]
     }
 
     /// How many histories were too hard for their checker to decide.

@@ -44,7 +44,7 @@ struct BranchCommand {
             case "--out": path = try arguments.value(of: argument)
             case "--jobs": jobs = try arguments.jobs()
             case "--json": json = true
-            case "--for", "--mix", "--plant", "--step-models":
+            case "--for", "--mix", "--plant":
                 try settings.parseOption(argument, &arguments)
             case _ where argument.hasPrefix("--"): throw .unknown(argument)
             default:

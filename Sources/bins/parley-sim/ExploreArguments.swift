@@ -31,11 +31,7 @@ struct ExploreArguments {
     /// Returns nil if the user asks for the list of searches.
     init?(_ arguments: inout Arguments) throws(UsageError) {
         guard let name = arguments.next(), name != "--list" else { return nil }
-        // These are the former names of searches over whole nodes. The closest Raft search replaces
-        // them.
-        let canonicalName = name.hasPrefix("node-chat-") ? "raft-replication-3" : name
-        guard let found = ExploreConfiguration.named.first(where: { $0.name == canonicalName })
-        else {
+        guard let found = ExploreConfiguration.named.first(where: { $0.name == name }) else {
             let known = joinedNames(ExploreConfiguration.named.map(\.name))
             throw UsageError("'\(name)' is not a search: write one of \(known)")
         }
@@ -58,10 +54,6 @@ struct ExploreArguments {
             return
         }
         switch option {
-        // A former option for client retries. Each retry counts as one more proposal.
-        case "--resends":
-            configuration.bounds.proposals += try arguments.number(
-                of: option, in: 0...ExploreBudget.maxCount)
         case "--no-symmetry": configuration.isSymmetric = false
         case "--json": json = true
         case "--depth": configuration.bounds.depth = try arguments.number(of: option, in: 1...1_000)

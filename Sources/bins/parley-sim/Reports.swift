@@ -167,7 +167,6 @@ func printStatistics(_ batch: BatchResult, wall: Double) {
             "\(all.kind):"
                 + (seeds.counts.isEmpty ? "" : "\n" + column("times") + column("in seeds")))
         for (index, (name, count)) in all.counts.enumerated() {
-            if all.kind == "checkers", Statistics.retiredCheckers.contains(name) { continue }
             let reason =
                 count == 0
                 ? MessageCounts.exemption(of: name, in: all.kind, isFederated: false) : nil

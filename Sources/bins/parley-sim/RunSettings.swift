@@ -98,12 +98,6 @@ struct RunSettings {
         case "--mutant":
             mutant = try MutantsCommand.site(arguments.number(of: option, in: 1...999_999)).number
             MutantSwitch.select(mutant)
-        case "--step-models":
-            // Accepted for earlier scripts; it has no effect.
-            let value = try arguments.value(of: option)
-            guard value == "on" || value == "off" else {
-                throw UsageError("--step-models \(value): give on or off")
-            }
         case "--without":
             for name in try arguments.list(of: option) {
                 for fault in try RunSettings.faults(name) { ablation.leaveOut(fault) }

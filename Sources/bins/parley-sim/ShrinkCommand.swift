@@ -36,7 +36,7 @@ struct ShrinkCommand {
             case "--tries": seedsPerStep = try arguments.number(of: argument, in: 1...Int.max)
             case "--jobs": jobs = try arguments.jobs()
             case "--json": json = true
-            case "--for", "--mix", "--plant", "--step-models":
+            case "--for", "--mix", "--plant":
                 try settings.parseOption(argument, &arguments)
             case _ where argument.hasPrefix("--"): throw .unknown(argument)
             default: operands.append(argument)

@@ -109,7 +109,6 @@ enum Usage {
           --without FAULT,...           disable these kinds of faults, or these groups:
                             \(Fault.groups.map(\.name).joined(separator: ", "))
           --without-checker NAME,...    ignore violations that these checkers find
-          --step-models on|off          has no effect
         """
 
     static let shrink = """

@@ -37,7 +37,7 @@ enum Interface {
         """
         Interface.txt:\(entry.number): \(entry.text)
         \(String(describing: why))
-        Programs rely on this. Keep the old form working alongside the new one (docs/Promises.md).
+        Programs rely on this. A deliberate break needs a step in CHANGELOG.md (docs/Promises.md).
         """
     }
 

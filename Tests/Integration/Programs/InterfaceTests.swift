@@ -6,7 +6,7 @@ import Testing
 
 @testable import IntegrationSupport
 
-/// Programs written for an earlier version must keep working, so every line of
+/// Programs that follow the docs must keep working, so every line of
 /// `Tests/Promises/Interface.txt` is tested.
 @Suite("published settings")
 struct PublishedSettings {

@@ -60,7 +60,7 @@ func run(
         for fault in Fault.allCases {
             #expect(statistics.faults[Int(fault.rawValue)] > 0, "\(fault) never occurred")
         }
-        for checker in statistics.activeCheckers {
+        for checker in statistics.checkers {
             #expect(checker.count > 0, "\(checker.name) never compared anything")
         }
         #expect(statistics.nodeEvents.filter { $0.count == 0 }.map(\.name) == ["called"])

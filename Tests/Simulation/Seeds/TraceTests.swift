@@ -199,7 +199,6 @@ struct TraceTests {
 
     @Test("every checker has a sentence that states its promise")
     func promises() {
-        let names = Checkers.names.filter { !Statistics.retiredCheckers.contains($0) }
-        #expect(names.filter { Promises.sentence(of: $0) == nil } == [])
+        #expect(Checkers.names.filter { Promises.sentence(of: $0) == nil } == [])
     }
 }

@@ -107,8 +107,6 @@ struct ScenarioParser {
     }
 
     private mutating func option(_ name: Substring) throws(ScenarioError) {
-        // Accepted for earlier scenarios; it has no effect.
-        if name == "step-models" { return _ = try scanner.word("'yes' or 'no'") }
         guard let field = OptionField.named(String(name)) else {
             func common(_ other: String) -> Int { Array(zip(name, other).prefix(while: ==)).count }
             let names = OptionField.all.map(\.name)
