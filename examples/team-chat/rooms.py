@@ -35,11 +35,6 @@ class Rooms:
         parley.sources.set(PUSH, "rooms", "team/", events=["message"])
         topic = "Everything that concerns everybody"
         self._general = self._ensure("team/channel/general", [], topic)
-        # An earlier version of this example listed the team in a room of its own.
-        if old := self._chat.find_room("team/lobby"):
-            for user in self._chat.users(old.id):
-                self._chat.add_user(self._general, user)
-            self._chat.delete_room(old.id)
 
     def welcome(self, user: str) -> list[Operation]:
         """The operations that make a new user a part of the team."""

@@ -416,23 +416,6 @@ def name_a_moderator(closed_cluster: Cluster, room: str, ann: User) -> None:
     ann.inspect("team-chat-moderated")
 
 
-def test_the_data_of_an_earlier_version_stays_readable(
-    closed_cluster: Cluster, browser: Browser, request: pytest.FixtureRequest
-) -> None:
-    with Parley(closed_cluster.nodes, token=closed_cluster.access) as parley:
-        parley.chat.create_room("team/lobby", private=True, users=["ben"])
-        parley.chat.publish(parley.chat.create_room("team/public/old").id, "ben", "Long ago")
-        ann = User(browser, closed_cluster, request.getfixturevalue("address"))
-        assert not parley.chat.find_room("team/lobby")
-    ann.sign_up("ann")
-    expect(ann.entry("ben")).to_be_visible()
-    for button in ["Public rooms", "Subscribe old", "Done"]:
-        ann.press(button)
-    ann.enter("old")
-    expect(ann.texts).to_have_text(["Long ago"])
-    assert ann.errors == []
-
-
 def test_a_private_room_is_remembered_searched_and_closed(
     closed_cluster: Cluster, address: str, browser: Browser
 ) -> None:
