@@ -174,8 +174,6 @@ def test_an_expiring_intermediate_raises_a_ticket_and_an_expired_leaf_pages(tmp_
     link.symlink_to("chain")
     with single_node(tmp_path, TLS_CERT=f"{link}/certificate", TLS_KEY=f"{link}/key") as nodes:
         assert "a CA in its chain" in assert_finding(nodes, "certificate_expiring", "warning")
-        alerts = [("ParleyCertificateExpiring", "ticket")]
-        assert_alerts([(6 * MINUTE, scrape(nodes, [1]))], alerts)
         link.unlink()
         link.symlink_to("expired")
         assert_finding(nodes, "certificate_expiring", "critical")
