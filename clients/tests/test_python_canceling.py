@@ -302,9 +302,18 @@ def test_a_named_owner_keeps_a_lock_of_unknown_outcome(
     runs: Runs, cluster: Cluster, in_batch: bool
 ) -> None:
     _, run, proxy = next(runs)
-    proxy.holds = lambda _, data: data.startswith(b"HTTP/1.1 2")
     options: dict[str, Any] = {"owner": "ann", "ttl": HOUR}
     with Parley(proxy.url, timeout=1) as parley:
+
+        def has_position() -> bool:
+            with contextlib.suppress(OutcomeUnknown, Unavailable):
+                parley.cache.delete(run.name)
+                return True
+            return False
+
+        # With a position, the request is sent without waiting for the node.
+        until(has_position, "a position")
+        proxy.holds = lambda _, data: data.startswith(b"HTTP/1.1 2")
         with pytest.raises(OutcomeUnknown):
             if in_batch:
                 parley.batch([operation("lock.acquire", run.name, **options)])

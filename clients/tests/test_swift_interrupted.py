@@ -132,8 +132,10 @@ def abandon(
     when: Callable[[], bool],
     plan: Mapping[str, object],
     then: Callable[[], object] = lambda: None,
+    **commands: Callable[[], object],
 ) -> None:
-    run_scenario(program, "abandonedOnce", cluster, plan=lambda: plan, poll=when, abandoned=then)
+    commands |= {"plan": lambda: plan, "poll": when, "abandoned": then}
+    run_scenario(program, "abandonedOnce", cluster, **commands)
 
 
 @pytest.mark.parametrize("call", ["acquire", "receive", "batch of grants", "raw batch", "begin"])
@@ -163,16 +165,14 @@ def test_a_canceled_change_is_not_repeated(
 def test_a_lock_that_its_owner_has_looked_up_stays(
     swift_scenarios: Path, cluster: Cluster, resources: Resources, name: str, call: str
 ) -> None:
-    # A caller's own bulk has no key, and so needs no position.
-    with HoldingProxy(cluster.url(1), step=1 if "bulk" in call else 3) as proxy:
+    with HoldingProxy(cluster.url(1), step=1) as proxy:
 
         def recover() -> None:
             cluster.call("PUT", f"/lock/{name}?token={resources.lock['fence']}&ttl=600")
             proxy.release()
 
-        proxy.arm()
         plan = {"call": call, "name": name, "url": proxy.url, "times_out": True}
-        abandon(swift_scenarios, cluster, lambda: proxy.has_held, plan, recover)
+        abandon(swift_scenarios, cluster, lambda: proxy.has_held, plan, recover, arm=proxy.arm)
     assert resources.lock["owners"] == ["ann"]
 
 

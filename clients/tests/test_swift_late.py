@@ -1,15 +1,16 @@
 """Late attempts of the Swift library's bulks, locks and rooms. test_late_requests.py has more."""
 
+import threading
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
-from test_late_requests import hold_back, lock, queue
+from test_late_requests import hold_back, keys, lock, queue
 from test_swift import run_scenario
 
 from cluster import Cluster
-from gateway import Gateway, Request, page, refusal
+from gateway import Gateway, Key, Request, page, refusal
 
 pytestmark = pytest.mark.long
 
@@ -68,32 +69,38 @@ def test_a_late_creation_does_not_bring_back_a_room(
 
 
 def test_a_428_for_a_bulk_concerns_only_the_calls_that_need_a_position(
-    run: Run, gateway: Gateway
+    run: Run, cluster: Cluster, gateway: Gateway
 ) -> None:
-    """In the second round, a bulk is left in doubt, and the next one gets 428."""
-    unknown: list[int] = []
-    lost: list[Request] = []
+    """A bulk is left in doubt, and the bulk that repeats it gets 428.
+
+    With a second address, its calls fail over together. With one, each would back off by itself.
+    """
+    in_doubt: set[Key | None] = set()
     refused: list[Request] = []
+    intercepting = threading.Lock()
 
     def disturb(request: Request) -> bytes | None:
-        if request.path != "/bulk" or refused:
-            return None
-        if not lost:
-            lost.append(request)
-            return page(502)
-        in_doubt = {each.key for each in lost[0].operations}
-        key = next((each.key for each in request.operations if each.key in in_doubt), None)
-        if not key:
-            return None
-        refused.append(request)
-        return refusal(428, "Position required", position=key.position + 1)
+        with intercepting:
+            if request.path != "/bulk" or refused:
+                return None
+            if not in_doubt:
+                in_doubt.update(each.key for each in request.operations)
+                return page(502)
+            key = next((each.key for each in request.operations if each.key in in_doubt), None)
+            if not key:
+                return None
+            refused.append(request)
+            return refusal(428, "Position required", position=key.position + 1)
 
-    def on_round(count: int) -> None:
-        unknown.append(count)
-        gateway.intercept = disturb
+    def has_refused() -> bool:
+        """Called after each round. Another one follows if the calls happened to share no bulk."""
+        gateway.intercept = other.intercept = disturb
+        if not refused:
+            in_doubt.clear()
+        return bool(refused)
 
-    run("concurrentSets", round=on_round)
-    assert (unknown, len(refused)) == ([0, 0], 1)
+    with Gateway(cluster.url(1)) as other:
+        run("concurrentSets", other=lambda: other.url, has_refused=has_refused)
     # The calls in doubt have kept their position.
-    for each in lost[0].operations:
-        assert {it.key for it in gateway.seen(each.path)[1:]} == {each.key}
+    calls = {key[:2] for key in in_doubt if key}
+    assert {key for key in keys(gateway) + keys(other) if key[:2] in calls} == in_doubt

@@ -63,7 +63,10 @@ def test_the_history_of_calls_is_linearizable(installations: Installations, tmp_
     assert trial.surprises == []
 
     # The checker must notice if one write has taken effect although its call said it had not.
-    write = next(call for call in trial.calls if call.do == "register.set" and not call.error)
+    # It can only do so if the value was read before another write replaced it.
+    read = {it.result["value"] for it in trial.calls if it.do == "register.get" and it.result}
+    writes = (it for it in trial.calls if it.do == "register.set" and not it.error)
+    write = next(it for it in writes if it.arguments["value"] in read)
     write.error = "Unavailable"
     assert (
         f"register {write.key}: not linearizable" in judge(trial.calls, tmp_path / "false.jsonl")[1]

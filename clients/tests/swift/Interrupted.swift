@@ -122,6 +122,11 @@ func abandonedOnce() async throws {
     let plan = control("plan")
     let timesOut = plan["times_out"] == true
     let parley = Parley(plan["url"].string!, timeout: timesOut ? 1 : 30, log: { _ in })
+    if timesOut {
+        // With a position, the request is sent without waiting for the node.
+        try await until { (try? await parley.cache.delete("never set")) != nil }
+        control("arm")
+    }
     let task = Task { try await perform(plan["call"].string!, parley, plan["name"].string!) }
     try await until { control("poll") == true }
     if timesOut { await expectError(.outcomeUnknown) { try await task.value } }

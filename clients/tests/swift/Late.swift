@@ -30,20 +30,15 @@ func lateRoom() async throws {
     try await parley.chat.deleteRoom(parley.room(control("name").string!, user: "ann").id)
 }
 
-/// The first calls of a client, and a second round that the gateway disturbs.
+/// Rounds of concurrent calls, until a gateway has refused a bulk. All of them must succeed.
 func concurrentSets() async throws {
-    let (parley, name) = (Parley(control("gateway").string!), control("name").string!)
-    for _ in 0..<2 {
+    let parley = Parley("\(control("gateway").string!),\(control("other").string!)")
+    let name = control("name").string!
+    try await until {
         let sets = (0..<40).map { number in
             Task { try await parley.cache.set("\(name)-\(number)", 1, ttl: 60) }
         }
-        var unknown = 0
-        for set in sets {
-            do { _ = try await set.value } catch let error as ParleyError {
-                expectEqual(error.kind, .outcomeUnknown)
-                unknown += 1
-            }
-        }
-        control("round", .int(unknown))
+        for set in sets { _ = try await set.value }
+        return control("has_refused") == true
     }
 }
