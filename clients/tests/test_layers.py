@@ -8,8 +8,7 @@ from cluster import ROOT
 
 #: From the bottom up.
 PYTHON = {
-    "basics": "arguments errors json routes threads loop handoff signals headroom pace"
-    " cleanups before_1_3",
+    "basics": "arguments errors json routes threads loop handoff signals headroom pace cleanups",
     "wire": "addresses credentials requests responses connection http nodes",
     "transport": "slots retries transport bulks lanes direct cluster",
     "calls": "attempts grants calls leases guard websocket",

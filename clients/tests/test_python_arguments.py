@@ -1,7 +1,6 @@
 """What the Python library converts, refuses and warns about."""
 
 import asyncio
-import dataclasses
 import functools
 import gzip
 import io
@@ -15,7 +14,7 @@ from typing import Any
 import pytest
 
 from cluster import Cluster
-from parley import AsyncParley, Job, JobInfo, Locked, Parley, _arguments
+from parley import AsyncParley, Job, Locked, Parley, _arguments
 
 HOUR = timedelta(hours=1)
 
@@ -179,11 +178,3 @@ def test_a_restriction_that_cannot_be_read_is_refused(parley: Any, name: str) ->
             call()
     with parley.lock(name, shared="true"), parley.lock(name, shared=1, wait=0):
         pass
-
-
-@pytest.mark.parametrize("absent", [[], ["key", "at"]])
-def test_a_job_info_takes_the_arguments_of_each_release(absent: list[str]) -> None:
-    names: list[Any] = [it.name for it in dataclasses.fields(JobInfo)[:21] if it.name not in absent]
-    for count in range(len(names) + 1):
-        job = JobInfo(*names[:count], **{name: name for name in names[count:]})
-        assert [getattr(job, name) for name in names + absent] == names + [None] * len(absent)

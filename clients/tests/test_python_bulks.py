@@ -192,8 +192,6 @@ def test_a_canceled_call_is_not_sent_and_does_not_affect_the_others(
 @pytest.mark.parametrize(
     ("refusal", "bulks"),
     [
-        pytest.param(problem(404, "No such resource"), 1, id="older node"),
-        pytest.param(problem(501, "Not yet"), 1, id="older cluster"),
         pytest.param(page(403, "<h1>Forbidden</h1>"), 1, id="proxy"),
         pytest.param(page(413, "<h1>Too large</h1>"), 2, id="size"),
     ],

@@ -4,7 +4,6 @@ import asyncio
 import itertools
 import json
 from collections.abc import Awaitable, Iterator
-from typing import Any
 
 import pytest
 
@@ -203,37 +202,6 @@ def test_a_lost_response_does_not_publish_or_edit_twice(cluster: Cluster, name: 
         assert parley.chat.get_room(room).last_sequence == 1
         proxy.lose(b"remote_copies")
         assert (parley.chat.edit(room, 1, "twice?").revision, proxy.lost) == (1, 3)
-
-
-def test_an_older_node_serves_text_and_refuses_the_rest_clearly(
-    cluster: Cluster, gateway: Gateway, name: str
-) -> None:
-    cluster.call("POST", "/rooms", {"room_name": name, "creator_id": "ann"})
-    gateway.rewrite = lambda data: data.replace(b'"revision"', b'"whatever"')
-    gateway.intercept = lambda request: (
-        problem(404, "No such resource") if request.path.startswith("/rooms") else None
-    )
-    with Parley(gateway.url) as parley, parley.room(name, "ann") as room:
-        uses: list[Any] = [lambda: room.send("a", 1), lambda: room.signal("typing"), room.history]
-        uses.append(lambda: parley.room(f"{name}-new", "ann"))
-        for use in uses:
-            with pytest.raises(ParleyError, match=r"too old.*501 from"):
-                use()
-        assert room.send("text") == next(room).sequence == 1
-
-
-def test_a_room_that_leaves_an_older_node_learns_of_changes(
-    parley: Parley, gateway: Gateway, name: str
-) -> None:
-    gateway.rewrite = lambda data: data.replace(b'"revision"', b'"whatever"')
-    with Parley(gateway.url) as other, other.room(name, "ann") as room:
-        assert room.send("one") == next(room).sequence
-        gateway.intercept = lambda _: problem(503, "No leader")
-        gateway.cut()
-        parley.chat.edit(room.id, 1, "uno")
-        gateway.rewrite, gateway.intercept = (lambda data: data), (lambda _: None)
-        room.send("two")
-        assert sorted(take(room, 2)) == [("edited", "uno"), ("message", "two")]
 
 
 def test_the_chat_methods_can_be_awaited(cluster: Cluster, name: str) -> None:

@@ -88,7 +88,7 @@ def test_a_lost_response_repeats_no_job_and_causes_no_warning(
     assert (proxy.lost, caplog.messages) == (1, [])
 
 
-@pytest.mark.parametrize("status", [400, 403, 503])
+@pytest.mark.parametrize("status", [403, 404])
 def test_after_a_refused_list_each_job_gets_its_own_ack(
     cluster: Cluster, gateway: Gateway, name: str, status: int, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -1,4 +1,4 @@
-"""The Python library reads the fields of a refusal, and the words only of nodes that lack them."""
+"""The Python library reads the fields of a refusal, and never its words."""
 
 import json
 import threading
@@ -24,8 +24,7 @@ def refusal(status: int, fields: dict[str, object]) -> bytes:
     [
         ({"limit": "unheard_of", "no_room": True}, True),
         ({"limit": "state", "no_room": False}, False),
-        ({"limit": "state"}, True),
-        ({"limit": "unheard_of"}, False),
+        ({"limit": "state"}, False),
     ],
 )
 def test_a_handler_waits_if_there_is_no_room(
@@ -57,8 +56,7 @@ def test_a_handler_waits_if_there_is_no_room(
         ({"node_time": FUTURE, "token_expired_at": PAST}, False),
         ({"node_time": PAST, "token_valid_from": FUTURE}, False),
         ({"node_time": PAST, "token_valid_from": 7}, False),
-        ({"detail": f"the token expired at {FUTURE}; here it is {FUTURE}"}, True),
-        ({"detail": f"the token is valid from {FUTURE}; here it is {PAST}"}, False),
+        ({"detail": f"the token expired at {FUTURE}; here it is {FUTURE}"}, False),
     ],
 )
 def test_a_call_leaves_a_node_whose_clock_is_wrong(

@@ -193,18 +193,6 @@ def test_an_inbox_ends_if_it_cannot_be_loaded(gateway: Gateway, name: str) -> No
         client.chat.live_inbox(name)
 
 
-def test_an_older_node_refuses_an_inbox_and_an_update_clearly(gateway: Gateway) -> None:
-    body = b'{"type":"listen_success","data":{"username":"ann","ignored":["inbox"]}}'
-    frame = bytes([0x81, len(body)]) + body
-    gateway.rewrite = lambda data: frame if b"listen_success" in data else data
-    gateway.intercept = lambda it: problem(405, "Not allowed") if it.method == "PATCH" else None
-    with Parley(gateway.url) as client:
-        with pytest.raises(ParleyError, match=r"too old.*501 from"):
-            client.chat.live_inbox("ann")
-        with pytest.raises(ParleyError, match=r"too old.*501 from"):
-            client.chat.update_room("a", data=1)
-
-
 def test_an_inbox_ends_with_its_token(closed_cluster: Cluster) -> None:
     token = closed_cluster.token(
         "--issuer", "web", "--user", "ann", "--read", "room:lobby", "--read-only"

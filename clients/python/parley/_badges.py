@@ -6,9 +6,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from ._bulks import MAX_OPERATIONS, attempt_together, take_bulk
-from ._chat_calls import explain
 from ._cluster import Cluster
-from ._errors import ParleyError
 from ._requests import Answer, Request, build_request
 from ._retries import RetryState
 from ._transport import Failure, Outcome
@@ -66,7 +64,4 @@ async def _read_alone(cluster: Cluster, deadline: float, read: BadgeRead, outcom
     retry = RetryState(cluster)
     retry.deadline = deadline
     failure = outcome if isinstance(outcome, Failure) else None
-    try:
-        return int((await cluster.resume(read.request, retry, failure)).json()["badge_count"])
-    except ParleyError as error:
-        raise explain(error, "user.badge") from None
+    return int((await cluster.resume(read.request, retry, failure)).json()["badge_count"])

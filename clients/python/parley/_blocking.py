@@ -440,7 +440,7 @@ class Parley(BaseClient):
         room: str | None = None,
         user: str | None = None,
         progress: Progress | None = None,
-        piece_size: int = _images.PIECE_SIZE,
+        piece_size: int | None = None,
     ) -> str:
         """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total).
 

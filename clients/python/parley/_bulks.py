@@ -17,7 +17,7 @@ MAX_OPERATIONS = 256
 MAX_BATCH_OPERATIONS = 64
 #: Half of what a node accepts, which leaves room for the JSON around the operations.
 MAX_BYTES = 512 << 10
-#: How long a node that lacks the route gets only single requests. It may be updated meanwhile.
+#: How long a proxy that blocks the route gets only single requests.
 _UNSUPPORTED_SECONDS = 60
 
 
@@ -146,7 +146,7 @@ async def send_as_batch(transport: Transport, requests: Sequence[Request]) -> li
 
 def _is_refusal(node: Node, status: int | None) -> bool:
     """True if the node or a proxy has refused the bulk, but may accept its requests one by one."""
-    if status in (403, 404, 405, 501):
+    if status in (403, 404, 405):
         node.refuses_bulks_until = time.monotonic() + _UNSUPPORTED_SECONDS
         return True
     return status is not None and 400 <= status < 500 and status not in (401, 429)

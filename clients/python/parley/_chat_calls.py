@@ -1,6 +1,5 @@
 """The chat routes of HTTP. Rooms are addressed by ID, and `user` is the acting user."""
 
-import contextlib
 import sys
 from collections.abc import Iterable, Mapping
 from types import EllipsisType
@@ -9,7 +8,6 @@ from typing import Any, Literal
 from ._arguments import Duration, flag
 from ._calls import call
 from ._cluster import Cluster
-from ._errors import ParleyError, outdated_error
 from ._jobs import unless_unknown
 from ._messages import (
     Change,
@@ -41,20 +39,7 @@ async def _call(
     /,
     **parameters: Parameter,
 ) -> Any:
-    try:
-        return await call(cluster, operation_id, target, body, parameters)
-    except ParleyError as error:
-        if (cause := explain(error, operation_id)) is error:
-            raise
-        raise cause from None
-
-
-def explain(error: ParleyError, operation_id: str) -> ParleyError:
-    """Keeps an older node's refusal of the route from looking like a missing room."""
-    is_unrouted = error.status == 404 and error.answer.get("title") == "No such resource"
-    if (is_unrouted or error.status == 405) and "error_code" not in error.answer:
-        return outdated_error(operation_id, error.node)
-    return error
+    return await call(cluster, operation_id, target, body, parameters)
 
 
 async def _all_pages(
@@ -77,9 +62,8 @@ def access_fields(
     roles = {} if roles is None else roles
     if not isinstance(roles, Mapping) or not all(isinstance(it, str) for it in roles.values()):
         raise TypeError(f'roles must be a dict such as {{"ben": "reader"}}, not {roles!r}.')
-    # An older node ignores `roles`, and would make these users editors.
-    others = None if users is None else [user for user in users if user not in roles]
-    return present(private=private or None, users=others, roles=dict(roles) or None)
+    names = None if users is None else list(users)
+    return present(private=private or None, users=names, roles=dict(roles) or None)
 
 
 async def create_room(
@@ -91,12 +75,7 @@ async def create_room(
     access: dict[str, Any],
 ) -> RoomInfo:
     body = present(room_name=name, creator_id=creator, description=description, data=data) | access
-    answer = await _call(cluster, "room.create", None, body)
-    if "roles" in answer.get("ignored", []):
-        with contextlib.suppress(ParleyError):
-            await delete_room(cluster, answer["room_id"], None)
-        raise outdated_error("roles in a new room", str(cluster.node))
-    return parse_room(answer)
+    return parse_room(await _call(cluster, "room.create", None, body))
 
 
 async def update_room(cluster: Cluster, room: str, description: str | None, data: object) -> None:

@@ -163,8 +163,8 @@ class BaseJob:
         self.data = delivery.data
         #: How many times the job has been delivered, including this time.
         self.deliveries: int = delivery.count
-        #: The maximum number of deliveries. None with older nodes.
-        self.attempts: int | None = delivery.attempts
+        #: The maximum number of deliveries.
+        self.attempts: int = delivery.attempts
         self.group: str | None = delivery.fields["group"]
         self.key: str | None = delivery.fields["key"]
         #: The ID of the schedule that sent the job, and the time for which it did.

@@ -8,7 +8,6 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 from pathlib import Path
 
-from . import _before_1_3
 from ._errors import ParleyError
 
 _CERTIFICATE = re.compile(r"-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----(.*?)-----END", re.S)
@@ -37,8 +36,7 @@ def _unquoted(text: str) -> str:
 
 def is_clock_error(refusal: ParleyError) -> bool:
     """True if a node calls a token expired or not yet valid, and this machine's clock disagrees."""
-    fields = refusal.answer
-    times = fields if "node_time" in fields else _before_1_3.token_times(refusal.detail)
+    times = refusal.answer
     try:
         if "token_expired_at" in times:
             return datetime.now(UTC) < datetime.fromisoformat(times["token_expired_at"])

@@ -21,7 +21,7 @@ from ._transport import Outcome
 
 #: The fields that a node leaves out unless the job has them.
 _OPTIONAL: dict[str, Any] = dict.fromkeys(
-    ["attempts", "group", "key", "schedule", "scheduled_at", "backoff", "time_limit"]
+    ["group", "key", "schedule", "scheduled_at", "backoff", "time_limit"]
 ) | {"ack_token": "", "provisional": False}
 
 
@@ -50,7 +50,7 @@ class _Claim:
 class Delivery(JobContext):
     """A job that this worker holds.
 
-    `outcome` has the further fields of an ack or a nack. Older nodes ignore them.
+    `outcome` has the further fields of an ack or a nack.
     """
 
     is_started = is_committed = is_reported_as_hung = False
@@ -69,7 +69,7 @@ class Delivery(JobContext):
         self.id: str = fields["id"]
         self.data: dict[str, Any] = fields["message"]
         self.count: int = fields["deliveries"]
-        self.attempts: int | None = fields["attempts"]
+        self.attempts: int = fields["attempts"]
         self.scheduled_at = fields["scheduled_at"] and parse_time(fields["scheduled_at"])
         self.receipt = {"receipt": fields["receipt"]}
         self.ack_token = fields["ack_token"]
@@ -228,10 +228,10 @@ class Settlement:
         has_result = "result" in self._outcome
         try:
             answer, retry = await self._send(first_attempt)
-            # Older nodes do not support `refund`, and a result may be nested too deeply.
-            if (self._refund or self._outcome) and answer.is_error(400, 413):
-                body = {**delivery.receipt, **(DROPPED_RESULT if has_result else {})}
-                plain = build_request(operation_id, delivery.queue, body, delay=self._delay)
+            # The result may be nested too deeply.
+            if has_result and answer.is_error(400, 413):
+                body = {**delivery.receipt, **DROPPED_RESULT}
+                plain = build_request(operation_id, delivery.queue, body)
                 answer = await cluster.send(plain, retry)
             if not answer.is_error(409):
                 answer.check()

@@ -109,10 +109,6 @@ def interrupted_error() -> ParleyError:
     return OutcomeUnknown("The client was closed before a response came.")
 
 
-def outdated_error(feature: str, node: str | None) -> ParleyError:
-    return ParleyError(f"This node is too old for {feature}: update the cluster.", 501, node)
-
-
 BY_STATUS: dict[int, type[ParleyError]] = {
     409: Conflict,
     412: Conflict,

@@ -14,9 +14,9 @@ from ._transport import Outcome
 
 #: The most jobs that a node delivers at once, and the most receipts in a list.
 MAX_JOBS = 100
-#: From a node or a cluster that is too old for lists, or from a proxy. Nothing was done.
-_REFUSALS = (400, 403, 404, 405, 501, 503)
-#: How long such a node gets an ack for each job. It may be updated meanwhile.
+#: From a proxy that blocks the route. Nothing was done.
+_REFUSALS = (403, 404, 405)
+#: How long each job then gets an ack of its own.
 _UNSUPPORTED_SECONDS = 60
 
 #: The jobs that an exchange has not settled, each with the outcome of its first attempt.

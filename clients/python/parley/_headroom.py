@@ -7,20 +7,11 @@ import contextlib
 import os
 from collections.abc import Iterator
 from contextvars import ContextVar
-from typing import Any
 
-from . import _before_1_3
 from ._arguments import log
 from ._errors import AttemptError, ParleyError
 
 JOB_HEADER = "Parley-Job"
-
-
-def lacks_room(problem: dict[str, Any]) -> bool:
-    """True for a refusal that draining a backlog can lift."""
-    if "no_room" in problem:
-        return bool(problem["no_room"])
-    return _before_1_3.no_room(problem.get("limit"))
 
 
 class NoRoom(AttemptError):

@@ -18,7 +18,7 @@ from ._arguments import check_has_run, log
 from ._attempts import CLEANUP_SECONDS, Attempts
 from ._calls import call
 from ._cluster import Cluster
-from ._errors import AttemptError, ParleyError, outdated_error
+from ._errors import AttemptError, ParleyError
 from ._jobs import parse_time, record
 from ._pace import FIRST_SIZE, Pace
 from ._requests import Answer, Parameter, Request, build_request
@@ -33,13 +33,8 @@ class AsyncReadable(Protocol):
     def read(self, size: int, /) -> Awaitable[bytes]: ...
 
 
-class _Adaptive(int):
-    """Tells the default piece size from the same number given by a caller."""
-
-
 Source = str | os.PathLike[str] | bytes | bytearray | memoryview | Readable | Iterable[bytes]
 AsyncSource = Source | AsyncReadable | AsyncIterable[bytes]
-PIECE_SIZE: int = _Adaptive(FIRST_SIZE)
 _PATH_OR_BYTES = (str, os.PathLike, bytes, bytearray, memoryview)
 
 
@@ -127,7 +122,7 @@ class Upload:
         name: str,
         room: str | None,
         user: str | None,
-        piece_size: int,
+        piece_size: int | None,
     ) -> None:
         self.id = ""
         self.done = 0
@@ -135,8 +130,7 @@ class Upload:
         self.total = self._pieces.total
         self._cluster = cluster
         self._metadata = _metadata(name, room, user)
-        self._user = user
-        self._pace = Pace(cluster.timeout, None if piece_size is PIECE_SIZE else piece_size)
+        self._pace = Pace(cluster.timeout, piece_size)
         #: The requests that may create the image, or complete it.
         self._attempts = Attempts(cluster.slots)
         self._creation: Request | None = None
@@ -239,13 +233,7 @@ class Upload:
         # The response says where to continue.
         while not (answer := await self._send(request, piece, retry)):
             piece = piece[:0]
-        image = _image_id(answer)
-        # An older node makes the caller the owner, so erasing the user would miss the image.
-        if self._user is not None and "parley-owner" not in answer.headers:
-            with contextlib.suppress(ParleyError):
-                await delete(cluster, image)
-            raise outdated_error("uploads for a user", answer.node)
-        self.id, self.done = image, int(answer.headers.get("upload-offset", 0))
+        self.id, self.done = _image_id(answer), int(answer.headers.get("upload-offset", 0))
         self._attempts.close()
 
     def _fail_over(self, retry: RetryState, cause: str) -> None:
@@ -276,9 +264,9 @@ def open_upload(
     name: str | None,
     room: str | None,
     user: str | None,
-    piece_size: int,
+    piece_size: int | None,
 ) -> Iterator[Upload]:
-    if piece_size < 1:
+    if piece_size is not None and piece_size < 1:
         raise ValueError(f"piece_size must be a number of bytes, not {piece_size}.")
     with _open(source) as file:
         upload = Upload(cluster, file, name or _name(source), room, user, piece_size)
@@ -295,13 +283,13 @@ async def open_async_upload(
     name: str | None,
     room: str | None,
     user: str | None,
-    piece_size: int,
+    piece_size: int | None,
 ) -> AsyncIterator[Upload]:
     """Also accepts async streams, and keeps blocking ones off the caller's loop."""
     name = name or _name(source)
     with contextlib.ExitStack() as stack:
         if not isinstance(source, _PATH_OR_BYTES) and not _is_seekable(source):
-            copy = stack.enter_context(tempfile.SpooledTemporaryFile(PIECE_SIZE))
+            copy = stack.enter_context(tempfile.SpooledTemporaryFile(FIRST_SIZE))
             async for chunk in _async_chunks(source):
                 copy.write(_as_bytes(chunk))
             copy.seek(0)
@@ -324,7 +312,7 @@ def _open(source: Any) -> Iterator[bytes | IO[bytes]]:
         yield source
     else:
         # A node wants the length first, and a retry needs the bytes again.
-        with tempfile.SpooledTemporaryFile(PIECE_SIZE) as copy:
+        with tempfile.SpooledTemporaryFile(FIRST_SIZE) as copy:
             for chunk in _chunks(source):
                 copy.write(chunk)
             copy.seek(0)
@@ -338,7 +326,7 @@ def _is_seekable(source: Any) -> bool:
 
 def _chunks(source: Any) -> Iterator[bytes]:
     if hasattr(source, "read"):
-        while chunk := _as_bytes(source.read(PIECE_SIZE)):
+        while chunk := _as_bytes(source.read(FIRST_SIZE)):
             yield chunk
     elif isinstance(source, Iterable):
         yield from map(_as_bytes, source)
@@ -349,7 +337,7 @@ def _chunks(source: Any) -> Iterator[bytes]:
 async def _async_chunks(source: Any) -> AsyncIterator[object]:
     # `read` comes first: iterating a stream yields lines, which may be too long.
     if inspect.iscoroutinefunction(getattr(source, "read", None)):
-        while chunk := _as_bytes(await source.read(PIECE_SIZE)):
+        while chunk := _as_bytes(await source.read(FIRST_SIZE)):
             yield chunk
     elif isinstance(source, AsyncIterable):
         async for item in source:

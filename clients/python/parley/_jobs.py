@@ -1,6 +1,5 @@
 """Looks up, lists and cancels jobs, and changes the settings of a queue."""
 
-import functools
 import time
 from collections.abc import Awaitable
 from dataclasses import dataclass, field, fields
@@ -33,21 +32,6 @@ class FailedDelivery:
     trace: str | None = None
 
 
-def _accept_earlier_order(kind: type[T]) -> type[T]:
-    """`key` and `at` were inserted after the eighth of 19 fields, all of which were required."""
-    initialize: Any = kind.__init__
-
-    @functools.wraps(initialize)
-    def shifted(self: T, *values: object, **named: object) -> None:
-        if len(values) > 8 and len(values) + len(named) == 19 and "at" not in named:
-            values = (*values[:8], None, None, *values[8:])
-        initialize(self, *values, **named)
-
-    kind.__init__ = shifted  # type: ignore[assignment, method-assign]
-    return kind
-
-
-@_accept_earlier_order
 @dataclass(frozen=True)
 class JobInfo:
     """A job as the cluster saw it at the time of the lookup. Times are in seconds."""
@@ -101,8 +85,8 @@ async def unless_unknown(request: Awaitable[T]) -> T | None:
     try:
         return await request
     except ParleyError as error:
-        # This title comes from an older node that lacks the route.
-        if error.status != 404 or error.answer.get("title") in (None, "No such resource"):
+        # A proxy's 404 has no problem details.
+        if error.status != 404 or not error.answer:
             raise
         return None
 

@@ -123,7 +123,7 @@ class RoomChange:
 
 @dataclass(frozen=True)
 class RoomInfo:
-    """A room. The numbers are None for older nodes and for rooms of other clusters."""
+    """A room. The numbers are None for rooms of other clusters."""
 
     id: str
     name: str
@@ -145,7 +145,7 @@ class RoomInfo:
     last_message: Message | None = None
     #: The room's JSON value, if it has one.
     data: Any = field(default=None, hash=False)
-    #: The unread messages that can still be read. With older nodes, it equals `unread_count`.
+    #: The unread messages that can still be read.
     badge_count: int | None = None
     #: Only in an inbox: the newest message that is not deleted.
     last_readable_message: Message | None = None
@@ -196,7 +196,7 @@ class ReadPosition:
 
     sequence: int
     unread_count: int
-    #: The unread messages that can still be read. With older nodes, it equals `unread_count`.
+    #: The unread messages that can still be read.
     badge_count: int = field(default=0, compare=False)
 
 
@@ -285,8 +285,7 @@ def parse_users_change(data: dict[str, Any]) -> Event:
 
 
 def parse_position(data: dict[str, Any]) -> ReadPosition:
-    unread = data["unread_count"]
-    return ReadPosition(data["read_sequence_number"], unread, data.get("badge_count", unread))
+    return ReadPosition(data["read_sequence_number"], data["unread_count"], data["badge_count"])
 
 
 def parse_change(data: dict[str, Any], group: str | None) -> RoomChange | None:
@@ -328,7 +327,7 @@ def parse_room(data: dict[str, Any]) -> RoomInfo:
         role=data.get("role", "editor"),
         last_message=parse_message(last) if last else None,
         last_readable_message=parse_message(readable) if readable else None,
-        badge_count=data.get("badge_count", data.get("unread_count")),
+        badge_count=data.get("badge_count"),
         subscribed=data.get("subscribed", False),
         restriction=data.get("restriction"),
         restriction_reason=data.get("restriction_reason"),

@@ -6,7 +6,7 @@ import time
 from typing import Protocol
 
 from ._errors import AttemptError, OutcomeUnknown, ParleyError, Unavailable
-from ._headroom import NoRoom, lacks_room
+from ._headroom import NoRoom
 from ._http import Node
 from ._nodes import Nodes
 from ._requests import Answer, Request
@@ -141,7 +141,7 @@ def raise_if_retryable(answer: Answer, request: Request, has_waited: bool = Fals
     if ends_doubt := request.retry == "key" and answer.is_definite:
         # With the same number, another attempt would only get this answer again.
         request.key = ""
-    if request.job and not request.job.is_released and lacks_room(answer.problem):
+    if request.job and not request.job.is_released and answer.problem.get("no_room"):
         raise NoRoom(answer.error(), ends_doubt)
     # One user's excess must not pile up in the backend that relays it.
     if status == 429 and answer.problem.get("limit") == "user_rate":

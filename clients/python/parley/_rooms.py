@@ -8,9 +8,9 @@ from typing import NamedTuple
 
 from ._arguments import flag, log, warn_once
 from ._calls import new_key
-from ._chat_calls import explain, get_room
+from ._chat_calls import get_room
 from ._cluster import Cluster
-from ._errors import AttemptError, ParleyError, outdated_error
+from ._errors import AttemptError, ParleyError
 from ._jobs import record
 from ._json import encode
 from ._messages import (
@@ -44,7 +44,7 @@ async def list_rooms(cluster: Cluster) -> list[RoomInfo]:
 
 
 async def _discover(chat: ChatConnection, retry: RetryState, **filters: object) -> list[RoomInfo]:
-    """Fetches all pages. Older nodes ignore the filters, and send one page with all rooms."""
+    """Fetches all pages."""
     query = present(**filters)
     rooms: list[RoomInfo] = []
     while True:
@@ -129,8 +129,6 @@ class Membership(Subscription):
         #: The description, data and closed flag according to the buffered events, as JSON. It is
         #: empty before the first join.
         self._details = b""
-        #: The node knows `data` and signals. An older one would ignore `data`.
-        self._is_current = False
         self._has_gap = False
         self._is_dropping = False
 
@@ -161,8 +159,6 @@ class Membership(Subscription):
             await retry.wait_for_attempt()
             chat = await self._joined_chat(retry)
             try:
-                if data is not None and not self._is_current:
-                    raise outdated_error("messages with data", str(chat.node))
                 answer = await chat.request(
                     "send_message", message | {"room_id": self.id}, retry.remaining
                 )
@@ -188,8 +184,6 @@ class Membership(Subscription):
         check_data(data)
         retry = RetryState(self.cluster)
         chat = await self._joined_chat(retry)
-        if not self._is_current:
-            raise outdated_error("signals", str(chat.node))
         fields = present(room_id=self.id, username=self.user, name=name, data=data)
         await chat.notify("signal", fields, retry.remaining)
 
@@ -241,8 +235,6 @@ class Membership(Subscription):
         answer = await self.cluster.send(build_request("room.create", None, body), retry)
         if answer.problem.get("error_code") == "NAME_TAKEN":
             return answer.problem.get("room_id")
-        if answer.status >= 400:
-            raise explain(answer.error(), "room.create")
         return str(answer.json()["room_id"])
 
     def _on_event(self, kind: str, data: Data) -> None:
@@ -276,13 +268,9 @@ class Membership(Subscription):
                 self._request_rejoin()
 
     def _on_joined(self, data: Data) -> None:
-        epoch = data.get("epoch", 0)
-        # An older node sends no revision. While a cluster has one, no message can be changed.
-        ours = self._position.get("revision") if epoch == self._position["epoch"] else None
-        revision = data.get("revision", ours or 0)
+        epoch, revision = data.get("epoch", 0), data["revision"]
         self._position = {"since": data["history_from"] - 1, "epoch": epoch, "revision": revision}
         self.position = self.position or self._format_position(self.id)
-        self._is_current = "revision" in data
         self._set_restriction(data)
         self._has_gap |= not data["history_complete"]
         self._is_dropping = self._must_join = False
@@ -394,9 +382,7 @@ class Listening(Subscription):
         if not isinstance(self._user, str) or not 1 <= len(self._user.encode()) <= 255:
             raise ParleyError("The name of a user must be a string of 1 to 255 bytes.", 400)
         self._attach(chat, ("user", self._user))
-        answer = await chat.request("listen", self._fields, retry.remaining)
-        if "inbox" in answer.get("ignored", []):
-            raise outdated_error("a live inbox", str(chat.node))
+        await chat.request("listen", self._fields, retry.remaining)
 
     def _farewell(self) -> tuple[str, Data]:
         return "unlisten", {"username": self._user}

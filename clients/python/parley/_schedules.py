@@ -10,7 +10,6 @@ from ._calls import call
 from ._client import Core
 from ._cluster import Cluster
 from ._jobs import parse_time, record, unless_unknown
-from ._requests import build_request, parameter_text
 
 Missed = Literal["once", "skip"]
 Overlap = Literal["allow", "skip"]
@@ -86,10 +85,10 @@ class Schedules:
         timing = {"cron": cron, "timezone": timezone, "every": every, "missed": missed}
         options = {"priority": priority, "attempts": attempts, "group": group}
         times = {"keep": keep, "time_limit": time_limit, "backoff": backoff}
-        body = {"data": self._core.value(data), **timing, **options, **times}
-        query = _query(start_at=start_at, end_at=end_at, paused=paused, overlap=overlap)
+        runs = {"start_at": start_at, "end_at": end_at, "paused": paused, "overlap": overlap}
+        body = {"data": self._core.value(data), **timing, **runs, **options, **times}
         cluster = self._core.cluster
-        return cluster.run(_set, cluster, queue, id, body, query)
+        return cluster.run(_set, cluster, queue, id, body)
 
     def get(self, queue: str, id: str) -> Schedule | None:
         """Returns the schedule, or None if there is none."""
@@ -149,10 +148,10 @@ class AsyncSchedules:
         timing = {"cron": cron, "timezone": timezone, "every": every, "missed": missed}
         options = {"priority": priority, "attempts": attempts, "group": group}
         times = {"keep": keep, "time_limit": time_limit, "backoff": backoff}
-        body = {"data": self._core.value(data), **timing, **options, **times}
-        query = _query(start_at=start_at, end_at=end_at, paused=paused, overlap=overlap)
+        runs = {"start_at": start_at, "end_at": end_at, "paused": paused, "overlap": overlap}
+        body = {"data": self._core.value(data), **timing, **runs, **options, **times}
         cluster = self._core.cluster
-        return await cluster.run_async(_set, cluster, queue, id, body, query)
+        return await cluster.run_async(_set, cluster, queue, id, body)
 
     async def get(self, queue: str, id: str) -> Schedule | None:
         """Returns the schedule, or None if there is none."""
@@ -182,18 +181,13 @@ def _schedule(answer: dict[str, Any]) -> Schedule:
     return record(Schedule, defaults | answer, **times)
 
 
-def _query(**options: datetime | str | bool | None) -> dict[str, str]:
-    """An older node would ignore these options in the body, but refuses them in the query."""
-    return {name: parameter_text(value) for name, value in options.items() if value is not None}
-
-
-async def _set(
-    cluster: Cluster, queue: str, id: str, fields: Mapping[str, object], query: dict[str, str]
-) -> Schedule:
-    body = {name: seconds(value) for name, value in fields.items() if value is not None}
-    request = build_request("queue.schedule", queue, body, id=id)
-    request.query |= query
-    return _schedule((await cluster.send(request)).json())
+async def _set(cluster: Cluster, queue: str, id: str, fields: Mapping[str, object]) -> Schedule:
+    body = {
+        name: value.isoformat() if isinstance(value, datetime) else seconds(value)
+        for name, value in fields.items()
+        if value is not None
+    }
+    return _schedule(await call(cluster, "queue.schedule", queue, body, {"id": id}))
 
 
 async def _get(cluster: Cluster, queue: str, id: str) -> Schedule | None:

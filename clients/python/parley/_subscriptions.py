@@ -281,10 +281,7 @@ class Subscription(abc.ABC):
     async def _attempt(self, chat: ChatConnection, retry: RetryState) -> ChatConnection:
         try:
             await self._subscribe(chat, retry)
-        except ParleyError as error:
-            # During a rolling update, it may have failed over to a node that is not updated yet.
-            if error.status == 501 and self._has_joined:
-                raise AttemptError(error.detail, status=error.status) from None
+        except ParleyError:
             if self._chat is not chat:
                 self._detach()
             raise

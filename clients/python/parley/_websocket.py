@@ -12,7 +12,7 @@ from websockets.exceptions import InvalidStatus, WebSocketException
 
 from ._arguments import log
 from ._cluster import Cluster
-from ._errors import AttemptError, Full, ParleyError, outdated_error
+from ._errors import BY_STATUS, AttemptError, ParleyError
 from ._http import Node, attempt_error
 from ._json import decode, encode
 from ._retries import RetryState
@@ -43,7 +43,6 @@ _KINDS = {
 }
 #: Maps each response type to its request type.
 _REQUESTS = {response: name for name, kind in _KINDS.items() for response in kind[1:]}
-_UNKNOWN_TYPE = "Unknown message type: "
 
 #: A silent node is pinged after 1.5 seconds, and disconnected after 3.5.
 _TICK_SECONDS, _PING_TICKS, _FROZEN_TICKS = 0.5, 3, 7
@@ -162,8 +161,6 @@ class ChatConnection:
             return data
         detail = str(data.get("error") or data.get("message") or code)
         status = STATUSES.get(code or "", 400)
-        if detail.startswith(_UNKNOWN_TYPE):
-            raise outdated_error(kind, str(self.node))
         if status == 401 and kind != "authenticate" and self._token:
             # The next connection gets a new token, or reports why this one is refused.
             self.close(detail)
@@ -173,7 +170,7 @@ class ChatConnection:
         if status in (503, 504) or (code == "RATE_LIMITED" and data.get("limit") != "user_rate"):
             pause = 1 if status == 429 else 0
             raise AttemptError(detail, in_doubt=status == 504, status=status, retry_after=pause)
-        raise (Full if status in (429, 507) else ParleyError)(detail, status, str(self.node), data)
+        raise BY_STATUS.get(status, ParleyError)(detail, status, str(self.node), data)
 
     # Responses and events
 
@@ -208,9 +205,7 @@ class ChatConnection:
         """Finds the request that a plain `error` belongs to."""
         message = str(data.get("message"))
         kinds = {key: pending.kind for key, pending in self._pending.items()}
-        if message.startswith(_UNKNOWN_TYPE):
-            keys = [key for key in kinds if kinds[key] == message.removeprefix(_UNKNOWN_TYPE)][:1]
-        elif data.get("error_code") == "UNAUTHENTICATED":
+        if data.get("error_code") == "UNAUTHENTICATED":
             keys = [key for key in kinds if kinds[key] != "send_message"]
         else:
             keys = [key for key in kinds if _KINDS[kinds[key]].failure == "error"]

@@ -44,8 +44,6 @@ _USUAL_EXCHANGES = 2
 _MAX_TICK_SECONDS = 0.1
 #: A handler that is still running this long after it has lost its job is logged.
 _HUNG_SECONDS = 5
-#: How long a worker asks for no provisional deliveries after a node did not know them.
-_UNSUPPORTED_SECONDS = 60
 
 
 @dataclass(slots=True)
@@ -112,7 +110,6 @@ class Worker:
         self._abort_deadline: float | None = None
         self._failure: Exception | None = None
         self._interrupts = 0
-        self._plain_until = 0.0
         #: The next wait is plain, or workers on slow links would pass a job around forever.
         self._has_missed_confirmation = False
 
@@ -385,15 +382,10 @@ class Worker:
         # response.
         if self._cluster.has_answered:
             request.waits_until = time.monotonic() + MAX_WAIT
-            if not self._has_missed_confirmation and time.monotonic() >= self._plain_until:
+            if not self._has_missed_confirmation:
                 request.query["provisional"] = "true"
             self._has_missed_confirmation = False
-        answer = await self._cluster.send(request)
-        if answer.is_error(400) and "provisional" in request.query:
-            del request.query["provisional"]
-            self._plain_until = time.monotonic() + _UNSUPPORTED_SECONDS
-            return await self._cluster.send(request)
-        return answer
+        return await self._cluster.send(request)
 
     # Jobs
 
