@@ -145,7 +145,7 @@ def _find(name: str, *preferred: str) -> str:
 
 
 def _is_ready(port: int, token: str) -> bool:
-    """/ready may succeed before the newest routes do."""
+    """/ready may succeed before the newest routes do. `http.client` would import `ssl`."""
     fields = "Host: localhost\r\n" + (f"Authorization: Bearer {token}\r\n" if token else "")
     try:
         with socket.create_connection((_HOST, port), timeout=5) as connection:

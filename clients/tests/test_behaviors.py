@@ -239,7 +239,8 @@ def test_a_file_without_a_token_is_refused_with_the_reason(
 ) -> None:
     (tmp_path / "empty").write_text("\n")
     (tmp_path / "two").write_text(f"{closed.access}\n{closed.access}\n")
-    for file in [tmp_path / "missing", tmp_path / "empty", tmp_path / "two"]:
+    (tmp_path / "utf-16").write_text(closed.access, "utf-16")
+    for file in [tmp_path / each for each in ["missing", "empty", "two", "utf-16"]]:
         error = start(closed.nodes, PARLEY_ACCESS=file).failure("get", key=name)
         assert error["error"] == "other"
         assert "PARLEY_ACCESS" in error["detail"] and str(file) in error["detail"]

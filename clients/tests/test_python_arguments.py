@@ -5,6 +5,7 @@ import functools
 import gzip
 import io
 import os
+import subprocess
 import threading
 from collections.abc import AsyncIterator, Iterator
 from datetime import date, timedelta
@@ -178,3 +179,20 @@ def test_a_restriction_that_cannot_be_read_is_refused(parley: Any, name: str) ->
             call()
     with parley.lock(name, shared="true"), parley.lock(name, shared=1, wait=0):
         pass
+
+
+@pytest.mark.parametrize("damage", ["missing", "utf-16", "escaped", "truncated"])
+def test_a_damaged_ca_file_is_refused_by_name(tmp_path: Path, damage: str) -> None:
+    make = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=test -keyout key -out ca"
+    subprocess.run(make.split(), cwd=tmp_path, check=True, capture_output=True)
+    Parley("https://localhost", ca=tmp_path / "ca").close()
+    text, file = (tmp_path / "ca").read_bytes(), tmp_path / "damaged"
+    contents = {
+        "utf-16": text.decode().encode("utf-16"),
+        "escaped": text.replace(b"\n", b"\\n"),
+        "truncated": text + text[:200],
+    }
+    if damage in contents:
+        file.write_bytes(contents[damage])
+    with pytest.raises(ValueError, match=str(file)):
+        Parley("https://localhost", ca=file)

@@ -2,6 +2,7 @@
 
 Unlike a transport of asyncio, it is not tied to an event loop. So a caller's thread can write a
 request, and leave the response to the background loop. Only one thread uses it at a time.
+It can also be half-closed, which ends a wait at the node while a late grant can still be read.
 """
 
 import asyncio

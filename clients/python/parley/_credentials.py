@@ -1,4 +1,4 @@
-"""Reads tokens and CA certificates, tolerating copy-and-paste damage."""
+"""Reads tokens and CA certificates."""
 
 import inspect
 import os
@@ -9,8 +9,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from ._errors import ParleyError
-
-_CERTIFICATE = re.compile(r"-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----(.*?)-----END", re.S)
 
 
 def clean_token(token: object, source: str) -> str:
@@ -64,9 +62,11 @@ class TokenFile:
 
     def _read(self) -> str:
         try:
-            token = clean_token(self._path.read_text("utf-8", "replace"), self._source)
+            token = clean_token(self._path.read_text("utf-8"), self._source)
         except OSError as error:
             raise ValueError(f"Cannot read {self._source}: {error.strerror}.") from None
+        except UnicodeDecodeError:
+            raise ValueError(f"Cannot read {self._source}: save it as UTF-8.") from None
         if not token or " " in token:
             reason = "has more than one word" if token else "is empty"
             raise ValueError(f"A token is needed, but {self._source} {reason}.")
@@ -85,16 +85,12 @@ def token_source(option: str | Callable[[], str] | None) -> str | Callable[[], s
 
 def tls_context(authority: str | os.PathLike[str] | None) -> ssl.SSLContext:
     """Trusts the certificates in this file, or the system's if no file is given."""
-    if not authority:
-        return ssl.create_default_context()
-    text = re.sub(r"\\[nr]", "", Path(authority).read_text("utf-8", "replace"))
-    blocks = [
-        f"-----BEGIN {label}-----\n{re.sub(r'[^A-Za-z0-9+/=]', '', body)}\n-----END {label}-----\n"
-        for label, body in _CERTIFICATE.findall(text)
-    ]
-    if not blocks:
-        raise ValueError(f"The CA file {authority} has no BEGIN CERTIFICATE block.")
     try:
-        return ssl.create_default_context(cadata="".join(blocks))
+        return ssl.create_default_context(cafile=authority or None)
     except ssl.SSLError as error:
-        raise ValueError(f"The CA file {authority} has a damaged certificate: {error}") from None
+        raise ValueError(
+            f"The CA file {authority} has no certificate, or a damaged one ({error})."
+            " Save it as PEM, in UTF-8."
+        ) from None
+    except OSError as error:
+        raise ValueError(f"Cannot read the CA file {authority}: {error.strerror}.") from None

@@ -97,7 +97,10 @@ def _position(answer: Answer) -> tuple[int, int]:
 
 
 def _describe(answer: Answer, length: int) -> FileInfo:
-    """`filename*` comes last, and wins (RFC 6266, 4.3). A node puts no % or quote in `filename`."""
+    """`filename*` comes last, and wins (RFC 6266, 4.3). A node puts no % or quote in `filename`.
+
+    `email.message` would return `filename`, which has only ASCII.
+    """
     disposition = answer.headers.get("content-disposition", "")
     found = re.search(r"""filename(?:="([^"]*)"|\*=UTF-8''([\w%.~-]*))$""", disposition)
     name = unquote(found[1] or found[2] or "") if found else ""

@@ -224,7 +224,7 @@ class Upload:
 
     async def _create(self) -> None:
         piece = await self._pieces.get(0, self._pace.size)
-        cluster, retry = self._cluster, RetryState(self._cluster)
+        retry = RetryState(self._cluster)
         request = self._creation = build_request(
             "image.begin", upload_length=self.total, upload_metadata=self._metadata
         )

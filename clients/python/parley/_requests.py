@@ -35,7 +35,6 @@ _SIGNATURES = [
 ]
 #: A larger body would delay the other calls of its bulk.
 MAX_SHARED_BYTES = 64 << 10
-_is_unreserved = re.compile(r"[A-Za-z0-9_.~-]*").fullmatch
 #: The routes whose successful responses need not be JSON, apart from those of images.
 _ANY_TYPE = ("/metrics", "/openapi.yaml", "/backup", "/clients/")
 
@@ -101,9 +100,10 @@ class Request:
 
     @property
     def target(self) -> str:
+        # With two parameters, `urlencode` takes 29,000 instructions, and `quote` alone 16,000.
         target, separator = self.path, "?"
         for name, value in self.query.items():
-            target, separator = f"{target}{separator}{name}={_quote(value)}", "&"
+            target, separator = f"{target}{separator}{name}={quote(value, safe='')}", "&"
         return f"{target}{separator}wait={self.wait:.3f}" if self.waits_until else target
 
     @property
@@ -224,12 +224,6 @@ class Answer:
         return self._cached
 
 
-def _quote(text: str) -> str:
-    # Bytes are checked without Unicode's tables.
-    is_plain = (text.isascii() and text.encode().isalnum()) or _is_unreserved(text)
-    return text if is_plain else quote(text, safe="")
-
-
 @dataclass(slots=True)
 class _Template:
     """What `build_request` needs to know about a route."""
@@ -300,7 +294,7 @@ def request_from(
     return request
 
 
-def parameter_text(value: Parameter) -> str:
+def _parameter_text(value: Parameter) -> str:
     if isinstance(value, datetime):
         return value.isoformat()
     return str(value).lower() if isinstance(value, bool) else str(seconds(value))
@@ -309,7 +303,7 @@ def parameter_text(value: Parameter) -> str:
 def _add_parameter(
     request: Request, operation_id: str, route: _Template, key: str, value: Parameter
 ) -> None:
-    text = value if type(value) is str else parameter_text(value)
+    text = value if type(value) is str else _parameter_text(value)
     if not text and key in ("dedup", "idempotency_key"):
         raise ValueError(f"{key} must not be empty. Leave it out, or pass None.")
     if key == "version" and "if_match" in route.headers:
@@ -350,7 +344,7 @@ def _path(
         return parts[0]
     if not isinstance(name, str) or not name:
         raise ValueError(f"{operation_id} needs a name as a non-empty string, not {name!r}.")
-    path = parts[0] + (quote(name) if operation_id == "node.file" else _quote(name)) + parts[2]
+    path = parts[0] + quote(name, safe="/" if operation_id == "node.file" else "") + parts[2]
     if len(parts) == 3:
         return path
     for index in range(3, len(parts), 2):
@@ -359,7 +353,7 @@ def _path(
         if value in (None, "", ".", ".."):
             article = "an" if key == "id" else "a"
             raise ValueError(f"{operation_id} needs {article} {key}, not {value!r}.")
-        path += _quote(str(value)) + parts[index + 1]
+        path += quote(str(value), safe="") + parts[index + 1]
     return path
 
 

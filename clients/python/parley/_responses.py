@@ -2,6 +2,10 @@
 
 The parsers are generators that consume a buffer, and yield when they need more data. When the
 connection ends, `EOFError` is thrown into them.
+
+A whole send takes about 100,000 instructions, of which parsing takes 5,000, or 41,000 if the head
+is not in the cache. `http.client` needs 214,000 for the same response, and `h11` 397,000 for the
+request and the response (counted with callgrind on Python 3.11).
 """
 
 import functools
