@@ -10,12 +10,13 @@ from unittest.mock import Mock
 import pytest
 from celery import signals
 from kombu import Queue
+from kombu.transport.redis import SentinelChannel
 
 from celery_tasks import make_app
 from cluster import ROOT
 from installing import run
 from parley._arguments import warn_once
-from parley.celery import _settings, _tls
+from parley.celery import _names, _settings, _tls
 
 pytestmark = pytest.mark.long
 
@@ -33,7 +34,8 @@ def open_channel(app: Any) -> Any:
         ({}, []),
         ({"broker_transport_options": {"max_retries": 1, "socket_timeout": "2"}}, []),
         ({"broker_transport_options": {"global_keyprefix": "a"}}, ["global_keyprefix", "a path"]),
-        ({"broker_transport_options": {"leese": 5}}, ["leese"]),
+        ({"broker_url": f"{URL}?lease=5", "result_backend": f"{URL}?lease=5"}, []),
+        ({"result_backend": f"{URL}?global_keyprefix=a"}, ["global_keyprefix"]),
         ({"broker_url": f"{URL}?visibility_timeout=5"}, ["visibility_timeout"]),
         ({"result_backend_transport_options": {"master_name": "a"}}, ["master_name"]),
         ({"broker_heartbeat": 5, "redis_password": "secret"}, ["_heartbeat", "redis_password"]),
@@ -53,6 +55,31 @@ def test_only_a_setting_without_effect_is_named(
     _settings.check_worker(app.backend.app.conf)
     assert [word for word in words if word not in caplog.text] == []
     assert bool(caplog.text) == bool(words) and "secret" not in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("settings", "nearest"),
+    [
+        ({"broker_transport_options": {"leese": 5}}, "lease"),
+        ({"broker_url": f"{URL}?atempts=5"}, "attempts"),
+        ({"broker_url": f"{URL}?ssl_ca_cert=a"}, "ssl_ca_certs"),
+        ({"broker_use_ssl": {"cert_file": "a"}}, "certfile"),
+        ({"result_backend": f"{URL}?time_out=5"}, "timeout"),
+        ({"result_backend_transport_options": {"global_prefix": "a"}}, "global_keyprefix"),
+        ({"result_backend_transport_options": {"retry_policy": {"retries": 1}}}, "max_retries"),
+    ],
+)
+def test_an_unknown_option_is_refused_with_the_nearest_name(
+    settings: dict[str, object], nearest: str
+) -> None:
+    app = make_app(URL)
+    app.conf.update(settings)
+    with pytest.raises(ValueError, match=f"Did you mean '{nearest}'"):
+        open_channel(app.backend.app)
+
+
+def test_every_option_of_the_redis_transport_is_known() -> None:
+    assert set(SentinelChannel.from_transport_options) - _names.OPTIONS == set()
 
 
 @pytest.mark.parametrize("option", ["lease=0.5", "lease=soon", "timeout=-1", "attempts=1001"])

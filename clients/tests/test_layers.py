@@ -18,7 +18,7 @@ PYTHON = {
     " async_chat async_handlers init main",
 }
 CELERY = {
-    "basics": "errors urls tls process waits workflows namespace settings messages prefetch",
+    "basics": "errors names urls tls process waits workflows namespace settings messages prefetch",
     "cluster": "publications bindings revocations replies held consumers results chords",
     "interface": "routing channel worker broker backend init",
 }

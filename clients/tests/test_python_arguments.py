@@ -196,3 +196,15 @@ def test_a_damaged_ca_file_is_refused_by_name(tmp_path: Path, damage: str) -> No
         file.write_bytes(contents[damage])
     with pytest.raises(ValueError, match=str(file)):
         Parley("https://localhost", ca=file)
+
+
+def test_an_unknown_name_is_refused_with_the_nearest_one(parley: Parley, name: str) -> None:
+    with pytest.raises(TypeError, match=r"'tll'\. Did you mean 'ttl'"):
+        parley.call("cache.set", name, {"data": 1}, tll=60)
+    with pytest.raises(TypeError, match="Did you mean 'version'"):
+        parley.operation("cache.delete", name, vesion=1)
+    with pytest.raises(TypeError, match=r"It has: .*ttl"):
+        parley.call("cache.set", name, {"data": 1}, ex=60)
+    with pytest.raises(ValueError, match=r"Did you mean 'cache\.delete'"):
+        parley.call("cache.del", name)
+    assert parley.cache.entry(name) is None

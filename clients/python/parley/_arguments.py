@@ -1,5 +1,6 @@
 """Converts the caller's arguments, and reports those that encoding would alter."""
 
+import difflib
 import functools
 import inspect
 import json
@@ -28,6 +29,12 @@ def flag(name: str, value: object) -> bool:
     if is_text or callable(value) or inspect.isawaitable(value):
         raise TypeError(f"{name} must be True or False, not {value!r}.")
     return bool(value)
+
+
+def suggestion(name: object, known: Iterable[str]) -> str:
+    """A sentence to append to the refusal of an unknown name. Empty if no known name is near."""
+    nearest = difflib.get_close_matches(str(name).lower(), list(known), 1)
+    return f" Did you mean {nearest[0]!r}?" if nearest else ""
 
 
 @functools.cache

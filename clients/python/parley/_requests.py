@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any
 from urllib.parse import quote
 
-from ._arguments import BYTES, JSONDefault, json_body, seconds
+from ._arguments import BYTES, JSONDefault, json_body, seconds, suggestion
 from ._errors import BY_STATUS, ParleyError
 from ._headroom import JobContext, current_job
 from ._json import decode, encode
@@ -243,7 +243,8 @@ class _Template:
 @functools.cache
 def _template(operation_id: str) -> _Template:
     if not (route := ROUTES.get(operation_id)):
-        raise ValueError(f"There is no operation {operation_id!r}, only {', '.join(ROUTES)}.")
+        hint = suggestion(operation_id, ROUTES) or f" There are: {', '.join(ROUTES)}."
+        raise ValueError(f"There is no operation {operation_id!r}.{hint}")
     line = f"{route.method} {route.path}"
     return _Template(
         route.method,
@@ -320,8 +321,10 @@ def _add_parameter(
     elif key in route.headers:
         raise ValueError(f"{key} must not have control characters.")
     else:
-        known = ", ".join([*route.query, *route.headers]) or "none"
-        raise TypeError(f"{operation_id} has no parameter {key!r}; it has {known}.")
+        version = ["version"] if "if_match" in route.headers else []
+        known = [*route.query, *route.headers, *version]
+        hint = suggestion(key, known) or f" It has: {', '.join(known) or 'none'}."
+        raise TypeError(f"{operation_id} has no parameter {key!r}.{hint}")
 
 
 def _add_header(request: Request, name: str, text: str) -> None:

@@ -17,7 +17,7 @@ from kombu.transport import virtual
 from .._arguments import warn_once
 from .._errors import Postpone
 from .._routes import VERSION
-from . import _process
+from . import _names, _process
 from ._channel import Channel
 from ._consumers import Inbox
 from ._errors import OUTAGES, translated
@@ -71,9 +71,7 @@ class Transport(virtual.Transport):
 
     @functools.cached_property
     def options(self) -> BrokerOptions:
-        given = self.client.transport_options
-        others = {name: each for name, each in given.items() if not name.startswith("ssl_")}
-        return BrokerOptions(others, self.client.connect_timeout)
+        return BrokerOptions(self.client.transport_options, self.client.connect_timeout)
 
     @functools.cached_property
     def namespace(self) -> Namespace:
@@ -152,7 +150,8 @@ def _take_urls(client: Any) -> None:
 
 def _typed(name: str, text: str) -> float | str:
     """kombu reads its retry options itself, and needs numbers."""
-    return float(text) if name.startswith("interval_") or "_retries" in name else text
+    is_number = name.startswith("interval_") or "_retries" in name
+    return float(text) if is_number and name in _names.BROKER else text
 
 
 def _always(_retries: int) -> bool:

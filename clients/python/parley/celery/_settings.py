@@ -8,6 +8,7 @@ from celery.app.defaults import DEFAULTS
 from celery.backends.base import Backend
 
 from .._arguments import seconds, warn_once
+from . import _names
 from ._namespace import Limits
 
 #: Celery's default for `broker_connection_timeout`. It is enough to replace a hung leader.
@@ -18,11 +19,6 @@ _FOREVER = 1e9
 _MAX_ATTEMPTS = 1_000
 _STRATEGIES = ("round_robin", "priority", "sorted")
 
-#: kombu applies these itself, or they ask for what Parley always does.
-_APPLIED_ANYWAY = {
-    *("max_retries", "interval_start", "interval_step", "interval_max", "connect_retries_timeout"),
-    *("errback", "callback", "on_revive", "retry_errors", "confirm_publish"),
-}
 _UNUSED_BY_BROKER = (
     *("broker_heartbeat", "broker_heartbeat_checkrate", "broker_failover_strategy"),
     *("broker_login_method", "broker_user", "broker_native_delayed_delivery_queue_type"),
@@ -53,7 +49,8 @@ _REMEDIES = {
 
 class BrokerOptions:
     def __init__(self, given: Mapping[str, Any], connect_timeout: float | None) -> None:
-        options = {name: each for name, each in given.items() if each is not None}
+        _names.refuse_unknown(given, _names.URL_OPTIONS, "in the broker's URL or transport options")
+        options = _without_tls({name: each for name, each in given.items() if each is not None})
         #: Seconds after which the tasks of a dead worker are delivered again.
         self.lease = duration("lease", options.pop("lease", 30))
         if self.lease < 1:
@@ -81,17 +78,20 @@ class BrokerOptions:
         self.task_connect_limits = self.task_limits.at_most(
             in_task if connect == _TIMEOUT else connect
         )
-        warn_of(options.keys() - _APPLIED_ANYWAY, "in broker_transport_options")
+        warn_of(options.keys() - _names.APPLIED_ANYWAY, "in broker_transport_options")
 
 
 def backend_limits(conf: Any, url_options: Mapping[str, Any]) -> tuple[Limits, Limits]:
     """Those of a lookup, and those of a worker or of a caller who waits for a result."""
     _warn_of_changed(conf, _UNUSED_BY_BACKEND)
     options = dict(conf.result_backend_transport_options or {})
+    _names.refuse_unknown(options, _names.OPTIONS, "in result_backend_transport_options")
+    _names.refuse_unknown(url_options, _names.URL_OPTIONS, "in the URL of the result backend")
     # Celery applies the first, and the results of a chord are always ordered.
     for name in ("global_keyprefix", "result_chord_ordered"):
         options.pop(name, None)
-    # The broker often has the same URL, and warns of its other options.
+    # The broker often has the same URL.
+    warn_of(_without_tls(url_options).keys() - _names.BROKER, "in the URL of the result backend")
     options |= {n: url_options[n] for n in ("timeout", "socket_timeout") if n in url_options}
     if conf.redis_socket_timeout != DEFAULTS["redis_socket_timeout"]:
         options["redis_socket_timeout"] = conf.redis_socket_timeout
@@ -101,11 +101,18 @@ def backend_limits(conf: Any, url_options: Mapping[str, Any]) -> tuple[Limits, L
     policy = options.pop("retry_policy", None)
     warn_of(options, "in result_backend_transport_options")
     if policy:
+        _names.refuse_unknown(
+            policy, _names.RETRY_POLICY, "in the retry_policy of the result backend"
+        )
         limits = _policy_limits(timeout, {**Backend.retry_policy, **policy})
         return limits, limits
     patient = Limits(own or socket or max(timeout, _TASK_SECONDS), own or _TASK_SECONDS)
     # Nothing retries a lookup, so it gives a load balancer a moment to drop a dead node.
     return Limits(timeout, own or min(timeout, 0.5)), patient
+
+
+def _without_tls(options: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: each for name, each in options.items() if not name.startswith("ssl_")}
 
 
 def _policy_limits(timeout: float, policy: dict[str, Any]) -> Limits:

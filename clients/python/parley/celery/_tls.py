@@ -7,18 +7,18 @@ from typing import Any
 
 from .._arguments import warn_once
 from .._credentials import tls_context
+from . import _names
 
 Options = tuple[tuple[str, Any], ...]
-_NAMES = "ca_certs ca_path ca_data cert_reqs check_hostname certfile keyfile password ciphers"
-_KNOWN = {*_NAMES.split(), "min_version"}
 
 
 def tls_options(setting: object, url_options: Mapping[str, Any]) -> Options:
     given = dict(setting) if isinstance(setting, Mapping) else {}
     given |= {name: each for name, each in url_options.items() if name.startswith("ssl_")}
+    _names.refuse_unknown(given, _names.TLS_OPTIONS, "for TLS")
     options = {"context": setting} if isinstance(setting, ssl.SSLContext) else {}
     for name, value in given.items():
-        if name.removeprefix("ssl_") in _KNOWN:
+        if name.removeprefix("ssl_") in _names.TLS:
             options[name.removeprefix("ssl_")] = value
         elif value is not None:
             warn_once(f"The TLS option {name} has no effect with Parley.")
