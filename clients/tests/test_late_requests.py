@@ -17,6 +17,7 @@ import pytest
 from cluster import Cluster, Proxy, until
 from driving import Start
 from gateway import Gateway, Key, Request, page, problem, refusal
+from parley._routes import CLUSTER_VERSION
 
 pytestmark = pytest.mark.long
 
@@ -290,6 +291,58 @@ def test_a_position_that_is_no_newer_counts_as_an_outage(
         used.intercept = lambda _: same
         driver.call("set", key=name, value=2)
     assert (len(used.requests), keys(other)) == (2, keys(used)[1:])
+
+
+# Older nodes
+
+
+def answer_as_1_3(request: Request) -> bytes | None:
+    """Release 1.3.0 refuses a parameter that it does not know, and has no `newest_version`."""
+    body = {"title": "Invalid parameter", "status": 400, "detail": "Unknown parameter."}
+    if not any("cluster_version" in each.query for each in request.operations):
+        return None
+    if request.path != "/bulk":
+        return page(400, json.dumps(body), "application/problem+json")
+    responses = [{"status": 400, "body": body}] * len(request.operations)
+    return page(200, json.dumps({"responses": responses}), "application/json")
+
+
+@pytest.mark.parametrize("driver_command", ["python"], indirect=True)
+@pytest.mark.parametrize("do", ["set", "create_all", "send", "lock", "work"])
+def test_a_change_at_an_older_node_fails_without_a_second_attempt(
+    start: Start, cluster: Cluster, name: str, do: str
+) -> None:
+    fields: dict[str, dict[str, object]] = {
+        "set": {"key": name, "value": 1},
+        "create_all": {"keys": [f"{name}{number}" for number in range(8)]},
+        "send": {"queue": name, "data": {}},
+        "lock": {"name": name},
+        "work": {"queue": name, "grace": 0},
+    }
+    with Gateway(cluster.url(1)) as one, Gateway(cluster.url(2)) as two:
+        for gateway in (one, two):
+            gateway.shows_positions, gateway.intercept = True, answer_as_1_3
+        error = start(f"{one.url},{two.url}").failure(do, **fields[do])
+    [used] = [each for each in (one, two) if each.requests]
+    assert (error["error"], error["status"]) == ("other", 501)
+    assert "update the nodes first" in error["detail"].lower()
+    assert f"127.0.0.1:{used.port}" in error["detail"]
+    changes = [each for each in used.operations if each.method != "GET"]
+    assert {each.query.get("cluster_version") for each in changes} == {str(CLUSTER_VERSION)}
+    assert len(changes) == len({each.path for each in changes})
+
+
+@pytest.mark.parametrize("driver_command", ["python"], indirect=True)
+def test_only_a_request_without_a_position_names_the_cluster_version(
+    start: Start, gateway: Gateway, name: str
+) -> None:
+    gateway.shows_positions = True
+    driver = start(gateway.url)
+    # A node of this release refuses it for its own reason.
+    assert driver.failure("send", queue=name, data={}, attempts=1_000_000)["status"] == 400
+    driver.call("set", key=name, value=1)
+    sent = {(each.lacks_position, "cluster_version" in each.query) for each in gateway.seen(name)}
+    assert sent == {(True, True), (False, False)}
 
 
 # Refusals

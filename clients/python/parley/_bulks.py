@@ -9,7 +9,7 @@ from ._errors import AttemptError, ParleyError
 from ._headroom import NoRoom
 from ._http import Node
 from ._json import encode
-from ._requests import JSON, PROBLEM, Answer, Request
+from ._requests import JSON, NO_POSITION, PROBLEM, Answer, Request
 from ._retries import RetryState, attempt_seconds, last_moment, probe_interval, raise_if_retryable
 from ._transport import Failure, Outcome, Transport
 
@@ -68,8 +68,9 @@ class _Bulk(Request):
 
 def _operation(request: Request) -> bytes:
     # The target is percent-encoded, so it needs no escapes in JSON.
-    method, path = request.method, request.target if request.query else request.path
-    if key := request.key:
+    method, key = request.method, request.key
+    path = request.target if request.query or key.endswith(NO_POSITION) else request.path
+    if key:
         text = f'{{"idempotency_key":"parley-call/{key}","method":"{method}","path":"{path}"'
     else:
         text = f'{{"method":"{method}","path":"{path}"'

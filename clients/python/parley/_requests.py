@@ -15,7 +15,7 @@ from ._arguments import BYTES, JSONDefault, json_body, seconds, suggestion
 from ._errors import BY_STATUS, ParleyError
 from ._headroom import JobContext, current_job
 from ._json import decode, encode
-from ._routes import ROUTES
+from ._routes import CLUSTER_VERSION, ROUTES
 
 Parameter = str | int | float | bool | timedelta | datetime | None
 #: The longest wait of one request, in seconds, because proxies close silent connections.
@@ -33,6 +33,8 @@ _SIGNATURES = [
     ("GET /users/.*/badge$", "badge_count"),
     ("[A-Z]+ /rooms", "room_id"),
 ]
+#: How a key ends while the client has no position.
+NO_POSITION = "/0"
 #: A larger body would delay the other calls of its bulk.
 MAX_SHARED_BYTES = 64 << 10
 #: The routes whose successful responses need not be JSON, apart from those of images.
@@ -104,6 +106,9 @@ class Request:
         target, separator = self.path, "?"
         for name, value in self.query.items():
             target, separator = f"{target}{separator}{name}={quote(value, safe='')}", "&"
+        if self.key.endswith(NO_POSITION):
+            # Only a position proves that the cluster is new enough. See `_retries._as_outdated`.
+            target, separator = f"{target}{separator}cluster_version={CLUSTER_VERSION}", "&"
         return f"{target}{separator}wait={self.wait:.3f}" if self.waits_until else target
 
     @property

@@ -9,7 +9,7 @@ from ._errors import AttemptError, OutcomeUnknown, ParleyError, Unavailable
 from ._headroom import NoRoom
 from ._http import Node
 from ._nodes import Nodes
-from ._requests import Answer, Request
+from ._requests import NO_POSITION, PROBLEM, Answer, Request
 
 #: For a caller's own key, and the ID of a message. The cluster forgets those after ten minutes.
 _MAX_IN_DOUBT_SECONDS = 240
@@ -138,6 +138,12 @@ def raise_if_retryable(answer: Answer, request: Request, has_waited: bool = Fals
             retry_after=retry_after,
             ends_wait=has_waited,
         )
+    if (
+        status == 400
+        and request.key.endswith(NO_POSITION)
+        and "newest_version" not in answer.problem
+    ):
+        return _as_outdated(answer)
     if ends_doubt := request.retry == "key" and answer.is_definite:
         # With the same number, another attempt would only get this answer again.
         request.key = ""
@@ -156,3 +162,10 @@ def raise_if_retryable(answer: Answer, request: Request, has_waited: bool = Fals
         retry_after=retry_after,
         ends_doubt=ends_doubt,
     )
+
+
+def _as_outdated(refusal: Answer) -> Answer:
+    """For a node that does not know `cluster_version`, and so has executed no attempt."""
+    detail = f"The node {refusal.node} is too old for this library: update the nodes first."
+    problem = {"title": "Outdated node", "status": 501, "detail": detail, "definite": True}
+    return Answer(refusal.node, 501, {}, PROBLEM, b"", refusal.sent_at, problem)

@@ -177,8 +177,7 @@ class AsyncSchedules:
 def _schedule(answer: dict[str, Any]) -> Schedule:
     names = ("next_run", "last_run", "start_at", "end_at")
     times = {name: parse_time(answer.get(name)) for name in names}
-    defaults = {"paused": False, "overlap": "allow", "suspended": False}
-    return record(Schedule, defaults | answer, **times)
+    return record(Schedule, answer, **times)
 
 
 async def _set(cluster: Cluster, queue: str, id: str, fields: Mapping[str, object]) -> Schedule:
