@@ -2,15 +2,13 @@
 
 import { Conflict } from "../javascript/index.js";
 import { confirmUser, statusOf, store, stored, tokenUser } from "./access.js";
-import { Conversation, visit } from "./conversation.js";
+import { Conversation } from "./conversation.js";
 import { loadParameter } from "./declarations.js";
 import { element, h } from "./dom.js";
 import { number } from "./format.js";
 import { Attachments } from "./images.js";
 import { changedByBadge, changeNote, inboxCard, inboxView, roomLink } from "./inbox.js";
-import {
-  discountRequest, hasAttachmentLists, hasChatRoutes, hasRestrictions, hasRoles, parley,
-} from "./nodes.js";
+import { discountRequest, parley } from "./nodes.js";
 import { action, confirmed, link, errorMessage, formValue } from "./page.js";
 import { badge, card, empty, field, listCard, longText, nodeOption, table } from "./parts.js";
 import { avatar, loadRevoked, peopleCard, roleCard } from "./people.js";
@@ -22,7 +20,7 @@ import { Restrictions } from "./restrictions.js";
  * @typedef {import("../javascript/index.js").Message} Message
  *
  * @typedef {object} Details What is polled about the open room.
- * @property {RoomInfo} [info] Older nodes announce no changes.
+ * @property {RoomInfo} [info]
  * @property {Map<string, import("../javascript/index.js").Role>} [roles] Of a private room.
  * @property {import("./declarations.js").Parameter} [roleParameter]
  * @property {string[]} revokedUsers
@@ -68,7 +66,6 @@ const nameForm = (verb) =>
  */
 async function createIfMissing(name) {
   if ((await parley.rooms()).some((room) => room.name === name)) return;
-  if (!hasChatRoutes()) return await visit(name, { user: userName() }, (room) => room.joined());
   await parley.chat.createRoom(name, { creator: userName() }).catch((error) => {
     if (!(error instanceof Conflict)) throw error;
   });
@@ -121,7 +118,7 @@ function allRooms(route) {
     draw: (page) => [
       h("div.halves", {},
         card("Open a room", "It is created if it does not exist", roomForm()),
-        hasRoles() && inboxCard()),
+        inboxCard()),
       listCard("Rooms", route, page,
         table(["Room", "Description", "Created by", "#Online"], page.items.map(row)),
         empty("There are no rooms", "Open one above, or from a terminal:",
@@ -168,7 +165,7 @@ async function loadDetails({ room, mustJoin }, details, signal) {
     discountRequest();
     details.roles = await parley.chat.roles(id, { signal, timeout: 4 });
   }
-  if (mustJoin || !hasRoles()) return;
+  if (mustJoin) return;
   discountRequest();
   details.info = await parley.chat.getRoom(id, { signal, timeout: 4 });
   if (isPrivate) {
@@ -176,10 +173,10 @@ async function loadDetails({ room, mustJoin }, details, signal) {
     details.revokedUsers = await loadRevoked("room.users", id, signal);
   }
   details.revokedMembers = members?.length ? await loadRevoked("room.members", id, signal) : [];
-  if (hasAttachmentLists()) await attachments.load(id, signal);
+  await attachments.load(id, signal);
   // A token that may not list the attachments is not a moderator's, and that card says why.
   const isModerator = attachments.isListed || restrictions.isListed;
-  if (!isPrivate && hasRestrictions() && isModerator) await restrictions.load(id, signal);
+  if (!isPrivate && isModerator) await restrictions.load(id, signal);
 }
 
 /**
@@ -330,7 +327,7 @@ function describe({ room, mustJoin }, message, restrictions) {
       onclick: action(() => restrictions.ask(username, quote(message))),
       "aria-label": `Mute or ban the author of message ${sequence}`,
     }, "Mute or ban"),
-    !deleted && !mustJoin && hasChatRoutes() && h("button.small", {
+    !deleted && !mustJoin && h("button.small", {
       onclick: action(() => deleteMessage(String(room?.id), message)),
       "aria-label": `Delete message ${sequence}`,
     }, "Delete"));

@@ -58,7 +58,7 @@ function findings() {
   /** @param {Finding} finding */
   const rank = ({ severity, active }) => 2 * SEVERITIES.indexOf(severity) + Number(active);
   const reports = statuses()
-    .flatMap(({ node, findings = [] }) => findings.map((finding) => ({ ...finding, node })))
+    .flatMap(({ node, findings }) => findings.map((finding) => ({ ...finding, node })))
     .sort((a, b) => rank(b) - rank(a) || a.node.localeCompare(b.node));
   /** @type {Map<string, typeof reports>} */
   const groups = new Map();

@@ -1,7 +1,7 @@
 // One room as the console shows it: its messages, and the lines that are not yet confirmed.
 
 import { access, checkUnauthorized, statusOf } from "./access.js";
-import { hasChatRoutes, parley } from "./nodes.js";
+import { parley } from "./nodes.js";
 import { errorMessage, redraw } from "./page.js";
 
 /**
@@ -15,8 +15,8 @@ const RETRY_TIMEOUT = 540;
 /** How many messages are loaded at first, and by each `loadEarlier`. */
 const PAGE_SIZE = 100;
 const MAX_MESSAGES = 2000;
-/** A room of another cluster, or a node of an earlier release. */
-const CANNOT_WATCH = [409, 501];
+/** The status for a room of another cluster. */
+const CANNOT_WATCH = 409;
 
 let unsentCount = 0;
 
@@ -79,7 +79,7 @@ export class Conversation {
       }
     } catch (error) {
       checkUnauthorized(error, token);
-      if (!this.mustJoin && CANNOT_WATCH.includes(statusOf(error) ?? 0)) {
+      if (!this.mustJoin && statusOf(error) === CANNOT_WATCH) {
         this.mustJoin = true;
         this.room = undefined;
         if (!this.#hasLeft) this.resume(this.user);
@@ -156,10 +156,8 @@ export class Conversation {
   async #publish(text) {
     const options = { timeout: RETRY_TIMEOUT };
     await this.room?.joined(options);
-    const { user } = this;
     if (this.mustJoin) await this.room?.send(text, options);
-    else if (hasChatRoutes()) await parley.chat.publish(String(this.room?.id), user, text, options);
-    else await visit(this.name, { ...options, user, create: false }, (room) => room.send(text));
+    else await parley.chat.publish(String(this.room?.id), this.user, text, options);
   }
 
   /** @param {Line} line */
@@ -174,17 +172,6 @@ export class Conversation {
     const isForgotten = this.#token !== "" && access.token === "";
     if (isForgotten || this.unsent.every((line) => line.error)) this.room?.close();
   }
-}
-
-/**
- * Joins a room for one action.
- * @param {string} name
- * @param {{user: string, create?: boolean, timeout?: number}} options
- * @param {(room: import("../javascript/index.js").Room) => Promise<unknown>} action
- */
-export async function visit(name, options, action) {
-  const room = parley.room(name, { ...options, history: 1 });
-  await action(room).finally(() => room.close());
 }
 
 /**

@@ -3,7 +3,7 @@
 import { access, checkUnauthorized, statusOf } from "./access.js";
 import { element, h } from "./dom.js";
 import { bytes, localTime, shellQuote } from "./format.js";
-import { discountRequest, hasRoles, parley, read } from "./nodes.js";
+import { discountRequest, parley, read } from "./nodes.js";
 import { action, confirmed, link, errorMessage, formValue, redraw, refresh } from "./page.js";
 import { badge, card, empty, field, nodeOption, pager, readPage } from "./parts.js";
 import { Previews } from "./previews.js";
@@ -216,8 +216,7 @@ function dropZone() {
   return h("div.drop", { class: isDragging && "over", ...handlers },
     h("p", {}, h("b", {}, "Drop images here"), " to upload them, or"),
     h("button", { onclick: () => element("files").click() }, "Choose files"),
-    // An older node would ignore the room, and store an ordinary image.
-    hasRoles() && field("Attach them to the room", { id: "room", placeholder: "none" }),
+    field("Attach them to the room", { id: "room", placeholder: "none" }),
     h("input", { id: "files", type: "file", multiple: true, hidden: true, onchange }));
 }
 
@@ -226,7 +225,7 @@ function dropZone() {
  * @param {File[]} files
  */
 function upload(files) {
-  const room = /** @type {HTMLInputElement | null} */ (element("room"))?.value ?? "";
+  const room = /** @type {HTMLInputElement} */ (element("room")).value;
   for (const file of files) {
     /** @type {Upload} */
     const entry = { key: uploadCount++, file, room, done: 0 };

@@ -2,7 +2,7 @@
 
 import { h } from "./dom.js";
 import { localTime, number, restrictionTerms } from "./format.js";
-import { discountRequest, hasRestrictionDetails, parley } from "./nodes.js";
+import { discountRequest, parley } from "./nodes.js";
 import { action, formValue, link } from "./page.js";
 import { badge, card, empty, field, listCard, revokedBadge, table } from "./parts.js";
 
@@ -58,13 +58,9 @@ export function inboxView(route, user) {
     async load(signal) {
       discountRequest();
       const { rooms, next } = await parley.chat.inbox(user, { prefix, after, signal, timeout: 4 });
-      if (hasRestrictionDetails()) {
-        discountRequest();
-        // A token that may not read the cluster's version can meet a node without this route.
-        const totals = await parley.call("user.badge", user, { prefix, signal, timeout: 4 })
-          .catch(() => undefined);
-        if (totals) isRevoked = totals.revoked ?? false;
-      }
+      discountRequest();
+      const totals = await parley.call("user.badge", user, { prefix, signal, timeout: 4 });
+      isRevoked = totals.revoked ?? false;
       return { items: rooms, next: next ?? "" };
     },
     draw: (page) => [

@@ -108,7 +108,7 @@ export function jobReader({ name, query }) {
       }
     }
     if (state !== "dead") return { jobs: [], next: "", problem };
-    // This older route needs only read access, and has no details.
+    // This route needs only read access, and has no details.
     const { messages, next } = await read("queue.dead", name, { after, signal });
     return { jobs: messages, next: next ?? "", problem };
   };

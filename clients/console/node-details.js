@@ -17,7 +17,7 @@ export function nodeDetails(name) {
     !/^queue_|_bucket\{/.test(metric) && (value > 0 || !metric.startsWith("rare_paths"))
   );
   // The cluster view has the findings in full.
-  const status = { ...address.status, findings: address.status.findings?.map(({ name }) => name) };
+  const status = { ...address.status, findings: address.status.findings.map(({ name }) => name) };
   return h("div.halves.tops", {},
     card("Status", h("a", { href: `${address.url}/openapi.yaml` }, "HTTP API"),
       pairs("Field", Object.entries(status).map(([field, value]) => [

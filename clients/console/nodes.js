@@ -24,16 +24,15 @@ import { Meter } from "./metrics.js";
  * @property {string | null} leader
  * @property {string[]} members
  * @property {string[]} learners
- * @property {string[]} [retiring]
+ * @property {string[]} retiring
  * @property {string[]} connected
  * @property {string[]} urls
  * @property {{node: string, count: number}[]} missing_images
  * @property {string | null} change_waits
  * @property {number} commit_index
  * @property {number} applied_index
- * @property {number} cluster_version
  * @property {boolean} ready
- * @property {Finding[]} [findings] Older nodes have none.
+ * @property {Finding[]} findings
  */
 
 const token = () => access.token || undefined;
@@ -87,7 +86,6 @@ export class Address {
     this.status = status;
     this.name = status.node;
     this.state = status.ready ? "serves" : "not ready";
-    lowestVersion = Math.min(...statuses().map((each) => each.cluster_version));
     if (!answering().includes(this)) return;
     const text = await this.client.call("node.metrics", { accept: "text/plain" });
     this.meter.add(new TextDecoder().decode(text));
@@ -127,24 +125,6 @@ export function answering() {
 }
 
 export const statuses = () => answering().flatMap((each) => each.status ?? []);
-
-/** False during a rolling update from a release that has chat only over WebSocket. */
-export const hasChatRoutes = () => lowestVersion >= 13;
-
-/** False until all members know roles, closed rooms, inboxes and attachments. */
-export const hasRoles = () => lowestVersion >= 17;
-
-/** False until all members can list the attachments of a room. */
-export const hasAttachmentLists = () => lowestVersion >= 21;
-
-/** False until all members know mutes and bans. */
-export const hasRestrictions = () => lowestVersion >= 23;
-
-/** False until all members know the ends and reasons of mutes and bans, and a user's badge. */
-export const hasRestrictionDetails = () => lowestVersion >= 28;
-
-/** The lowest cluster version that the nodes reported when any of them last answered. */
-let lowestVersion = Infinity;
 
 /** The address that the views use. */
 export const addressInUse = () => addresses.find((each) => each.url === parley.node);

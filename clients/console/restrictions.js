@@ -3,12 +3,12 @@
 import { access, checkUnauthorized, statusOf } from "./access.js";
 import { element, h, render } from "./dom.js";
 import { localTime, number } from "./format.js";
-import { discountRequest, hasRestrictionDetails, parley } from "./nodes.js";
+import { discountRequest, parley } from "./nodes.js";
 import { action, confirmed, errorMessage, formValue } from "./page.js";
 import { badge, card, field, revokedBadge } from "./parts.js";
 
 /**
- * @typedef {object} Restriction One from before cluster version 28 has only the first property.
+ * @typedef {object} Restriction One that was stored before release 1.3.0 has only the first property.
  * @property {string} restriction
  * @property {string} [restricted_by]
  * @property {string} [restricted_at]
@@ -160,13 +160,12 @@ export class Restrictions {
   }
 }
 
-const termsFields = () =>
-  hasRestrictionDetails() && [
-    h("label.field", {}, h("span", {}, "Duration"),
-      h("select", { name: "duration" },
-        Object.entries(DURATIONS).map(([label, value]) => h("option", { value }, label)))),
-    field("Reason, which the user sees", { name: "reason", placeholder: "none", dir: "auto" }),
-  ];
+const termsFields = () => [
+  h("label.field", {}, h("span", {}, "Duration"),
+    h("select", { name: "duration" },
+      Object.entries(DURATIONS).map(([label, value]) => h("option", { value }, label)))),
+  field("Reason, which the user sees", { name: "reason", placeholder: "none", dir: "auto" }),
+];
 
 /**
  * Returns what is in force afterward, which may be an earlier and stricter restriction.

@@ -70,7 +70,7 @@ function stateOf(status, isLinked, anyNodeAnswers) {
     if (isLinked) return ["up, not reachable from here", "plain"];
     return anyNodeAnswers ? ["down", "bad"] : ["unknown", "plain"];
   }
-  if (status.retiring?.includes(status.node)) return ["retiring", "warn"];
+  if (status.retiring.includes(status.node)) return ["retiring", "warn"];
   if (status.learners.includes(status.node)) return ["learner", "warn"];
   if (status.ready) return ["follower", "good"];
   return [status.leader ? "not ready" : "without a leader", "warn"];

@@ -58,8 +58,8 @@ export class AckPacker {
   }
 
   /**
-   * Older nodes, older clusters and proxies each refuse a list in their own way, some of them
-   * together with its bulk. So every failure counts as a refusal.
+   * Proxies refuse a list in various ways, some of them together with its bulk. So every failure
+   * counts as a refusal.
    * @param {HeldAck[]} acks
    * @param {Answer | undefined} answer
    */

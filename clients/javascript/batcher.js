@@ -31,7 +31,7 @@ import { after, now, onAbort, Scope } from "./time.js";
 const MAX_IN_FLIGHT = 4;
 /** After this many seconds, a request no longer holds back the calls behind it. */
 const SLOW_AFTER = 0.1;
-/** An older node or cluster, or a proxy that does not know the route. */
+/** The responses of a proxy that blocks the route. */
 const UNSUPPORTED = [403, 404, 405, 501];
 const UNSUPPORTED_FOR = 60;
 /** Sending the operations singly would not avoid these. */

@@ -1,8 +1,7 @@
 // A WebSocket connection to one node: requests, responses, authentication and keepalive.
 
 import { probeInterval } from "./client.js";
-import { AttemptError, ParleyError } from "./errors.js";
-import { unsupported } from "./messages.js";
+import { AttemptError, OUTDATED_NODE, ParleyError } from "./errors.js";
 import { nodeProcess } from "./platform.js";
 import { statuses } from "./routes.js";
 import { after, Condition, now, onAbort, race, Scope, sleep } from "./time.js";
@@ -36,6 +35,9 @@ const ANSWER_TYPES = new Set(["error", ...Object.values(ANSWERS).flat()]);
 
 /** A failure of these requests has the type `error`. */
 const WITHOUT_ERROR_TYPE = ["discover_rooms", "leave_room", "unwatch_room", "unlisten"];
+
+/** The codes after which a request is repeated at the same node. */
+const BUSY = ["RATE_LIMITED", "OVERLOADED"];
 
 const MAX_DATA_DEPTH = 24;
 
@@ -152,7 +154,7 @@ export class Channel {
     answered.then(forget, forget);
     const answer = await race(answered, signal);
     if (type !== "authenticate") silentCounts.delete(this.#client);
-    if (answer.error_code || answer.success === false) throw this.#failure(type, answer, token);
+    if (answer.error_code || answer.success === false) throw this.#failure(answer, token);
     return answer;
   }
 
@@ -200,20 +202,21 @@ export class Channel {
   }
 
   /**
-   * @param {string} type
    * @param {Json} answer
    * @param {string | undefined} token
    */
-  #failure(type, answer, token) {
-    if (isUnknownType(type, answer)) return unsupported(type, this.node);
-    const status = statuses[answer.error_code] ?? 400;
+  #failure(answer, token) {
+    const { error_code: code, limit } = answer;
+    const status = statuses[code] ?? 400;
     const detail = answer.error ?? answer.reason ?? answer.message;
-    if ([429, 503, 504].includes(status) && answer.limit !== "user_rate") {
-      const keepNode = status === 429;
-      return new AttemptError(detail, {
-        status, refused: status !== 504, keepNode, retryAfter: keepNode ? 1 : 0,
-      });
+    if (BUSY.includes(code) && limit !== "user_rate") {
+      return new AttemptError(detail, { status, refused: true, keepNode: true, retryAfter: 1 });
     }
+    // Joining again cures `NOT_MEMBER`, and a new session cures `SESSION_EXPIRED`.
+    if (status === 503 || code === "NOT_MEMBER") {
+      return new AttemptError(detail, { status, refused: true });
+    }
+    if (status === 504 || code === "SESSION_EXPIRED") return new AttemptError(detail, { status });
     const json = { ...answer, detail };
     return this.#client.onRefusal(this, { status, node: this.node, json }, token);
   }
@@ -229,6 +232,10 @@ export class Channel {
     }
     this.#lastReceivedAt = now();
     this.#leaderlessSince = data.has_leader === false ? this.#leaderlessSince ?? now() : undefined;
+    // Only an unknown message type gets no code. The error does not identify its request.
+    if (type === "error" && !data.error_code) {
+      return this.close(new AttemptError(OUTDATED_NODE, { status: 501 }));
+    }
     if (ANSWER_TYPES.has(type)) {
       for (const { answer } of answeredBy(type, data, [...this.#pending])) answer(data);
     }
@@ -338,21 +345,10 @@ function answeredBy(type, data, pending) {
   if (type !== "error") {
     return pending.filter((each) => ANSWERS[each.type].includes(type) && fits(each));
   }
-  // Older nodes answer a ping, and other types that they do not know, without a code.
-  const unknown = pending.filter((each) => isUnknownType(each.type, data));
-  if (unknown.length > 0 || !data.error_code) return unknown;
   if (data.error_code === "UNAUTHENTICATED") return pending;
   const candidates = pending.filter(fits);
   const likely = candidates.filter((each) => WITHOUT_ERROR_TYPE.includes(each.type));
   // An error about a room names it.
   const exact = likely.filter((each) => each.data.room_id === data.room_id);
   return [exact, likely].find((list) => list.length > 0) ?? candidates;
-}
-
-/**
- * @param {string} type
- * @param {Json} error
- */
-function isUnknownType(type, error) {
-  return error.message === `Unknown message type: ${type}`;
 }

@@ -2,12 +2,11 @@
 
 import { kindOf, readOptions } from "./arguments.js";
 import { call } from "./call.js";
-import { ParleyError } from "./errors.js";
 import { LiveInbox } from "./inbox.js";
 import { pages, unlessUnknown } from "./jobs.js";
 import { badgeCounts } from "./many.js";
 import {
-  toChange, toHistoryPage, toMessage, toReadPosition, toRoomInfo, toSubscriber, unsupported,
+  toChange, toHistoryPage, toMessage, toReadPosition, toRoomInfo, toSubscriber,
 } from "./messages.js";
 import { build } from "./request.js";
 import { Signals } from "./signals.js";
@@ -76,7 +75,7 @@ function roomMethods(client) {
 
     async badgeCounts(users, given) {
       const options = client.check("chat.badgeCounts", given);
-      return await badgeCounts(client, users, options).catch(explain("user.badge"));
+      return await badgeCounts(client, users, options);
     },
 
     liveInbox: (user, options) => new LiveInbox(client, user, options),
@@ -168,12 +167,8 @@ function publicRoomMethods(client) {
   const roster = (method, kind) =>
     async function* (room, given) {
       const options = client.check(`chat.${method}`, given);
-      try {
-        for await (const page of pages(client, `room.${kind}`, room, options)) {
-          yield* page[kind].map(toSubscriber);
-        }
-      } catch (error) {
-        explain(`room.${kind}`)(error);
+      for await (const page of pages(client, `room.${kind}`, room, options)) {
+        yield* page[kind].map(toSubscriber);
       }
     };
 
@@ -245,7 +240,7 @@ function signalMethods(client) {
    * @param {CallOptions} options
    */
   async function send(id, target, body, { signal, timeout }) {
-    await client.request(build(id, target, { body }), { signal, timeout }).catch(explain(id));
+    await client.request(build(id, target, { body }), { signal, timeout });
   }
 
   return {
@@ -286,17 +281,10 @@ async function createRoom(client, name, options) {
     description,
     data: options.data,
     private: options.private,
-    // An older node ignores `roles`, and would make these users editors.
-    users: Array.isArray(users) ? users.filter((user) => !roles.has(user)) : users,
+    users,
     roles: roles.size > 0 ? Object.fromEntries(roles) : undefined,
   };
-  const json = await request(client, "room.create", undefined, { body }, options);
-  const ignored = ["roles", "data"].find((field) => json.ignored?.includes(field));
-  if (!ignored) return toRoomInfo(json);
-  // Without the signal: a canceled call must not leave the room behind either.
-  const limits = { timeout: options.timeout };
-  await request(client, "room.delete", json.room_id, {}, limits).catch(() => {});
-  throw unsupported(`${ignored} in a new room`, client.nodes.current);
+  return toRoomInfo(await request(client, "room.create", undefined, { body }, options));
 }
 
 /**
@@ -383,7 +371,7 @@ export async function* affectedMessages(client, change, options) {
  * @returns {Promise<Json>}
  */
 function request(client, id, room, parameters, { signal, timeout }) {
-  return call(client, id, room, { ...parameters, signal, timeout }).catch(explain(id));
+  return call(client, id, room, { ...parameters, signal, timeout });
 }
 
 /**
@@ -413,18 +401,4 @@ async function allPages(client, id, room, filter, options) {
     pages.push(page);
   } while ((page.next ?? null) !== null);
   return pages;
-}
-
-/**
- * Keeps an older node's 404 for the route from looking like a missing room.
- * @param {string} id
- * @returns {(error: unknown) => never}
- */
-function explain(id) {
-  return (error) => {
-    if (!(error instanceof ParleyError)) throw error;
-    const lacksRoute = (error.answer?.title === "No such resource" && !error.answer.error_code) ||
-      error.detail.endsWith("cannot be part of a bulk.");
-    throw lacksRoute ? unsupported(id, error.node) : error;
-  };
 }

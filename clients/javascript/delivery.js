@@ -21,10 +21,9 @@ const MAX_RESULT_BYTES = 64 << 10;
 /** Far more than a node accepts, and far less than what overflows the stack in a later encoding. */
 const MAX_RESULT_DEPTH = 128;
 const DROPPED_RESULT = { result_dropped: true };
-/** The statuses for a parameter that an older node lacks, or for a result that is too deep. */
+/** The statuses for a result that is too deep or too large. */
 const REFUSED = [400, 413];
 
-/** Older nodes ignore the fields about results, progress and errors. */
 export class Delivery {
   #client;
   #queue;
@@ -86,7 +85,7 @@ export class Delivery {
       id: json.id,
       data: json.message,
       deliveries: json.deliveries,
-      attempts: json.attempts ?? null,
+      attempts: json.attempts,
       group: json.group ?? null,
       key: json.key ?? null,
       schedule: json.schedule ?? null,
@@ -118,8 +117,7 @@ export class Delivery {
     const request = this.#request("queue.ack", fields);
     const isPlain = Object.keys(fields).length === 0;
     if (await offer(request, isPlain ? this.#json.receipt : undefined)) return;
-    const plain = this.#request("queue.ack", "result" in fields ? DROPPED_RESULT : {});
-    await this.#settle({ ...request, job: this.context }, plain).catch(async (error) => {
+    await this.#sendAck(request, "result" in fields).catch(async (error) => {
       // The wait for room has ended without any.
       if (error === this.context.signal?.reason) await this.refund();
       throw error;
@@ -133,13 +131,13 @@ export class Delivery {
     // An explicit delay would override the job's own backoff.
     const delay = backoff === null ? Math.min(MAX_RETRY_DELAY, 2 ** (deliveries - 1)) : undefined;
     const request = this.#request("queue.nack", { ...errorFields(error), worker }, { delay });
-    return this.#settle(request, this.#request("queue.nack", {}, { delay }));
+    await this.#client.request(request, this.#policy, STALE);
   }
 
   /** Requeues the job without using up an attempt, because it has not failed. */
-  refund(delay = 0) {
+  async refund(delay = 0) {
     const request = this.#request("queue.nack", {}, { delay, refund: true });
-    return this.#settle(request, this.#request("queue.nack", {}, { delay }));
+    await this.#client.request(request, this.#policy, STALE);
   }
 
   /** @param {Error} cause */
@@ -211,11 +209,13 @@ export class Delivery {
 
   /**
    * @param {import("./request.js").Request} request
-   * @param {import("./request.js").Request} plain Sent instead if the node refuses `request`.
+   * @param {boolean} hasResult If the node refuses that, the job is acknowledged without it.
    */
-  async #settle(request, plain) {
-    const { status } = await this.#client.request(request, this.#policy, [...REFUSED, ...STALE]);
-    if (REFUSED.includes(status)) await this.#client.request(plain, this.#policy, STALE);
+  async #sendAck(request, hasResult) {
+    const [client, expected] = [this.#client, hasResult ? [...REFUSED, ...STALE] : STALE];
+    const answer = await client.request({ ...request, job: this.context }, this.#policy, expected);
+    if (!REFUSED.includes(answer.status)) return;
+    await client.request(this.#request("queue.ack", DROPPED_RESULT), this.#policy, STALE);
   }
 
   /**

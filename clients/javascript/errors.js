@@ -75,6 +75,8 @@ export class Postpone extends Error {
   }
 }
 
+export const OUTDATED_NODE = "The node is older than this library. Update the nodes first.";
+
 /** One attempt failed, and a retry may succeed. */
 export class AttemptError extends Error {
   /**

@@ -194,9 +194,6 @@ export class Feed {
     } catch (error) {
       if (signal.aborted) throw error;
       this.#lastFailure = describe(error);
-      // During a rolling update, it may have failed over to a node that is not updated yet.
-      const isOutdated = error instanceof ParleyError && error.status === 501;
-      if (isOutdated && this.#hasSubscribed) throw new AttemptError(error.detail);
       onFailure(subscription, error);
       throw error;
     }

@@ -1,7 +1,6 @@
 // Lets the requests of a job use the headroom of a full cluster, and wait if that is used up. A
 // request names its job only after a refusal, because it then cannot share a bulk.
 
-import { isRoomLimit } from "./before-1-3.js";
 import { OutcomeUnknown, refusal } from "./errors.js";
 import { backoff, now, sleep } from "./time.js";
 
@@ -75,7 +74,7 @@ export class NoRoom {
 export function needsRoom(answer, job) {
   // Even a handler that has lost its job gets the usual retries after a 503.
   if (answer?.status === 503 && job?.signal?.aborted) return false;
-  return job?.isReleased === false && (answer?.json?.no_room ?? isRoomLimit(answer?.json?.limit));
+  return job?.isReleased === false && answer?.json?.no_room === true;
 }
 
 /**

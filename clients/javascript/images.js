@@ -5,7 +5,6 @@ import { IMAGE_BYTES, TUS } from "./call.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { imageId } from "./grants.js";
 import { camelCase, pages } from "./jobs.js";
-import { unsupported } from "./messages.js";
 import { Pace } from "./pace.js";
 import { build } from "./request.js";
 import { blobSource, bytesSource, isStream, openStream, readingAhead } from "./streams.js";
@@ -64,11 +63,6 @@ export async function upload(client, image, given) {
     const created = await transfer.begin(withHeaders(request, TUS));
     const [{ header, node }, id] = [created, imageId(created)];
     if (!id) throw new ParleyError("The response to a new upload has no Location.", { node });
-    // An older node makes the caller the owner, so erasing the user would miss the image.
-    if (user !== undefined && header("parley-owner") === undefined) {
-      await deleteImage(client, id, { timeout }).catch(() => {});
-      throw unsupported("uploads for a user", node);
-    }
     let done = Number(header("upload-offset")) || 0;
     if (done > 0 || source.size === 0) progress?.(done, source.size);
     while (done < source.size) {

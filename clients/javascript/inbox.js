@@ -4,7 +4,7 @@ import { kindOf } from "./arguments.js";
 import { call } from "./call.js";
 import { Unavailable } from "./errors.js";
 import { emitChange, Feed } from "./feed.js";
-import { toRoomInfo, unsupported } from "./messages.js";
+import { toRoomInfo } from "./messages.js";
 import { backoff, Condition, sleep } from "./time.js";
 
 /**
@@ -57,10 +57,8 @@ export class LiveInbox {
       kind: "signals",
       what: this.#what,
       key: `@${username}`,
-      subscribe: async (subscription, signal) => {
-        const { ignored } = await subscription.start("listen", { username, inbox: true }, signal);
-        if (ignored?.includes("inbox")) throw unsupported("liveInbox", subscription.channel.node);
-      },
+      subscribe: (subscription, signal) =>
+        subscription.start("listen", { username, inbox: true }, signal),
       onMessage: (type, data, { signal }) => {
         if (type !== "inbox_changed") return;
         if (data.reload) this.#onReload(signal);

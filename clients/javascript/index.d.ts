@@ -292,8 +292,8 @@ export interface Job<T = Json> extends Leased {
   readonly data: T;
   /** 1 on the first delivery. */
   readonly deliveries: number;
-  /** The maximum number of deliveries. Null with older nodes. */
-  readonly attempts: number | null;
+  /** The maximum number of deliveries. */
+  readonly attempts: number;
   readonly group: string | null;
   readonly key: string | null;
   /** The ID of the schedule that sent the job. */
@@ -760,7 +760,7 @@ export interface Subscriber extends ReadPosition {
   followedBy?: RestrictionInfo;
 }
 
-/** Other clusters and older nodes report no position. Two of its fields also need a user. */
+/** Other clusters report no position. Two of its fields also need a user. */
 export interface RoomInfo extends Partial<ReadPosition> {
   id: string;
   name: string;

@@ -21,7 +21,7 @@ import { checkSeconds } from "./time.js";
  */
 export async function send(client, queue, data, options, method) {
   const { signal, timeout, ...given } = readParameters(method, options);
-  // `dedup: isRetry && id` gives false for no key, and an older node would refuse `replace=false`.
+  // `dedup: isRetry && id` gives false for no key.
   const [dedup, key, replace] = [given.dedup, given.key, given.replace]
     .map((value) => value === false ? undefined : value ?? undefined);
   const request = build("queue.send", queue, { ...given, key, replace, dedup, body: data });
@@ -117,30 +117,23 @@ export function rateLimit(rate, per) {
 export function createSchedules(client) {
   return {
     async set(queue, id, data, given) {
-      const options = client.check("schedules.set", given);
-      const { cron, timezone, every, missed, priority, attempts, group, keep, backoff } = options;
-      const { signal, timeout, timeLimit: time_limit, startAt, endAt, paused, overlap } = options;
-      const body = {
-        data, cron, timezone, every, missed, priority, attempts, group, keep, time_limit, backoff,
-      };
-      // An older node would ignore these options in the body, but refuses them in the query.
-      const query = toQuery({ start_at: startAt, end_at: endAt, paused, overlap });
-      const request = build("queue.schedule", queue, { id, body });
-      request.path += query && `?${query}`;
-      return toSchedule((await client.request(request, { signal, timeout })).json);
+      const { signal, timeout, timeLimit, startAt, endAt, ...others } =
+        client.check("schedules.set", given);
+      const body = { ...others, data, time_limit: timeLimit, start_at: startAt, end_at: endAt };
+      return camelCase(await call(client, "queue.schedule", queue, { id, body, signal, timeout }));
     },
 
     async get(queue, id, options) {
       const { signal, timeout } = client.check("schedules.get", options);
       const request = call(client, "queue.getSchedule", queue, { id, signal, timeout });
       const json = await unlessUnknown(request);
-      return json && toSchedule(json);
+      return json && camelCase(json);
     },
 
     async *list(queue, options) {
       const { signal, timeout } = client.check("schedules.list", options);
       for await (const page of pages(client, "queue.schedules", queue, { signal, timeout })) {
-        yield* page.schedules.map(toSchedule);
+        yield* page.schedules.map(camelCase);
       }
     },
 
@@ -210,9 +203,8 @@ export async function unlessUnknown(request) {
   try {
     return await request;
   } catch (error) {
-    const title = error instanceof ParleyError && error.status === 404 && error.answer?.title;
-    // This title comes from an older node that lacks the route.
-    if (!title || title === "No such resource") throw error;
+    // `Unavailable` may have the 404 of a proxy, but has no answer.
+    if (!(error instanceof ParleyError && error.status === 404 && error.answer)) throw error;
   }
 }
 
@@ -222,24 +214,6 @@ export async function unlessUnknown(request) {
  */
 function jobInfo({ message, ...fields }) {
   return { resultDropped: false, key: null, at: null, ...camelCase(fields), data: message };
-}
-
-/**
- * @param {Json} json
- * @returns {import("./index.js").Schedule}
- */
-function toSchedule(json) {
-  const older = { startAt: null, endAt: null, paused: false, overlap: "allow", suspended: false };
-  return { ...older, ...camelCase(json) };
-}
-
-/**
- * An invalid `Date` is passed on, for the node to refuse.
- * @param {Record<string, Json>} options
- */
-function toQuery(options) {
-  return Object.entries(options).filter(([, value]) => value !== undefined && value !== null)
-    .map(([name, value]) => `${name}=${encodeURIComponent(value.toJSON?.() ?? value)}`).join("&");
 }
 
 /**

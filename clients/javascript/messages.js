@@ -43,7 +43,7 @@ export function toRoomInfo(json) {
     lastSequence: json.last_sequence_number,
     readSequence: json.read_sequence_number,
     unreadCount: json.unread_count,
-    ...ifPresent("badgeCount", json.badge_count ?? json.unread_count),
+    ...ifPresent("badgeCount", json.badge_count),
     ...ifPresent("subscribed", json.subscribed),
     ...toRestriction(json),
     closed: json.closed === true,
@@ -83,7 +83,7 @@ export function toReadPosition(json) {
     readSequence: json.read_sequence_number,
     lastSequence: json.last_sequence_number,
     unreadCount: json.unread_count,
-    badgeCount: json.badge_count ?? json.unread_count,
+    badgeCount: json.badge_count,
   };
 }
 
@@ -176,13 +176,4 @@ export function copyData(data) {
 export function removal(room, node, answer) {
   const detail = `The user was ${answer.cause ?? "removed"} from the room "${room}".`;
   return new ParleyError(detail, { status: 403, node, answer });
-}
-
-/**
- * @param {string} what
- * @param {string} [node]
- */
-export function unsupported(what, node) {
-  const detail = `This node does not support ${what}. Update the cluster.`;
-  return new ParleyError(detail, { status: 501, node });
 }

@@ -1,7 +1,6 @@
 // Node selection and name resolution.
 
 import { kindOf } from "./arguments.js";
-import { tokenTimesIn } from "./before-1-3.js";
 import { AttemptError, describe } from "./errors.js";
 import { getEnv } from "./platform.js";
 import { now } from "./time.js";
@@ -74,8 +73,7 @@ export class Nodes {
    * @param {import("./index.js").Json} refusal
    */
   clockError({ node, addresses }, refusal) {
-    const { token_expired_at: end, token_valid_from: start } =
-      refusal?.node_time ? refusal : tokenTimesIn(refusal?.detail);
+    const { token_expired_at: end, token_valid_from: start } = refusal ?? {};
     const isValidHere = end ? Date.parse(end) > Date.now() : Date.parse(start) <= Date.now();
     if (!isValidHere) return;
     if (this.#skewed.add(`${node} ${addresses?.[0]}`).size >= this.count) return;

@@ -36,8 +36,7 @@ export async function findRoom(channel, name, options, signal, post) {
   const { user, description, watch, create = true } = options;
   const { node } = channel;
   // Look it up first: a read-only token cannot create rooms.
-  const rooms = await discover(channel, { name, user }, signal);
-  const found = rooms.find((room) => room.room_name === name);
+  const [found] = await discover(channel, { name, user }, signal);
   if (found?.node_address && watch) {
     const detail = `Another cluster hosts the room "${name}", so it can only be joined.`;
     throw new Conflict(detail, { status: 409, node });
@@ -60,7 +59,7 @@ export async function findRoom(channel, name, options, signal, post) {
 }
 
 /**
- * Fetches all pages of the room list. Older nodes ignore `name`, and send one page.
+ * Fetches all pages of the room list.
  * @param {Channel} channel
  * @param {{name?: string, user?: string, stale?: boolean}} options
  * @param {AbortSignal} signal

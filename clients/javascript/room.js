@@ -6,7 +6,7 @@ import { edit, markRead, publish } from "./chat.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { emitChange, Feed } from "./feed.js";
 import {
-  copyData, removal, toChange, toHistoryPage, toMessage, toReadPosition, toSignal, unsupported,
+  copyData, removal, toChange, toHistoryPage, toMessage, toReadPosition, toSignal,
 } from "./messages.js";
 import { uniqueId } from "./request.js";
 import { findRoom } from "./room-list.js";
@@ -55,8 +55,6 @@ export class Room {
   #creation;
   #hasJoined = false;
   #hasGap = false;
-  /** The node in use knows `data`, changes and signals. */
-  #hasUpdates = false;
   /** The sequence number of the last buffered message, or the one before the first expected. */
   #since;
   #epoch;
@@ -194,7 +192,6 @@ export class Room {
     const { signal, timeout } = this.#client.check("room.signal", given);
     const fields = { username: this.#options.user, name, data: copyData(value) };
     await this.#feed.use({ signal, timeout }, ({ channel }) => {
-      if (!this.#hasUpdates) throw unsupported("signals", channel.node);
       return Promise.resolve(channel.notify("signal", { room_id: this.id, ...fields }));
     });
   }
@@ -286,8 +283,6 @@ export class Room {
   #request(type, fields, { signal, timeout, once, earlier }) {
     const options = { signal, timeout, once, earlier, isChange: type !== "get_history" };
     return this.#feed.use(options, ({ channel }, attempt) => {
-      // An older node would store the message without it.
-      if (fields.data !== undefined && !this.#hasUpdates) throw unsupported("data", channel.node);
       attempt.sent = true;
       const data = { room_id: this.id, username: this.#options.user, ...fields };
       return channel.request(type, data, attempt.signal);
@@ -359,7 +354,7 @@ export class Room {
     this.#hasGap ||= !isComplete || isRestored || first > (this.#since ?? first) + 1;
     this.#since = first - 1;
     this.#epoch = epoch;
-    this.#hasUpdates = data.revision !== undefined;
+    // A room of another cluster has none.
     this.#revision = data.revision ?? 0;
     this.position ??= this.#bufferedPosition;
     this.private = data.private === true;

@@ -26,8 +26,6 @@ import { Unclaimed } from "./unclaimed.js";
 const MAX_BATCH_SIZE = 100;
 /** A handler that is still running this long after it has lost its job is logged. */
 const HUNG_AFTER = 5;
-/** How long a worker asks for no provisional deliveries after a node did not know them. */
-const UNSUPPORTED_TIME = 60;
 
 export class Worker {
   #client;
@@ -53,7 +51,6 @@ export class Worker {
   #failure = new Scope();
   /** @type {import("./platform.js").Platform["currentJob"]} */
   #currentJob;
-  #plainUntil = 0;
   /** The next wait is plain, or workers on slow links would pass a job around forever. */
   #hasMissedConfirmation = false;
 
@@ -164,46 +161,31 @@ export class Worker {
   }
 
   /**
-   * If the response is lost, its jobs are redelivered when their leases expire.
+   * If this is canceled or times out, the jobs that still arrive are returned. If the response is
+   * lost, its jobs are redelivered when their leases expire.
    * @param {number} max
    * @param {boolean} waits
    * @param {AbortSignal} signal
    */
   async #fetch(max, waits, signal) {
     if (waits || !this.#client.batcher.canUse(this.#client.nodes.current)) this.#releaseAcks();
-    const request = { ...this.#receiveRequest(max), acceptsInvalidJSON: true };
-    const policy = { signal, wait: waits ? MAX_WAIT : 0, timeout: this.#timeout };
-    const isProvisional = waits && !this.#hasMissedConfirmation && now() >= this.#plainUntil;
+    const provisional = (waits && !this.#hasMissedConfirmation) || undefined;
     if (waits) this.#hasMissedConfirmation = false;
-    if (isProvisional) {
-      const path = `${request.path}&provisional=true`;
-      const answer = await this.#request({ ...request, path }, policy, [400, 404]);
-      if (answer.status !== 400) return answer;
-      this.#plainUntil = now() + UNSUPPORTED_TIME;
-    }
-    return await this.#request(request, policy, [404]);
-  }
-
-  /**
-   * Sends a receive. If that is canceled or times out, the jobs that still arrive are returned.
-   * @param {import("./request.js").Request} request
-   * @param {import("./client.js").Policy} policy
-   * @param {number[]} expected
-   */
-  async #request(request, policy, expected) {
+    const request = { ...this.#receiveRequest(max, provisional), acceptsInvalidJSON: true };
+    const policy = { signal, wait: waits ? MAX_WAIT : 0, timeout: this.#timeout };
     /** @type {Unclaimed<Answer>} */
     const unclaimed = new Unclaimed(
       this.#client,
       ([answer], _, limits) => refundJobs(this.#client, answer?.json, limits),
     );
     try {
-      const answer = await this.#client.request(request, { ...policy, unclaimed }, expected);
+      const answer = await this.#client.request(request, { ...policy, unclaimed }, [404]);
       unclaimed.claim();
       return answer;
     } catch (error) {
       const returned = unclaimed.giveBack();
       // The program may exit as soon as the worker has stopped.
-      if (policy.signal?.aborted) await returned;
+      if (signal.aborted) await returned;
       throw error;
     }
   }
@@ -233,9 +215,12 @@ export class Worker {
     }
   }
 
-  /** @param {number} max */
-  #receiveRequest(max) {
-    return build("queue.receive", this.#queue, { max, visibility: this.#lease });
+  /**
+   * @param {number} max
+   * @param {boolean} [provisional]
+   */
+  #receiveRequest(max, provisional) {
+    return build("queue.receive", this.#queue, { max, visibility: this.#lease, provisional });
   }
 
   /**

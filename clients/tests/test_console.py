@@ -131,11 +131,6 @@ def test_every_view_outlives_the_node_that_served_the_page(
 
 
 def test_findings_are_shown_once_and_as_text(own_cluster: Cluster, new_console: Opener) -> None:
-    def as_older_node(route: Route) -> None:
-        response = route.fetch()
-        view = {name: value for name, value in response.json().items() if name != "findings"}
-        route.fulfill(response=response, json=view)
-
     add_dead_letters(own_cluster, "mail", 3)
     source = {"rooms": "tea", "events": ["message"], "limit": 1}
     own_cluster.call("PUT", f"/queue/bot/sources/{quote(MARKUP, '')}", source)
@@ -155,11 +150,6 @@ def test_findings_are_shown_once_and_as_text(own_cluster: Cluster, new_console: 
     )
     console.sees(f"the source {MARKUP} of queue bot", within=".findings")
     console.inspect("findings")
-
-    page.route("**/cluster", as_older_node)
-    expect(page.locator(".findings")).to_have_count(0)
-    expect(console.row(f"node{own_cluster.leader()}")).to_contain_text("leader")
-    page.unroute_all(behavior="ignoreErrors")
 
 
 def test_the_listed_addresses_are_the_http_ports(cluster: Cluster) -> None:
@@ -295,31 +285,6 @@ def test_a_private_room_with_edits_and_deletions(own_cluster: Cluster, new_conso
     expect(page.locator(".message").first).to_contain_text("edited")
     assert cluster.call("GET", f"{path}/members")["members"] == []
     console.inspect("private-room")
-
-
-def test_chat_needs_no_new_route_during_an_update(
-    own_cluster: Cluster, new_console: Opener
-) -> None:
-    def as_version_12(route: Route) -> None:
-        response = route.fetch()
-        route.fulfill(response=response, json=response.json() | {"cluster_version": 12})
-
-    console = new_console(own_cluster)
-    page = console.page
-    page.route("**/cluster", as_version_12)
-    page.route(re.compile(r":\d+/rooms"), lambda route: route.abort())
-    console.open("/chat")
-    console.sees(re.compile("Connected to node"), within="header")
-    console.submit({"Your name": "ann", "Room": "tea"})
-    console.sees("watching")
-    console.submit({"Message": "hello"})
-    expect(page.locator(".unsent")).to_have_count(0)
-    console.sees("ann", "hello", within=".log")
-    expect(page.locator(".members li")).to_have_count(0)
-    console.go("/images")
-    console.sees("Drop images here")
-    expect(page.get_by_label("Attach them to the room")).to_have_count(0)
-    page.unroute_all(behavior="ignoreErrors")
 
 
 def test_jobs_schedules_and_settings(own_cluster: Cluster, new_console: Opener) -> None:

@@ -98,9 +98,6 @@ END
 BEGIN("/clients/javascript/batcher.js")
 #embed "../../../clients/javascript/batcher.js"
 END
-BEGIN("/clients/javascript/before-1-3.js")
-#embed "../../../clients/javascript/before-1-3.js"
-END
 BEGIN("/clients/javascript/browser.js")
 #embed "../../../clients/javascript/browser.js"
 END

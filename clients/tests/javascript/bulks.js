@@ -125,7 +125,7 @@ export async function eachCallOfAFailedBulkKnowsWhetherItsOutcomeIsUnknown() {
   ]);
 }
 
-export async function anOlderNodeGetsSingleRequests() {
+export async function aProxyThatBlocksBulksGetsSingleRequests() {
   const { url, sizes } = await spy((operations, response) => {
     if (operations) reply(response, 404, { title: "No such resource" });
     return operations !== undefined;

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import {
-  connect, control, fails, mockNode, name, proxy, receive, reply, rewritingProxy, until, urls,
+  connect, control, fails, name, proxy, receive, rewritingProxy, until, urls,
 } from "./tools.js";
 
 /** @typedef {import("./tools.js").Json} Json */
@@ -143,26 +143,6 @@ export async function aBackendUsesRoomsWithoutASocket() {
   assert.equal((await fails(chat.getRoom(room.id), "ParleyError")).status, 404);
 }
 
-export async function anOlderNodeRefusesOnlyWhatIsNew() {
-  const older = await mockNode((_, response) => {
-    reply(response, 404, { title: "No such resource" });
-  });
-  const error = await fails(connect(older.url).chat.findRoom(name), "ParleyError", /Update the/);
-  assert.equal(error.status, 501);
-
-  // The answer to a join has no `revision` there.
-  const url = await rewritingProxy((bytes) => bytes.replaceAll('"revision"', '"whatever"'));
-  const room = connect(url).room(name, { user: "ann" });
-  await fails(room.send("one", { data: 1 }), "ParleyError", /support data/);
-  await fails(room.signal("typing"), "ParleyError", /support signals/);
-  assert.equal(await room.send("one"), 1);
-
-  const text = JSON.stringify({ type: "listen_success", data: { ignored: ["inbox"] } });
-  const frame = String.fromCharCode(0x81, text.length) + text;
-  const deaf = await rewritingProxy((bytes) => bytes.includes("listen_success") ? frame : bytes);
-  await fails(connect(deaf).chat.liveInbox(name).ready(), "ParleyError", /support liveInbox/);
-}
-
 export async function aRetriedEditDoesNotOverwriteALaterOne() {
   /** @type {Promise<unknown> | undefined} */
   let later;
@@ -207,9 +187,9 @@ export async function aFullSocketGetsAnotherOne() {
   assert.equal(await control("connections"), 2);
 }
 
-export async function aWatcherMovesOnFromAnOlderNode() {
+export async function aWatcherMovesOnFromANodeThatLacksItsMessageType() {
   const refusal = JSON.stringify({
-    type: "error", data: { success: false, message: "Unknown message type: watch_room" },
+    type: "error", data: { success: false, message: "Never heard of it" },
   });
   let refusals = 0;
   const older = await rewritingProxy((bytes) => {

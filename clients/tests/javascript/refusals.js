@@ -1,4 +1,4 @@
-// The fields of a refusal decide how it is handled. Only for older nodes do its words and limit.
+// The fields of a refusal decide how it is handled, and its words do not.
 
 import assert from "node:assert/strict";
 import { connect, mockNode, name, reply, rewritingProxy, urls } from "./tools.js";
@@ -11,9 +11,7 @@ const TOKEN_REFUSALS = [
   [{ detail: "no", node_time: past, token_valid_from: past }, true],
   [{ detail: "no", node_time: future, token_expired_at: past }, false],
   [{ detail: "no", node_time: past, token_valid_from: future }, false],
-  [{ detail: `the token expired at ${future}; here it is ${future}` }, true],
-  [{ detail: `the token is valid from ${past}; here it is ${past}` }, true],
-  [{ detail: `the token expired at ${past}; here it is ${future}` }, false],
+  [{ detail: `the token expired at ${future}; here it is ${future}` }, false],
   [{ detail: "no" }, false],
 ];
 
@@ -42,8 +40,7 @@ export async function aHandlerWaitsOnlyForALimitThatRoomLifts() {
   const table = [
     [{ limit: "a_future_limit", no_room: true }, "stored"],
     [{ limit: "state", no_room: false }, "Full"],
-    [{ limit: "state" }, "stored"],
-    [{ limit: "a_future_limit" }, "Full"],
+    [{ limit: "state" }, "Full"],
   ];
   const parley = connect();
   for (const [refusal, expected] of table) {
