@@ -4,6 +4,9 @@
 
 const CALL = ["signal", "timeout"];
 const AS_USER = [...CALL, "user"];
+const JOB = ["priority", "attempts", "group", "keep", "timeLimit", "backoff"];
+const SEND_MANY = [...CALL, ...JOB, "delay", "at", "limit"];
+const SEND = [...SEND_MANY, "dedup", "key", "replace", "idempotencyKey"];
 
 /** The options of each method. */
 const OPTIONS = {
@@ -20,6 +23,9 @@ const OPTIONS = {
   "batch": CALL,
   "commit": CALL,
   "lock": [...CALL, "ttl", "wait", "shared", "keep"],
+  "send": SEND,
+  "submit": SEND,
+  "sendMany": SEND_MANY,
   "work": [...CALL, "concurrency", "lease", "grace", "hangTimeout"],
   "job.commit": [...CALL, "result"],
   "job": [...CALL, "wait"],
@@ -32,8 +38,7 @@ const OPTIONS = {
   "resume": CALL,
   "setRateLimit": [...CALL, "per"],
   "schedules.set": [
-    ...CALL, "cron", "timezone", "every", "missed", "startAt", "endAt", "paused", "overlap",
-    "priority", "attempts", "group", "keep", "timeLimit", "backoff",
+    ...CALL, ...JOB, "cron", "timezone", "every", "missed", "startAt", "endAt", "paused", "overlap",
   ],
   "schedules.get": CALL,
   "schedules.list": CALL,
@@ -100,59 +105,6 @@ const OPTIONS = {
   "deleteImage": CALL,
 };
 
-/** No option can make these methods harmful, so they only warn. */
-const READS = [
-  "cache.get", "cache.getMany", "cache.entry", "registers.get", "room.joined", "rooms", "download",
-];
-
-/**
- * These refuse every unknown option. Without its `tz`, a schedule would run at the wrong time, and
- * without its `username`, a chat request would have a moderator's power. `allImages` would ignore
- * a filter.
- */
-const STRICT =
-  /^((schedules|sources)\.set|cache\.increment|setRateLimit|room\.edit|chat\..*|allImages)$/;
-
-/**
- * An option name with one of these words may change a call's meaning. Nodes have a similar list.
- */
-const SIGNIFICANT = new Set([
-  // Conditions
-  ..."if unless only when condition expect expected cas nx xx fence idempotency dryrun".split(" "),
-  ..."version revision etag overwrite exclusive mode".split(" "),
-  // Times, also as Redis clients name them
-  ..."ttl exp expire expires expiry expiration expireat expiresat lifetime lease delay".split(" "),
-  ..."until deadline timeout wait after before duration age visibility seconds secs".split(" "),
-  ..."millis ms minutes hours days ex px exat pxat keepttl".split(" "),
-  // Deliveries
-  ..."ack attempts retries retry dedup priority limit max".split(" "),
-  // Who may download an upload
-  "roomid",
-  // Where the client connects, and as whom
-  ..."host port url urls nodes prefix namespace token auth password tls ssl cert".split(" "),
-]);
-
-/**
- * The names under which the API knows a restriction, normalized. They are refused in the methods
- * that they could be meant to restrict, also inside an option such as `headers` or `metadata`.
- * @type {[names: RegExp, methods: RegExp][]}
- */
-const RESTRICTIONS = [
-  [/^(ifmatch|ifnonematch|idempotencykey|locktoken)$/, /./],
-  [/^(room|roomid|roomname|parleyroom|uploadmetadata|private)$/, /^upload$/],
-  [/^readonly$/, /^(new Parley|room)$/],
-];
-
-/** The properties of a lock or a job, which callers pass as options for the sake of `signal`. */
-const LEASE_PROPERTIES = [
-  "fence", "lost", "commit", "id", "data", "deliveries", "attempts", "group", "key", "schedule",
-  "scheduledAt", "change", "messages", "progress",
-];
-
-/** Prefixes of names that only describe the caller, such as `clientVersion`. */
-const CALLER_PREFIXES = [
-  "api", "app", "application", "browser", "client", "library", "schema", "sdk",
-];
 const FLAGS = [
   "shuffle", "batching", "shared", "create", "watch", "private", "stale", "paused", "markRead",
   "readPositions", "roomChanges", "listed", "reuseToken",
@@ -178,73 +130,92 @@ export function warnOnce(log, message) {
 }
 
 /**
- * Throws if an unknown option could change the meaning of the call, and warns about the others.
+ * Returns the options under their documented names. Throws if one is unknown.
  * @template {object} T
  * @param {keyof typeof OPTIONS} method
  * @param {T | undefined} options
- * @param {Log} log
  * @returns {Partial<T>}
  */
-export function checkOptions(method, options, log) {
+export function checkOptions(method, options) {
   const known = OPTIONS[method];
-  const hint = `Its options are: ${known.join(", ")}.`;
-  const isRead = READS.includes(method);
-  // `rooms("ann")` must not list the rooms of everybody.
-  const isUser = known.includes("user") && typeof options === "string";
-  if (isRead && options !== undefined && !isRecord(options) && !isUser) {
-    warnOnce(log, `${method} ignores options that are not an object. ${hint}`);
-    return {};
-  }
   /** @type {Record<string, unknown>} */
-  const checked = readOptions(method, options, known, hint);
-  if (method !== "new Parley" && typeof checked.commit === "function") {
-    warnOnce(log, `${method} takes only the signal of a lock or job. Use commit for the rest.`);
-    for (const name of LEASE_PROPERTIES) delete checked[name];
-  }
-  for (const [name, value] of Object.entries(checked)) {
+  const checked = {};
+  for (const [given, value] of Object.entries(readOptions(method, options, known))) {
+    // `username` is the name of `user` in the HTTP API.
+    const name = spelling(normalize(given) === "username" ? "user" : given, known);
     if (value === undefined) continue;
-    if (known.includes(name)) {
-      if (!(method === "room" && POSITIONS.includes(name))) checkValue(name, value);
-      continue;
-    }
-    const mayMatter = isSignificant(name, known) || isRestriction(method, name, value, checked);
-    if (STRICT.test(method) || (!isRead && mayMatter)) {
-      throw new TypeError(`${method} has no option "${name}". ${hint}`);
-    }
-    // Without its `username`, a list or a watch would have a moderator's power.
-    const meant = spelling(normalize(name) === "username" ? "user" : name, known);
-    if (meant && checked[meant] === undefined) checkValue(meant, checked[meant] = value);
-    else warnOnce(log, `${method} ignores the option "${name}". ${hint}`);
+    if (!name) throw unknownOption(method, given, known);
+    if (name in checked && checked[name] !== value) throw new TypeError(`${name} has two values.`);
+    if (!(method === "room" && POSITIONS.includes(name))) checkValue(name, value);
+    checked[name] = value;
   }
   return /** @type {Partial<T>} */ (checked);
 }
 
 /**
- * Returns a plain copy. Unlike `{...options}`, it has the known options that are inherited, such as
- * the getters of a class.
+ * Returns a plain copy. Unlike `{...options}`, it has the options that are inherited, such as the
+ * getters of a class.
  * @template {object} T
  * @param {string} method
  * @param {T | undefined} options
- * @param {string[]} known
+ * @param {string[]} [known] For the error.
  * @returns {Partial<T>}
  */
-export function readOptions(method, options, known, hint = "") {
+export function readOptions(method, options, known) {
   if (options === undefined || options === null) return {};
   if (!isRecord(options)) {
-    const message = `The options of ${method} must be an object, not ${kindOf(options)}. ${hint}`;
-    throw new TypeError(message.trim());
+    const message = `The options of ${method} must be an object, not ${kindOf(options)}.`;
+    throw new TypeError(known ? `${message} ${listOf(known)}` : message);
   }
   const copy = { ...options };
   let parent = options;
   while ((parent = Object.getPrototypeOf(parent)) && parent !== Object.prototype) {
     for (const name of Object.getOwnPropertyNames(parent)) {
-      if (!spelling(name, known)) continue;
+      // An object from another realm inherits this one from another `Object.prototype`.
+      if (name === "__proto__") continue;
       const value = Reflect.get(options, name);
       // A method of the class is an option only if that option takes a function.
       if (typeof value !== "function" || ANY_VALUE.includes(name)) Reflect.set(copy, name, value);
     }
   }
   return copy;
+}
+
+/**
+ * The error suggests the nearest known name, unless more than half of it differs.
+ * @param {string} method
+ * @param {string} name
+ * @param {string[]} known
+ */
+export function unknownOption(method, name, known) {
+  const distances = known.map((each) => editDistance(normalize(name), normalize(each)));
+  const least = Math.min(...distances);
+  const nearest = known[distances.indexOf(least)];
+  const isNear = nearest !== undefined && 2 * least <= Math.max(name.length, nearest.length);
+  const suggestion = isNear ? ` Did you mean "${nearest}"?` : "";
+  return new TypeError(`${method} has no option "${name}".${suggestion} ${listOf(known)}`);
+}
+
+/** @param {string[]} known */
+function listOf(known) {
+  return known.length > 0 ? `Its options are: ${known.join(", ")}.` : "It has none.";
+}
+
+/**
+ * The Levenshtein distance.
+ * @param {string} a
+ * @param {string} b
+ */
+function editDistance(a, b) {
+  let row = Array.from({ length: b.length + 1 }, (_, index) => index);
+  for (let i = 0; i < a.length; i++) {
+    const next = [i + 1];
+    for (let j = 0; j < b.length; j++) {
+      next.push(Math.min(row[j] + Number(a[i] !== b[j]), row[j + 1] + 1, next[j] + 1));
+    }
+    row = next;
+  }
+  return row[b.length];
 }
 
 /**
@@ -258,43 +229,9 @@ export function spelling(name, known) {
   return known.find((each) => normalize(each) === plain);
 }
 
-/**
- * The first option that is set and has one of these names, in any spelling.
- * @param {object} options
- * @param {string[]} names
- */
-export function findOption(options, names) {
-  return Object.entries(options).find(([name, value]) => {
-    return isSet(value) && spelling(name, names);
-  })?.[0];
-}
-
-/** @param {unknown} value */
-function isSet(value) {
-  return value !== undefined && value !== null && value !== false;
-}
-
 /** @param {string} name */
 function normalize(name) {
   return name.replace(/[-_. ]/g, "").toLowerCase();
-}
-
-/**
- * @param {string} method
- * @param {string} name An unknown option.
- * @param {unknown} value
- * @param {Record<string, unknown>} options
- */
-function isRestriction(method, name, value, options) {
-  // The upload is an attachment anyway.
-  if (!isSet(value) || (method === "upload" && options.room)) return false;
-  const isMap = ["Headers", "Map"].includes(tagOf(value));
-  const entries = isMap ? [...Object(value)] : isRecord(value) ? Object.entries(Object(value)) : [];
-  const inner = entries.filter((entry) => entry[1] !== false).map((entry) => entry[0]);
-  const given = [name, ...inner].map((each) => normalize(String(each)));
-  return RESTRICTIONS.some(([names, methods]) => {
-    return methods.test(method) && given.some((each) => names.test(each));
-  });
 }
 
 /**
@@ -313,31 +250,6 @@ function checkValue(name, value) {
   if (name === "signal" && value !== null && !("aborted" in Object(value))) {
     throw new TypeError(`signal must be an AbortSignal, not ${kindOf(value)}.`);
   }
-}
-
-/**
- * @param {string} name
- * @param {string[]} known
- */
-function isSignificant(name, known) {
-  const words = name.replace(/([a-z\d])([A-Z])/g, "$1 $2").toLowerCase().split(/[-_. ]+/);
-  const plain = words.join("");
-  if (known.some((option) => isMisspelling(plain, option.toLowerCase()))) return true;
-  if (words.length > 1 && CALLER_PREFIXES.includes(words[0])) return false;
-  return [plain, ...words].some((word) => SIGNIFICANT.has(word));
-}
-
-/**
- * True if the two differ by at most one letter, or by one swap of adjacent letters.
- * @param {string} a
- * @param {string} b
- */
-function isMisspelling(a, b) {
-  let same = 0;
-  while (same < a.length && a[same] === b[same]) same++;
-  const [x, y] = [a.slice(same), b.slice(same)];
-  return x.slice(1) === y.slice(1) || x.slice(1) === y || x === y.slice(1) ||
-    x === y.charAt(1) + y.charAt(0) + y.slice(2);
 }
 
 /**

@@ -1,10 +1,10 @@
 // Calls to any route by operation ID, and batches.
 
-import { kindOf } from "./arguments.js";
+import { kindOf, readOptions } from "./arguments.js";
 import { MAX_WAIT } from "./client.js";
 import { LeaseLost, refusal } from "./errors.js";
 import { requestGrants } from "./grants.js";
-import { build, readParameters, toBatchOperation, withKey } from "./request.js";
+import { build, toBatchOperation, withKey } from "./request.js";
 import { routes } from "./routes.js";
 import { checkSeconds, now } from "./time.js";
 
@@ -24,7 +24,7 @@ export const IMAGE_BYTES = { ...TUS, "Content-Type": "application/offset+octet-s
  * @param {import("./index.js").RouteOptions} [options]
  */
 export async function call(client, id, name, options) {
-  const { signal, timeout, ...parameters } = readParameters("call", options);
+  const { signal, timeout, ...parameters } = readOptions("call", options);
   // With `index` and without `wait`, a node waits for a minute.
   const { wait: given = parameters.index === undefined ? 0 : 60, ...others } = parameters;
   // Each attempt adds the remaining wait time to the query.

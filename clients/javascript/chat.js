@@ -1,6 +1,6 @@
 // Chat over HTTP: rooms by their ID, without joining them.
 
-import { kindOf, readOptions } from "./arguments.js";
+import { checkOptions, kindOf, readOptions } from "./arguments.js";
 import { call } from "./call.js";
 import { LiveInbox } from "./inbox.js";
 import { pages, unlessUnknown } from "./jobs.js";
@@ -45,58 +45,58 @@ export function createChat(client) {
 function roomMethods(client) {
   return {
     async createRoom(name, given) {
-      return await createRoom(client, name, client.check("chat.createRoom", given));
+      return await createRoom(client, name, checkOptions("chat.createRoom", given));
     },
 
     async updateRoom(room, given) {
-      const { description, data, user, ...options } = client.check("chat.updateRoom", given);
+      const { description, data, user, ...options } = checkOptions("chat.updateRoom", given);
       const body = { description, data, username: user };
       await request(client, "room.update", room, { body }, options);
     },
 
     async findRoom(name, given) {
-      const options = client.check("chat.findRoom", given);
+      const options = checkOptions("chat.findRoom", given);
       if (typeof name !== "string") throw new TypeError("chat.findRoom needs the name of a room.");
       const [found] = await list(client, "room.list", undefined, { name }, options);
       return found && toRoomInfo(found);
     },
 
     async rooms(given) {
-      const options = client.check("chat.rooms", given);
+      const options = checkOptions("chat.rooms", given);
       return (await list(client, "room.list", undefined, {}, options)).map(toRoomInfo);
     },
 
     async inbox(user, given) {
-      const { prefix, listed, limit, after, ...options } = client.check("chat.inbox", given);
+      const { prefix, listed, limit, after, ...options } = checkOptions("chat.inbox", given);
       const parameters = { prefix, listed: listed || undefined, limit, after };
       const page = await request(client, "user.inbox", user, parameters, options);
       return { rooms: page.rooms.map(toRoomInfo), next: page.next ?? undefined };
     },
 
     async badgeCounts(users, given) {
-      const options = client.check("chat.badgeCounts", given);
+      const options = checkOptions("chat.badgeCounts", given);
       return await badgeCounts(client, users, options);
     },
 
     liveInbox: (user, options) => new LiveInbox(client, user, options),
 
     async getRoom(room, given) {
-      const options = client.check("chat.getRoom", given);
+      const options = checkOptions("chat.getRoom", given);
       const parameters = { username: options.user };
       return toRoomInfo(await request(client, "room.get", room, parameters, options));
     },
 
     async deleteRoom(room, given) {
-      const options = client.check("chat.deleteRoom", given);
+      const options = checkOptions("chat.deleteRoom", given);
       await request(client, "room.delete", room, { username: options.user }, options);
     },
 
     async closeRoom(room, given) {
-      await request(client, "room.close", room, {}, client.check("chat.closeRoom", given));
+      await request(client, "room.close", room, {}, checkOptions("chat.closeRoom", given));
     },
 
     async reopenRoom(room, given) {
-      await request(client, "room.reopen", room, {}, client.check("chat.reopenRoom", given));
+      await request(client, "room.reopen", room, {}, checkOptions("chat.reopenRoom", given));
     },
   };
 }
@@ -108,27 +108,27 @@ function roomMethods(client) {
 function userMethods(client) {
   return {
     async members(room, given) {
-      return await list(client, "room.members", room, {}, client.check("chat.members", given));
+      return await list(client, "room.members", room, {}, checkOptions("chat.members", given));
     },
 
     async users(room, given) {
-      return await list(client, "room.users", room, {}, client.check("chat.users", given));
+      return await list(client, "room.users", room, {}, checkOptions("chat.users", given));
     },
 
     async roles(room, given) {
-      const all = await allPages(client, "room.users", room, {}, client.check("chat.roles", given));
+      const all = await allPages(client, "room.users", room, {}, checkOptions("chat.roles", given));
       const roles = new Map(all.flatMap((page) => Object.entries(page.roles ?? {})));
       const users = all.flatMap((page) => page.users);
       return new Map(users.map((user) => [user, roles.get(user) ?? "editor"]));
     },
 
     async addUser(room, user, given) {
-      const { role, ...options } = client.check("chat.addUser", given);
+      const { role, ...options } = checkOptions("chat.addUser", given);
       await request(client, "room.addUser", room, { user, role }, options);
     },
 
     async removeUser(room, user, given) {
-      const options = client.check("chat.removeUser", given);
+      const options = checkOptions("chat.removeUser", given);
       await request(client, "room.removeUser", room, { user }, options);
     },
   };
@@ -145,7 +145,7 @@ function publicRoomMethods(client) {
    * @returns {Chat["subscribe"]}
    */
   const change = (method, id) => async (room, user, given) => {
-    await request(client, id, room, { user }, client.check(`chat.${method}`, given));
+    await request(client, id, room, { user }, checkOptions(`chat.${method}`, given));
   };
 
   /**
@@ -154,7 +154,7 @@ function publicRoomMethods(client) {
    * @returns {Chat["mute"]}
    */
   const restrict = (method, restriction) => async (room, user, given) => {
-    const { duration, reason, ...options } = client.check(`chat.${method}`, given);
+    const { duration, reason, ...options } = checkOptions(`chat.${method}`, given);
     const body = reason === undefined || reason === null ? undefined : { reason };
     await request(client, "room.restrict", room, { user, restriction, duration, body }, options);
   };
@@ -166,7 +166,7 @@ function publicRoomMethods(client) {
    */
   const roster = (method, kind) =>
     async function* (room, given) {
-      const options = client.check(`chat.${method}`, given);
+      const options = checkOptions(`chat.${method}`, given);
       for await (const page of pages(client, `room.${kind}`, room, options)) {
         yield* page[kind].map(toSubscriber);
       }
@@ -182,7 +182,7 @@ function publicRoomMethods(client) {
     restrictedUsers: roster("restrictedUsers", "restrictions"),
 
     async restrictions(room, given) {
-      const options = client.check("chat.restrictions", given);
+      const options = checkOptions("chat.restrictions", given);
       const all = await allPages(client, "room.restrictions", room, {}, options);
       const entries = all.flatMap((page) => page.restrictions);
       return new Map(entries.map(({ username, restriction }) => [username, restriction]));
@@ -197,33 +197,33 @@ function publicRoomMethods(client) {
 function messageMethods(client) {
   return {
     async publish(room, user, content, given) {
-      return await publish(client, room, user, content, client.check("chat.publish", given));
+      return await publish(client, room, user, content, checkOptions("chat.publish", given));
     },
 
     async message(room, sequence, given) {
-      return await getMessage(client, room, sequence, client.check("chat.message", given));
+      return await getMessage(client, room, sequence, checkOptions("chat.message", given));
     },
 
     async history(room, given) {
-      const options = client.check("chat.history", given);
+      const options = checkOptions("chat.history", given);
       const { before, after, limit, epoch, user: username } = options;
       const parameters = { before, after, limit, epoch, username };
       return toHistoryPage(await request(client, "room.history", room, parameters, options));
     },
 
     async edit(room, sequence, content, given) {
-      return await edit(client, room, sequence, content, client.check("chat.edit", given));
+      return await edit(client, room, sequence, content, checkOptions("chat.edit", given));
     },
 
     async deleteMessage(room, sequence, given) {
-      const options = client.check("chat.deleteMessage", given);
+      const options = checkOptions("chat.deleteMessage", given);
       return toChange(await request(client, "room.deleteMessage", room, {
         sequence_number: sequence, username: options.user, epoch: options.epoch,
       }, options));
     },
 
     async markRead(room, user, sequence, given) {
-      return await markRead(client, room, user, sequence, client.check("chat.markRead", given));
+      return await markRead(client, room, user, sequence, checkOptions("chat.markRead", given));
     },
   };
 }
@@ -245,11 +245,11 @@ function signalMethods(client) {
 
   return {
     async signal(room, username, name, data, given) {
-      await send("room.signal", room, { username, name, data }, client.check("chat.signal", given));
+      await send("room.signal", room, { username, name, data }, checkOptions("chat.signal", given));
     },
 
     async signalUser(to, username, name, data, given) {
-      const options = client.check("chat.signalUser", given);
+      const options = checkOptions("chat.signalUser", given);
       await send("user.signal", to, { username, name, data }, options);
     },
 
@@ -270,7 +270,7 @@ async function createRoom(client, name, options) {
   const { creator, description, users } = options;
   const roles = options.roles instanceof Map
     ? options.roles
-    : new Map(Object.entries(readOptions("roles", options.roles, [])));
+    : new Map(Object.entries(readOptions("roles", options.roles)));
   for (const [user, role] of roles) {
     if (typeof role === "string") continue;
     throw new TypeError(`The role of "${user}" must be a string, not ${kindOf(role)}.`);

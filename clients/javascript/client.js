@@ -67,12 +67,9 @@ export class Client {
    * @param {import("./index.js").ParleyOptions} [options]
    */
   constructor(nodes, options) {
-    this.log = options?.log ?? console.error;
-    // Do not treat `nodes` in `new Parley(config.nodes, config)` as an unknown option.
-    const repeatsNodes = nodes !== undefined && Reflect.get(Object(options), "nodes") === nodes;
-    const given = repeatsNodes ? { ...options, nodes: undefined } : options;
-    const { token, reuseToken, timeout = 30, shuffle = true, batching, ca } =
-      this.check("new Parley", given);
+    const { token, reuseToken, timeout = 30, shuffle = true, batching, ca, log } =
+      checkOptions("new Parley", options);
+    this.log = log ?? console.error;
     this.batcher = new Batcher(batching ?? true);
     this.nodes = new Nodes(nodes ?? getEnv("PARLEY_HTTP_NODES") ?? LOCAL_NODES, shuffle);
     this.timeout = checkSeconds("timeout", timeout);
@@ -87,15 +84,6 @@ export class Client {
 
   platform() {
     return this.#platform ??= loadPlatform(this.#ca);
-  }
-
-  /**
-   * @template {object} T
-   * @param {Parameters<typeof checkOptions>[0]} method
-   * @param {T | undefined} options
-   */
-  check(method, options) {
-    return checkOptions(method, options, this.log);
   }
 
   /**

@@ -1,6 +1,6 @@
 // One delivery of a job: its lease, what its handler can do, and how it is settled.
 
-import { toJSON, warnOnce } from "./arguments.js";
+import { checkOptions, toJSON, warnOnce } from "./arguments.js";
 import { batch } from "./call.js";
 import { affectedMessages } from "./chat.js";
 import { LeaseLost, OutcomeUnknown, ParleyError, Unavailable } from "./errors.js";
@@ -185,7 +185,7 @@ export class Delivery {
    */
   async #commit(lease, operations, options) {
     if (lease.lost) throw lease.error();
-    const { result, ...others } = this.#client.check("job.commit", options);
+    const { result, ...others } = checkOptions("job.commit", options);
     const limits = { timeout: this.#policy.timeout, ...others };
     const fields = this.#resultFields(result);
     const apply = (/** @type {object} */ fields) =>

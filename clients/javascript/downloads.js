@@ -1,6 +1,6 @@
 // Downloads in ranges, each of which any node can serve. The timeout applies to each range.
 
-import { kindOf } from "./arguments.js";
+import { checkOptions, kindOf } from "./arguments.js";
 import { ParleyError } from "./errors.js";
 import { getProgress } from "./images.js";
 import { build } from "./request.js";
@@ -47,7 +47,7 @@ export async function download(client, id, { signal, timeout }) {
  * @param {import("./index.js").DownloadOptions} [given]
  */
 export async function downloadTo(client, id, target, given) {
-  const { progress, signal, timeout } = client.check("downloadTo", given);
+  const { progress, signal, timeout } = checkOptions("downloadTo", given);
   const sink = await openSink(client, target, signal);
   try {
     const info = await transfer(client, id, { signal, timeout }, async (piece, offset, total) => {

@@ -1,6 +1,8 @@
 // Uploads with tus 1.0, which work in pieces and can resume at any node, and the list of images.
 
-import { checkUnicode, kindOf, spelling, warnOnce } from "./arguments.js";
+import {
+  checkOptions, checkUnicode, kindOf, readOptions, spelling, warnOnce,
+} from "./arguments.js";
 import { IMAGE_BYTES, TUS } from "./call.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { imageId } from "./grants.js";
@@ -27,9 +29,9 @@ const MIN_PIECE_SIZE = 32 << 10;
  * @param {import("./index.js").UploadOptions} [given]
  */
 export async function upload(client, image, given) {
-  const options = client.check("upload", given);
+  const options = checkOptions("upload", given);
   const { pieceSize, size, room, user, progress, signal, timeout } = options;
-  checkRoom(client, options);
+  if (room === undefined) checkMissingRoom(client, given);
   if (user !== undefined && typeof user !== "string") {
     throw new TypeError(`user must be a string, not ${kindOf(user)}.`);
   }
@@ -84,11 +86,12 @@ export async function upload(client, image, given) {
 /**
  * `room: undefined` may mean no room, or be the ID of one that has not joined yet.
  * @param {Client} client
- * @param {import("./index.js").UploadOptions} options
+ * @param {import("./index.js").UploadOptions} [given]
  */
-function checkRoom(client, options) {
-  const name = Object.keys(options).find((key) => spelling(key, ["room", "roomId", "parleyRoom"]));
-  if (!name || options.room !== undefined) return;
+function checkMissingRoom(client, given) {
+  const names = Object.keys(readOptions("upload", given));
+  const name = names.find((each) => spelling(each, ["room", "roomId", "parleyRoom"]));
+  if (!name) return;
   const [early] = client.roomsReadEarly;
   if (early) {
     throw new TypeError(`The room "${early.name}" has no ID yet. Await room.joined() first.`);
@@ -241,7 +244,7 @@ export async function getProgress(client, attempt, id) {
  * @returns {AsyncGenerator<import("./index.js").ImageInfo>}
  */
 export async function* listImages(client, given) {
-  const { owner, room, signal, timeout } = client.check("images", given);
+  const { owner, room, signal, timeout } = checkOptions("images", given);
   // A loop that erases one user's images must not get those of everybody.
   if (room === undefined && typeof owner !== "string") {
     const hint = "Or give the ID of a room.";
@@ -258,7 +261,7 @@ export async function* listImages(client, given) {
  * @param {import("./index.js").CallOptions} [given]
  */
 export async function* listAllImages(client, given) {
-  const { signal, timeout } = client.check("allImages", given);
+  const { signal, timeout } = checkOptions("allImages", given);
   yield* list(client, { signal, timeout });
 }
 

@@ -1,6 +1,6 @@
 // A user's private and subscribed rooms, kept current by the node's notices.
 
-import { kindOf } from "./arguments.js";
+import { checkOptions, kindOf } from "./arguments.js";
 import { call } from "./call.js";
 import { Unavailable } from "./errors.js";
 import { emitChange, Feed } from "./feed.js";
@@ -47,7 +47,7 @@ export class LiveInbox {
     if (typeof username !== "string") throw new TypeError("chat.liveInbox needs a user.");
     this.#client = client;
     this.#username = username;
-    this.#options = client.check("chat.liveInbox", given);
+    this.#options = checkOptions("chat.liveInbox", given);
     this.#prefix = this.#options.prefix ?? "";
     if (typeof this.#prefix !== "string") {
       throw new TypeError(`prefix must be a string, not ${kindOf(this.#prefix)}.`);
@@ -92,7 +92,7 @@ export class LiveInbox {
 
   /** @param {import("./index.js").CallOptions} [options] */
   async ready(options) {
-    await this.#feed.use(this.#client.check("inbox.ready", options), (_, { signal }) => {
+    await this.#feed.use(checkOptions("inbox.ready", options), (_, { signal }) => {
       return this.#changed.until(() => this.isCurrent, signal);
     });
   }

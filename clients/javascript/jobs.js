@@ -1,8 +1,9 @@
 // Sends, looks up, lists and cancels jobs, and manages schedules and sources.
 
+import { checkOptions } from "./arguments.js";
 import { call } from "./call.js";
 import { ParleyError } from "./errors.js";
-import { build, readParameters } from "./request.js";
+import { build } from "./request.js";
 import { checkSeconds } from "./time.js";
 
 /**
@@ -20,7 +21,7 @@ import { checkSeconds } from "./time.js";
  * @returns {Promise<import("./index.js").Submission>}
  */
 export async function send(client, queue, data, options, method) {
-  const { signal, timeout, ...given } = readParameters(method, options);
+  const { signal, timeout, ...given } = checkOptions(method, options);
   // `dedup: isRetry && id` gives false for no key.
   const [dedup, key, replace] = [given.dedup, given.key, given.replace]
     .map((value) => value === false ? undefined : value ?? undefined);
@@ -37,7 +38,7 @@ export async function send(client, queue, data, options, method) {
  * @param {CallOptions & {wait?: number}} [options]
  */
 export async function lookUp(client, queue, id, options) {
-  const { signal, timeout, wait } = client.check("job", options);
+  const { signal, timeout, wait } = checkOptions("job", options);
   const json = await unlessUnknown(call(client, "queue.job", queue, { id, wait, signal, timeout }));
   return json && jobInfo(json);
 }
@@ -49,7 +50,7 @@ export async function lookUp(client, queue, id, options) {
  * @param {CallOptions} [options]
  */
 export async function lookUpByKey(client, queue, key, options) {
-  const { signal, timeout } = client.check("jobByKey", options);
+  const { signal, timeout } = checkOptions("jobByKey", options);
   const json = await unlessUnknown(call(client, "queue.jobByKey", queue, { key, signal, timeout }));
   return json && jobInfo(json);
 }
@@ -60,7 +61,7 @@ export async function lookUpByKey(client, queue, key, options) {
  * @param {import("./index.js").JobsOptions} [options]
  */
 export async function* listJobs(client, queue, options) {
-  const { signal, timeout, state } = client.check("jobs", options);
+  const { signal, timeout, state } = checkOptions("jobs", options);
   const parameters = { state, limit: 100, signal, timeout };
   for await (const page of pages(client, "queue.jobs", queue, parameters)) {
     yield* page.messages.map(jobInfo);
@@ -74,7 +75,7 @@ export async function* listJobs(client, queue, options) {
  * @param {CallOptions} [options]
  */
 export async function cancel(client, queue, id, options) {
-  const { signal, timeout } = client.check("cancel", options);
+  const { signal, timeout } = checkOptions("cancel", options);
   return (await unlessUnknown(call(client, "queue.cancel", queue, { id, signal, timeout })))?.state;
 }
 
@@ -85,7 +86,7 @@ export async function cancel(client, queue, id, options) {
  * @param {CallOptions} [options]
  */
 export async function cancelByKey(client, queue, key, options) {
-  const { signal, timeout } = client.check("cancelByKey", options);
+  const { signal, timeout } = checkOptions("cancelByKey", options);
   const request = call(client, "queue.cancelByKey", queue, { key, signal, timeout });
   return (await unlessUnknown(request))?.state;
 }
@@ -118,27 +119,27 @@ export function createSchedules(client) {
   return {
     async set(queue, id, data, given) {
       const { signal, timeout, timeLimit, startAt, endAt, ...others } =
-        client.check("schedules.set", given);
+        checkOptions("schedules.set", given);
       const body = { ...others, data, time_limit: timeLimit, start_at: startAt, end_at: endAt };
       return camelCase(await call(client, "queue.schedule", queue, { id, body, signal, timeout }));
     },
 
     async get(queue, id, options) {
-      const { signal, timeout } = client.check("schedules.get", options);
+      const { signal, timeout } = checkOptions("schedules.get", options);
       const request = call(client, "queue.getSchedule", queue, { id, signal, timeout });
       const json = await unlessUnknown(request);
       return json && camelCase(json);
     },
 
     async *list(queue, options) {
-      const { signal, timeout } = client.check("schedules.list", options);
+      const { signal, timeout } = checkOptions("schedules.list", options);
       for await (const page of pages(client, "queue.schedules", queue, { signal, timeout })) {
         yield* page.schedules.map(camelCase);
       }
     },
 
     async delete(queue, id, options) {
-      const { signal, timeout } = client.check("schedules.delete", options);
+      const { signal, timeout } = checkOptions("schedules.delete", options);
       await unlessUnknown(call(client, "queue.unschedule", queue, { id, signal, timeout }));
     },
   };
@@ -151,27 +152,27 @@ export function createSchedules(client) {
 export function createSources(client) {
   return {
     async set(queue, id, rooms, given) {
-      const { signal, timeout, timeLimit, ...others } = client.check("sources.set", given);
+      const { signal, timeout, timeLimit, ...others } = checkOptions("sources.set", given);
       const body = { ...others, rooms, time_limit: timeLimit };
       return camelCase(await call(client, "queue.source", queue, { id, body, signal, timeout }));
     },
 
     async get(queue, id, options) {
-      const { signal, timeout } = client.check("sources.get", options);
+      const { signal, timeout } = checkOptions("sources.get", options);
       const request = call(client, "queue.getSource", queue, { id, signal, timeout });
       const json = await unlessUnknown(request);
       return json && camelCase(json);
     },
 
     async *list(queue, options) {
-      const { signal, timeout } = client.check("sources.list", options);
+      const { signal, timeout } = checkOptions("sources.list", options);
       for await (const page of pages(client, "queue.sources", queue, { signal, timeout })) {
         yield* page.sources.map(camelCase);
       }
     },
 
     async delete(queue, id, options) {
-      const { signal, timeout } = client.check("sources.delete", options);
+      const { signal, timeout } = checkOptions("sources.delete", options);
       await unlessUnknown(call(client, "queue.deleteSource", queue, { id, signal, timeout }));
     },
   };

@@ -1,6 +1,6 @@
 // Acquires a lock, renews it while the body runs, and releases it.
 
-import { checkFunction } from "./arguments.js";
+import { checkFunction, checkOptions } from "./arguments.js";
 import { batch } from "./call.js";
 import { AttemptError, LeaseLost, Locked, refusal } from "./errors.js";
 import { releaseLock } from "./grants.js";
@@ -31,7 +31,7 @@ const MAX_DIRECT_TTL = 30;
  */
 export async function withLock(client, name, body, given) {
   checkFunction("lock", body);
-  const options = client.check("lock", given);
+  const options = checkOptions("lock", given);
   // With one slot for all requests, a late one can neither take the lock again nor shorten `keep`.
   const slot = new Slot();
   try {
@@ -91,7 +91,7 @@ async function hold(client, name, body, options, slot) {
         // The commit's renewal would overwrite the duration set by `keep`.
         if (lease.isOver) throw new LeaseLost(`The ${spec.what} was given back.`);
         try {
-          const limits = { timeout, ...client.check("commit", options) };
+          const limits = { timeout, ...checkOptions("commit", options) };
           return await batch(client, operations, limits, spec.renewal);
         } catch (error) {
           if (error instanceof LeaseLost) lease.lose(error.detail, error.node);

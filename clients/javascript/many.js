@@ -1,11 +1,11 @@
 // Calls that send their own bulks: `sendMany`, `getMany`, `badgeCounts` and acknowledgments.
 
-import { findOption, kindOf, warnOnce } from "./arguments.js";
+import { checkOptions, kindOf, warnOnce } from "./arguments.js";
 import { addKey, countFitting, encodeBulk, encodeOperation, MAX_OPERATIONS } from "./bulk.js";
 import { encode } from "./client.js";
 import { OutcomeUnknown, ParleyError, refusal } from "./errors.js";
 import { needsRoom } from "./headroom.js";
-import { build, readParameters } from "./request.js";
+import { build } from "./request.js";
 import { decode, retryableError } from "./responses.js";
 import { POSITION_REQUIRED } from "./slots.js";
 import { checkSeconds, now } from "./time.js";
@@ -193,17 +193,14 @@ export async function badgeCounts(client, users, { signal, timeout, prefix }) {
  * @param {import("./index.js").SendManyOptions} [options]
  */
 export async function sendMany(client, queue, messages, options) {
-  const { signal, timeout, ...parameters } = readParameters("sendMany", options);
-  for (const name of ["dedup", "key"]) {
-    if (Reflect.get(parameters, name) === undefined && !findOption(parameters, [name])) continue;
-    throw new TypeError(`sendMany takes no ${name}, because all items would count as one.`);
-  }
+  const { signal, timeout, ...parameters } = checkOptions("sendMany", options);
+  const hasGroup = (parameters.group ?? undefined) !== undefined;
   /** @type {Item[]} Encoded first, so that nothing is sent if one of them is invalid. */
   const items = toArray("items", messages)
     .map((body) => toPart(client, build("queue.send", queue, { ...parameters, body })));
   const job = (await client.platform()).currentJob?.getStore();
   // In a bulk, a small job could overtake one that lacks room, and so fail the handler.
-  const [tryTogether, limit] = job && findOption(parameters, ["group"])
+  const [tryTogether, limit] = job && hasGroup
     ? [tryBatch, MAX_BATCH_OPERATIONS]
     : [tryBulk, MAX_OPERATIONS];
   try {
@@ -221,7 +218,7 @@ export async function sendMany(client, queue, messages, options) {
   const ids = items.map(({ result }) => String(result));
   if (isAscending(ids)) return ids;
   const detail = "All jobs were sent, but not in order, because a size limit is almost reached.";
-  if (findOption(parameters, ["group"])) throw withResults(new ParleyError(detail), items);
+  if (hasGroup) throw withResults(new ParleyError(detail), items);
   warnOnce(client.log, detail);
   return ids;
 }

@@ -1,5 +1,6 @@
 // The public API, documented in index.d.ts.
 
+import { checkOptions, readOptions } from "./arguments.js";
 import { batch, call } from "./call.js";
 import { createChat } from "./chat.js";
 import { Client } from "./client.js";
@@ -11,7 +12,7 @@ import {
 } from "./jobs.js";
 import { withLock } from "./lock.js";
 import { sendMany } from "./many.js";
-import { build, isBytes, readParameters, toBatchOperation } from "./request.js";
+import { build, isBytes, toBatchOperation } from "./request.js";
 import { Room } from "./room.js";
 import { listRooms } from "./room-list.js";
 import { version } from "./routes.js";
@@ -73,7 +74,7 @@ export class Parley {
    * @returns {Operation}
    */
   operation(id, name, parameters) {
-    const operation = toBatchOperation(build(id, name, readParameters("operation", parameters)));
+    const operation = toBatchOperation(build(id, name, readOptions("operation", parameters)));
     // Bytes hold encoded JSON, as for `call`. Inside a batch they would become {"0": 123, ...}.
     if (isBytes(operation.body)) {
       operation.body = JSON.parse(new TextDecoder().decode(operation.body));
@@ -86,7 +87,7 @@ export class Parley {
    * @param {CallOptions} options
    */
   async batch(operations, options = {}) {
-    return await batch(this.#client, operations, this.#client.check("batch", options));
+    return await batch(this.#client, operations, checkOptions("batch", options));
   }
 
   /**
@@ -181,7 +182,7 @@ export class Parley {
    * @param {CallOptions} [options]
    */
   async retry(queue, id, options) {
-    const { signal, timeout } = this.#client.check("retry", options);
+    const { signal, timeout } = checkOptions("retry", options);
     await call(this.#client, "queue.retry", queue, { id, signal, timeout });
   }
 
@@ -190,7 +191,7 @@ export class Parley {
    * @param {CallOptions} [options]
    */
   async pause(queue, options) {
-    await configure(this.#client, queue, { paused: true }, this.#client.check("pause", options));
+    await configure(this.#client, queue, { paused: true }, checkOptions("pause", options));
   }
 
   /**
@@ -198,7 +199,7 @@ export class Parley {
    * @param {CallOptions} [options]
    */
   async resume(queue, options) {
-    await configure(this.#client, queue, { paused: false }, this.#client.check("resume", options));
+    await configure(this.#client, queue, { paused: false }, checkOptions("resume", options));
   }
 
   /**
@@ -207,7 +208,7 @@ export class Parley {
    * @param {CallOptions & {per?: number}} [options]
    */
   async setRateLimit(queue, rate, options) {
-    const { per = 1, ...others } = this.#client.check("setRateLimit", options);
+    const { per = 1, ...others } = checkOptions("setRateLimit", options);
     await configure(this.#client, queue, rateLimit(rate, per), others);
   }
 
@@ -230,7 +231,7 @@ export class Parley {
 
   /** @param {CallOptions & {stale?: boolean, user?: string}} options */
   async rooms(options = {}) {
-    return await listRooms(this.#client, this.#client.check("rooms", options));
+    return await listRooms(this.#client, checkOptions("rooms", options));
   }
 
   /**
@@ -254,7 +255,7 @@ export class Parley {
    * @param {CallOptions} options
    */
   async downloadFile(id, options = {}) {
-    return await download(this.#client, id, this.#client.check("download", options));
+    return await download(this.#client, id, checkOptions("download", options));
   }
 
   /**
@@ -290,7 +291,7 @@ export class Parley {
    * @param {CallOptions} options
    */
   async deleteImage(id, options = {}) {
-    await deleteImage(this.#client, id, this.#client.check("deleteImage", options));
+    await deleteImage(this.#client, id, checkOptions("deleteImage", options));
   }
 
   close() {

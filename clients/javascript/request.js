@@ -1,6 +1,6 @@
 // Builds HTTP requests from operation IDs and the route table.
 
-import { checkUnicode, kindOf, readOptions, spelling } from "./arguments.js";
+import { checkUnicode, kindOf, spelling, unknownOption } from "./arguments.js";
 import { routes } from "./routes.js";
 
 /**
@@ -14,20 +14,6 @@ import { routes } from "./routes.js";
  * @property {boolean} [acceptsInvalidJSON] A success with invalid JSON still counts as a node's.
  * @property {import("./headroom.js").JobContext} [job] The job that it acknowledges.
  */
-
-const ALL_PARAMETERS = [...new Set(["signal", "timeout", "body", "accept"].concat(
-  Object.values(routes).flatMap(({ query, headers }) => [...query, ...headers]),
-))];
-
-/**
- * Reads options that are the parameters of a route. `build` refuses unknown ones.
- * @template {object} T
- * @param {string} method
- * @param {T | undefined} options
- */
-export function readParameters(method, options) {
-  return readOptions(method, options, ALL_PARAMETERS);
-}
 
 /**
  * @param {string} id
@@ -60,8 +46,7 @@ export function build(id, name, { body, ...parameters } = {}) {
       const text = isVersion ? `"${value}"` : format(header, value);
       if ((headers[header] ??= text) !== text) throw new TypeError(`${header} has two values.`);
     } else {
-      const known = [...route.query, ...route.headers].join(", ") || "none";
-      throw new TypeError(`${id} has no parameter "${given}". It has: ${known}.`);
+      throw unknownOption(id, given, [...route.query, ...route.headers].concat(second ?? []));
     }
   }
   if (name !== undefined && !route.path.includes("{")) throw new TypeError(`${id} takes no name.`);

@@ -1,6 +1,5 @@
 // Lists and finds rooms over WebSocket, which includes the rooms of other clusters.
 
-import { findOption } from "./arguments.js";
 import { Channel } from "./channel.js";
 import { AttemptError, Conflict, ParleyError } from "./errors.js";
 import { removal, toRoomInfo } from "./messages.js";
@@ -43,10 +42,6 @@ export async function findRoom(channel, name, options, signal, post) {
   }
   if (found) return found.room_id;
   if (!create || watch) throw new ParleyError(`There is no room "${name}".`, { status: 404, node });
-  const restriction = findOption(options, ["private", "isPrivate", "users", "roles"]);
-  if (restriction) {
-    throw new TypeError(`The room would be public. For "${restriction}", use chat.createRoom.`);
-  }
   try {
     const fields = { room_name: name, creator_id: user, description };
     const created =

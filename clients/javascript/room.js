@@ -1,6 +1,6 @@
 // A chat room. After a lost connection, it catches up on the messages and changes that it missed.
 
-import { warnOnce } from "./arguments.js";
+import { checkOptions, warnOnce } from "./arguments.js";
 import { call } from "./call.js";
 import { edit, markRead, publish } from "./chat.js";
 import { AttemptError, ParleyError } from "./errors.js";
@@ -69,11 +69,11 @@ export class Room {
    * @param {import("./index.js").RoomOptions} options
    */
   constructor(client, name, options) {
-    const isAnonymous = options?.watch && options.user === undefined;
-    if (typeof name !== "string" || (typeof options?.user !== "string" && !isAnonymous)) {
+    options = /** @type {typeof options} */ (checkOptions("room", options));
+    const isAnonymous = options.watch && options.user === undefined;
+    if (typeof name !== "string" || (typeof options.user !== "string" && !isAnonymous)) {
       throw new TypeError('A room needs a name and a user, as in room("tea", {user: "ann"}).');
     }
-    options = /** @type {typeof options} */ (client.check("room", options));
     const stored = parsePosition(options.position);
     const { since, epoch, revision } = stored ?? options;
     this.position = stored?.text;
@@ -107,7 +107,7 @@ export class Room {
 
   /** @param {CallOptions} [options] */
   async joined(options) {
-    await this.#feed.use(this.#client.check("room.joined", options), async () => {});
+    await this.#feed.use(checkOptions("room.joined", options), async () => {});
   }
 
   /**
@@ -116,7 +116,7 @@ export class Room {
    * @returns {Promise<number>}
    */
   async send(content, given) {
-    const { signal, timeout, data, markRead } = this.#client.check("room.send", given);
+    const { signal, timeout, data, markRead } = checkOptions("room.send", given);
     const message = {
       content,
       data: copyData(data) ?? undefined,
@@ -141,7 +141,7 @@ export class Room {
    */
   async edit(sequence, content, given) {
     const { user, timeout: usual } = this.#options;
-    const { signal, timeout = usual, data } = this.#client.check("room.edit", given);
+    const { signal, timeout = usual, data } = checkOptions("room.edit", given);
     const { epoch } = this.#reference(sequence);
     const options = { signal, timeout, epoch, user, data: copyData(data) };
     const earlier = this.#lastEdit;
@@ -157,13 +157,13 @@ export class Room {
    * @param {CallOptions} [given]
    */
   async deleteMessage(sequence, given) {
-    const options = this.#client.check("room.deleteMessage", given);
+    const options = checkOptions("room.deleteMessage", given);
     return toChange(await this.#request("delete_message", this.#reference(sequence), options));
   }
 
   /** @param {import("./index.js").HistoryOptions} [given] */
   async history(given) {
-    const { before, after, limit, ...options } = this.#client.check("room.history", given);
+    const { before, after, limit, ...options } = checkOptions("room.history", given);
     return toHistoryPage(await this.#request("get_history", { before, after, limit }, options));
   }
 
@@ -174,7 +174,7 @@ export class Room {
    */
   async markRead(sequence, given) {
     const { user, timeout: usual } = this.#options;
-    const { signal, timeout = usual } = this.#client.check("room.markRead", given);
+    const { signal, timeout = usual } = checkOptions("room.markRead", given);
     const [fields, options] = [this.#reference(sequence), { signal, timeout }];
     if (await this.#feed.use(options, ({ channel }) => Promise.resolve(channel.allowsHTTP))) {
       const limits = { ...options, epoch: fields.epoch };
@@ -189,7 +189,7 @@ export class Room {
    * @param {CallOptions} [given]
    */
   async signal(name, value, given) {
-    const { signal, timeout } = this.#client.check("room.signal", given);
+    const { signal, timeout } = checkOptions("room.signal", given);
     const fields = { username: this.#options.user, name, data: copyData(value) };
     await this.#feed.use({ signal, timeout }, ({ channel }) => {
       return Promise.resolve(channel.notify("signal", { room_id: this.id, ...fields }));
@@ -198,7 +198,7 @@ export class Room {
 
   /** @param {CallOptions} [given] */
   async delete(given) {
-    const options = this.#client.check("room.delete", given);
+    const options = checkOptions("room.delete", given);
     try {
       await this.#request("delete_room", {}, options);
     } catch (error) {

@@ -1,5 +1,6 @@
 // The signals and read positions of one user, whichever rooms they are in.
 
+import { checkOptions } from "./arguments.js";
 import { emitChange, Feed } from "./feed.js";
 import { toReadPosition, toSignal } from "./messages.js";
 
@@ -21,7 +22,7 @@ export class Signals {
   constructor(client, username, given) {
     if (typeof username !== "string") throw new TypeError("chat.signals needs a user.");
     this.#client = client;
-    const options = client.check("chat.signals", given);
+    const options = checkOptions("chat.signals", given);
     const fields = { username, read_positions: options.readPositions || undefined };
     const what = `the signals of "${username}"`;
     this.#emitChange = () => emitChange(client, what, () => options.onChange?.(this));
@@ -50,7 +51,7 @@ export class Signals {
 
   /** @param {import("./index.js").CallOptions} [options] */
   async listening(options) {
-    await this.#feed.use(this.#client.check("signals.listening", options), async () => {});
+    await this.#feed.use(checkOptions("signals.listening", options), async () => {});
   }
 
   close() {

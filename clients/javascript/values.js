@@ -1,6 +1,6 @@
 // The cache and the registers.
 
-import { checkFunction } from "./arguments.js";
+import { checkFunction, checkOptions } from "./arguments.js";
 import { call } from "./call.js";
 import { Conflict } from "./errors.js";
 import { Loads } from "./loads.js";
@@ -19,39 +19,39 @@ export function createCache(client) {
   /** @type {import("./index.js").Cache} */
   const cache = {
     async get(key, options, ...rest) {
-      const checked = client.check("cache.get", unlessIndex(options, rest));
+      const checked = checkOptions("cache.get", unlessIndex(options, rest));
       return (await read(client, "cache.get", key, checked))?.data;
     },
 
     async getMany(keys, options) {
-      return await getMany(client, keys, client.check("cache.getMany", options));
+      return await getMany(client, keys, checkOptions("cache.getMany", options));
     },
 
     async entry(key, options, ...rest) {
-      const checked = client.check("cache.entry", unlessIndex(options, rest));
+      const checked = checkOptions("cache.entry", unlessIndex(options, rest));
       const found = await read(client, "cache.get", key, checked);
       return found && { data: found.data, version: found.version };
     },
 
     async set(key, data, given) {
-      const { ttl, ...options } = client.check("cache.set", given);
+      const { ttl, ...options } = checkOptions("cache.set", given);
       if (data === undefined) throw new TypeError(`The value for "${key}" is undefined.`);
       return (await write(client, "cache.set", key, { body: { data }, ttl }, options)).version;
     },
 
     async delete(key, options, ...rest) {
-      const checked = client.check("cache.delete", unlessIndex(options, rest));
+      const checked = checkOptions("cache.delete", unlessIndex(options, rest));
       await write(client, "cache.delete", key, {}, checked, [404]);
     },
 
     async increment(key, options) {
-      const { by, ttl, signal, timeout } = client.check("cache.increment", options);
+      const { by, ttl, signal, timeout } = checkOptions("cache.increment", options);
       return (await call(client, "cache.increment", key, { by, ttl, signal, timeout })).data;
     },
 
     async load(key, loader, options) {
       checkFunction("cache.load", loader);
-      const { ttl, signal, timeout } = client.check("cache.load", options);
+      const { ttl, signal, timeout } = checkOptions("cache.load", options);
       const get = () => read(client, "cache.get", key, { signal, timeout });
       // The shared load has no signal: one caller's abort must not cancel it for the others.
       return await loads.get(key, get, () => fill(key, loader, { ttl, timeout }), signal);
@@ -88,13 +88,13 @@ export function createCache(client) {
 export function createRegisters(client) {
   return {
     async get(key, options, ...rest) {
-      const checked = client.check("registers.get", unlessIndex(options, rest));
+      const checked = checkOptions("registers.get", unlessIndex(options, rest));
       const found = await read(client, "register.get", key, checked);
       return found && { value: found.value, version: found.version };
     },
 
     async set(key, value, given) {
-      const options = client.check("registers.set", given);
+      const options = checkOptions("registers.set", given);
       return (await write(client, "register.set", key, { body: { value } }, options)).version;
     },
   };

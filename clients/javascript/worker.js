@@ -2,7 +2,7 @@
 // acknowledges those that are done and fetches the next ones.
 
 import { AckPacker } from "./acks.js";
-import { checkFunction } from "./arguments.js";
+import { checkFunction, checkOptions } from "./arguments.js";
 import { countFitting } from "./bulk.js";
 import { MAX_WAIT, CLOSE_TIMEOUT } from "./client.js";
 import { Delivery } from "./delivery.js";
@@ -62,7 +62,7 @@ export class Worker {
    */
   constructor(client, queue, handler, given) {
     checkFunction("work", handler);
-    const options = client.check("work", given);
+    const options = checkOptions("work", given);
     const { concurrency = 1, lease = 30, grace = 25, timeout = client.timeout, signal } = options;
     if (!Number.isInteger(concurrency) || concurrency < 1) {
       throw new TypeError(`concurrency must be a positive integer, not ${concurrency}.`);

@@ -1,12 +1,13 @@
 // No argument is ignored or altered silently. Many calls here are wrong on purpose.
 
 import assert from "node:assert/strict";
+import { runInNewContext } from "node:vm";
 import { connect, fails, receive, logged, name } from "./tools.js";
 
 /** @type {import("./tools.js").Json} */
 const parley = connect();
 
-export async function optionsThatCouldChangeTheMeaningAreRefused() {
+export async function unknownAndMalformedOptionsAreRefused() {
   const { cache, registers } = parley;
   const run = () => assert.fail("it ran");
   /** @type {[Promise<unknown>, RegExp][]} */
@@ -15,19 +16,26 @@ export async function optionsThatCouldChangeTheMeaningAreRefused() {
     [cache.set(name, 1, new Date()), /must be an object.*Date/],
     [cache.set(name, 1, { expirationTtl: 5 }), /no option "expirationTtl".*ttl/],
     [cache.set(name, 1, { NX: true }), /"NX"/],
-    [cache.set(name, 1, { TTL: 5 }), /"TTL"/],
-    [cache.set(name, 1, { verison: 5 }), /"verison"/],
+    [cache.set(name, 1, { tll: 5 }), /"tll"\. Did you mean "ttl"\?/],
+    [cache.set(name, 1, { verison: 5 }), /"verison"\. Did you mean "version"\?/],
+    [cache.set(name, 1, { author: "ann" }), /"author"\. Its options are: .*ttl/],
+    [cache.set(name, 1, Object.create({ ex: 5 })), /"ex"/],
+    [cache.set(name, 1, { ttl: 5, TTL: 6 }), /ttl has two values/],
+    [cache.get(name, { ttl: 60 }), /"ttl"/],
     [cache.set(name, 1, { signal: new AbortController() }), /AbortSignal/],
     [cache.delete(name, 3), /must be an object, not 3/],
     [cache.load(name, run, { version: 0 }), /"version"/],
     [registers.set(name, "a", { ttl: 5 }), /"ttl"/],
     [parley.lock(name, run, 5), /must be an object/],
     [parley.lock(name, run, { leaseMs: 5 }), /"leaseMs"/],
+    [parley.lock(name, run, { blocking: false }), /"blocking"/],
+    [parley.lock(`${name}-3`, (/** @type {object} */ lock) => cache.set(name, 1, lock)), /"fence"/],
     [parley.lock(name, run, { shared: "false" }), /true or false/],
     [parley.lock(name, async function* () {}), /generator/],
     [parley.lock(`${name}-2`, (/** @type {typeof parley} */ lock) => lock.commit([], 1)), /object/],
     [parley.work(name, run, 4), /must be an object/],
     [parley.work(name, run, { concurency: 4 }), /"concurency"/],
+    [parley.work(name, run, { limiter: { max: 1 } }), /"limiter"/],
     [parley.work(name, function* () {}), /generator/],
     [parley.schedules.set(name, "a", {}, { cron: "0 3 * * *", tz: "Asia/Tokyo" }), /"tz"/],
     [parley.cache.increment(name, 5), /must be an object/],
@@ -36,6 +44,9 @@ export async function optionsThatCouldChangeTheMeaningAreRefused() {
     [parley.send(name, {}, 30), /must be an object/],
     [parley.send(name, {}, { dedup: { order: 7 } }), /dedup must be/],
     [parley.send(name, {}, { dedup: "" }), /dedup is empty/],
+    [parley.send(name, {}, { dealy: 5 }), /Did you mean "delay"/],
+    [parley.send(name, {}, { body: { n: 1 } }), /"body"/],
+    [parley.call("cache.set", name, { tll: 5, body: { data: 1 } }), /Did you mean "ttl"/],
     [parley.call("cache.set", name, 30), /must be an object/],
     [parley.batch(parley.operation("cache.delete", name)), /must be an array/],
     [parley.upload(new Uint8Array(1), "cat.png"), /must be an object/],
@@ -49,16 +60,16 @@ export async function optionsThatCouldChangeTheMeaningAreRefused() {
   assert.deepEqual([(await parley.call("queue.stats", name)).depth, logged], [0, []]);
 }
 
-export async function harmlessOptionsGetOneWarning() {
+export async function otherSpellingsTakeEffect() {
   const { cache } = parley;
-  for (const n of [1, 2]) await cache.set(name, n, { author: "ann", EX: undefined });
-  assert.equal(await cache.get(name, { ttl: 60 }), 2);
+  await cache.set(name, 2, { TTL: 600, EX: undefined });
+  assert.ok((await parley.call("cache.get", name)).expires_in > 0);
+  await fails(cache.set(name, 3, runInNewContext("({ Version: 0 })")), "Conflict");
+  const schedule = await parley.schedules.set(name, "a", {}, { every: 86_400, time_limit: 7 });
+  assert.equal(schedule.timeLimit, 7);
   assert.deepEqual(await Promise.all([name, name].map(cache.get)), [2, 2]);
   await Promise.all([name].map(cache.delete));
-  assert.deepEqual(logged.map(({ message }) => message.split(". ")[0]), [
-    'cache.set ignores the option "author"',
-    'cache.get ignores the option "ttl"',
-  ]);
+  assert.deepEqual(logged, []);
 }
 
 export async function valuesThatJSONCannotRepresentAreRefused() {
@@ -108,7 +119,7 @@ export async function zeroIsADedupKeyAndNullIsNoSequence() {
 }
 
 export async function mistakesThatWouldLoseJobsOrExposeImagesAreRefused() {
-  await fails(parley.sendMany(name, [{}, {}], { key: "k" }), "TypeError", /no key/);
+  await fails(parley.sendMany(name, [{}, {}], { key: "k" }), "TypeError", /no option "key"/);
   await fails(parley.images({ owner: undefined }).next(), "TypeError", /owner/);
   await fails(parley.upload(new Uint8Array(1), { roomId: "a" }), "TypeError", /roomId/);
   await fails(parley.send(name, {}, { at: new Date(NaN) }), "ParleyError", /RFC 3339/);
@@ -124,10 +135,8 @@ export async function aRestrictionIsRefusedUnderItsOtherNames() {
   const rooms = [{ parleyRoom: "a" }, { metadata: { "parley-room": "a" } }, { private: true }];
   for (const each of rooms) await fails(parley.upload(bytes, each), "TypeError", /no option/);
   assert.throws(() => parley.room(name, { user: "ann", read_only: true }), /read_only/);
-  await fails(parley.sendMany(name, [{}, {}], { Key: "k" }), "TypeError", /no key/);
+  await fails(parley.sendMany(name, [{}, {}], { Key: "k" }), "TypeError", /no option "Key"/);
   await fails(parley.call("cache.delete", name, { ifMatch: 1, if_match: 2 }), "TypeError", /two/);
-  await parley.upload(bytes, { metadata: { camera: "a" }, private: false });
-  await parley.cache.set(name, 1, { room: "a", headers: { "X-Trace": "a" } });
 }
 
 export async function unreadableValuesAreRefused() {
@@ -142,7 +151,7 @@ export async function unreadableValuesAreRefused() {
   await room.joined();
 }
 
-export async function inheritedOptionsAndThoseBesideALockTakeEffect() {
+export async function inheritedOptionsTakeEffect() {
   class Absent {
     get version() {
       return 0;
@@ -150,26 +159,15 @@ export async function inheritedOptionsAndThoseBesideALockTakeEffect() {
   }
   await parley.cache.set(name, 1);
   await fails(parley.cache.set(name, 2, new Absent()), "Conflict");
-  await parley.lock(name, (/** @type {object} */ lock) => {
-    return fails(parley.cache.set(name, 2, { ...lock, version: 0 }), "Conflict");
-  });
   const id = await parley.send(name, {}, Object.create({ delay: 600 }));
   assert.equal((await parley.job(name, id)).state, "delayed");
-  await parley.send(name, {});
-  const stop = new AbortController();
-  // `increment` would refuse any property of a job that the library does not know as such.
-  await parley.work(name, (/** @type {object} */ job) => {
-    return parley.cache.increment(name, job).finally(() => stop.abort());
-  }, { signal: stop.signal });
-  assert.equal(await parley.cache.get(name), 2);
 }
 
 export async function aPrivateRoomStaysPrivate() {
-  const options = { user: "ann", private: true };
-  await fails(parley.room(name, options).joined(), "TypeError", /createRoom/);
+  assert.throws(() => parley.room(name, { user: "ann", private: true }), /"private"/);
   const { id } =
     await parley.chat.createRoom(name, { creator: "ann", private: true, users: ["ann"] });
-  await parley.room(name, options).joined();
+  await parley.room(name, { user: "ann" }).joined();
   for (const eve of [{ username: "eve" }, { User: "eve" }]) {
     assert.ok(!JSON.stringify(await parley.rooms(eve)).includes(id));
   }
