@@ -23,6 +23,7 @@ import { restrictionTerms } from "./format.js";
 
 /** @returns {Route} */
 export function currentRoute() {
+  // `URL` would resolve a name such as "..".
   const [, view, name, query] = location.hash.match(/^#?\/?([^/?]*)\/?([^?]*)\??(.*)/) ?? [];
   return { view: view || "cluster", name: decode(name), query: new URLSearchParams(query) };
 }

@@ -8,7 +8,7 @@ import {
 import { needsRoom, NoRoom, waitForRoom } from "./headroom.js";
 import { isExposed, Nodes } from "./nodes.js";
 import { getEnv, nodeProcess } from "./platform.js";
-import { build, isBytes } from "./request.js";
+import { build, isBytes, withQuery } from "./request.js";
 import { decode, foreignError, isFromNode, retryableError } from "./responses.js";
 import { Call, Position, POSITION_REQUIRED } from "./slots.js";
 import { after, backoff, checkSeconds, now, race, Scope, Semaphore, sleep } from "./time.js";
@@ -200,7 +200,7 @@ export class Client {
     if (token) headers.Authorization = `Bearer ${token}`;
     // An acknowledgment names its job by itself.
     if (attempt.ackToken && !request.job) headers["Parley-Job"] = attempt.ackToken;
-    if (attempt.wait > 0) path += `${path.includes("?") ? "&" : "?"}wait=${attempt.wait}`;
+    if (attempt.wait > 0) path = withQuery(path, `wait=${attempt.wait}`);
     const earlierAt = call?.retry === "key" ? call.inDoubtSince : undefined;
     const sentAt = now();
     const outgoing = { method: request.method, path, headers, bytes: encode(request.body) };

@@ -134,6 +134,7 @@ function position({ status, header, bytes }) {
 }
 
 /**
+ * Neither platform has a parser for `Content-Disposition`, so this reads only what a node writes.
  * `filename*` comes last, and wins (RFC 6266, 4.3). A node puts no % or quote in `filename`.
  * @param {Answer["header"]} header
  * @param {number} length

@@ -74,7 +74,7 @@ function inspect(request) {
   const isUpload = line === "POST /images";
   if (!isUpload && ![ACQUIRE, RECEIVE, LIST].some((pattern) => pattern.test(line))) return {};
   // An operation's parameters may also be in its `query`, its `headers` or its members.
-  const query = search.split("&").map((pair) => pair.split("="));
+  const query = new URLSearchParams(search);
   const parameters = new Map(
     [...query, ...[request, request.query, request.headers].flatMap(members)]
       .map(([name, value]) => [name.toLowerCase().replace(/[-_]/g, ""), value]),

@@ -1,6 +1,11 @@
-// A WebSocket client (RFC 6455) for Node.js, which has none before version 22. Text messages only.
+// A WebSocket client (RFC 6455) for Node.js. Text messages only.
+//
+// Node.js has a `WebSocket` only from version 22 on, and Debian 12 has version 18. The standard API
+// also takes neither a CA nor an IP address for a host name, and hides the progress of a long
+// message, which would make a node on a slow link seem silent.
 
 import { describe } from "./errors.js";
+import { concat } from "./request.js";
 
 /** @typedef {import("./node.js").Untyped} Untyped */
 
@@ -90,10 +95,7 @@ export function reader(events, pong) {
   let text = "";
   return (part) => {
     events.progress?.();
-    const joined = new Uint8Array(rest.length + part.length);
-    joined.set(rest);
-    joined.set(part, rest.length);
-    rest = joined;
+    rest = concat([rest, part]);
     while (rest.length >= 2) {
       const view = new DataView(rest.buffer, rest.byteOffset);
       const [isLast, opcode, short] = [rest[0] >= 0x80, rest[0] & 0x7f, rest[1]];

@@ -1,5 +1,7 @@
 // The Node.js platform. It uses node:http because fetch accepts no custom CA, does not report
-// whether a request was sent, and is rejected wherever the node rejects browsers.
+// whether a request was sent, and is rejected wherever the node rejects browsers. Its agents are
+// extended, because they have no options for choosing an address or a connection, or for a timeout
+// of the TCP handshake alone.
 
 import { AttemptError, describe, ParleyError } from "./errors.js";
 import { connect } from "./node-socket.js";
@@ -82,7 +84,7 @@ export async function create(ca) {
           else resolve(found.map((/** @type {Untyped} */ each) => each.address));
         });
       }),
-    readText: (path) => files.readFile(path, "utf8"),
+    readText: async (path) => decodeText(await files.readFile(path)),
     openFile: async (path) => source(await files.open(path), paths.basename(path)),
     createFile: (path) => draft(path, files, paths),
     async spool(next) {
@@ -195,8 +197,7 @@ function lookupOf(addresses) {
 }
 
 /**
- * Reads the certificates from the option, or else from the file named by PARLEY_CA. Pasting may
- * have indented or quoted them, or escaped their line breaks.
+ * Reads the certificates from the option, or else from the file named by PARLEY_CA.
  * @param {string | Uint8Array | undefined} ca
  * @param {Untyped} files
  * @param {Untyped} crypto
@@ -205,24 +206,29 @@ async function readAuthorities(ca, files, crypto) {
   const path = getEnv("PARLEY_CA");
   if (!ca && !path) return undefined;
   try {
-    const text = [ca || await files.readFile(path)].flat()
-      .map((part) => (typeof part === "string" ? part : new TextDecoder().decode(part))).join("");
-    const blocks = [...text.matchAll(/-----BEGIN ((?:\w+ )?CERTIFICATE)-----(.*?)-----END/gs)];
-    if (blocks.length === 0) throw new Error('it has no certificate ("BEGIN CERTIFICATE")');
-    return blocks.map(([, label, body]) => {
-      const lines = body.replace(/\\[nr]|[\s"']/g, "").replace(/.{1,64}/g, "$&\n");
-      const pem = `-----BEGIN ${label}-----\n${lines}-----END ${label}-----\n`;
-      // TLS would silently skip a damaged certificate.
-      try {
-        new crypto.X509Certificate(pem);
-      } catch {
-        throw new Error("a certificate in it is damaged");
-      }
-      return pem;
-    });
+    const given = ca || await files.readFile(path);
+    const text = typeof given === "string" ? given : decodeText(given);
+    // TLS would silently skip a damaged certificate, and `X509Certificate` reads only the first.
+    const blocks = text.match(/-----BEGIN (\w+ )?CERTIFICATE-----.*?(?=-----BEGIN|$)/gs);
+    if (!blocks) throw new Error('it has no certificate ("BEGIN CERTIFICATE")');
+    try {
+      for (const block of blocks) new crypto.X509Certificate(block);
+    } catch {
+      throw new Error("a certificate in it is damaged. Use the PEM text as it was issued.");
+    }
+    return blocks;
   } catch (error) {
     const origin = ca ? "The option ca" : `The file of PARLEY_CA, ${path},`;
     throw new ParleyError(`${origin} cannot be used: ${describe(error)}`);
+  }
+}
+
+/** @param {Uint8Array} bytes A byte order mark is dropped. */
+function decodeText(bytes) {
+  try {
+    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+  } catch {
+    throw new Error("it is not UTF-8. Save it as UTF-8.");
   }
 }
 

@@ -28,7 +28,7 @@ export function build(id, name, { body, ...parameters } = {}) {
   const second = route.path.match(/\}.*\{(\w+)\}/)?.[1];
   /** @type {unknown} */
   let secondValue;
-  const query = [];
+  const query = new URLSearchParams();
   /** @type {Record<string, string>} */
   const headers = {};
   for (const [given, value] of Object.entries(parameters)) {
@@ -40,7 +40,7 @@ export function build(id, name, { body, ...parameters } = {}) {
     const inQuery = spelling(given, route.query);
     const header = !inQuery && spelling(given, [...route.headers, "Accept"]);
     if (inQuery) {
-      query.push(`${inQuery}=${encodeURIComponent(format(inQuery, value))}`);
+      query.append(inQuery, format(inQuery, value));
     } else if (header) {
       const isVersion = header.startsWith("If-") && typeof value === "number";
       const text = isVersion ? `"${value}"` : format(header, value);
@@ -54,8 +54,16 @@ export function build(id, name, { body, ...parameters } = {}) {
     if (kind === "file") return String(name).split("/").map(segment).join("/");
     return segment(kind === second ? secondValue : name);
   });
-  const search = query.length > 0 ? `?${query.join("&")}` : "";
-  return { method: route.method, path: path + search, headers, body, retry: route.retry };
+  const { method, retry } = route;
+  return { method, path: withQuery(path, String(query)), headers, body, retry };
+}
+
+/**
+ * @param {string} path It may have a query already.
+ * @param {string} query Encoded, and possibly empty.
+ */
+export function withQuery(path, query) {
+  return query ? `${path}${path.includes("?") ? "&" : "?"}${query}` : path;
 }
 
 /**
@@ -85,7 +93,10 @@ export function isBytes(value) {
   return Object.prototype.toString.call(value) === "[object Uint8Array]";
 }
 
-/** @param {Uint8Array[]} parts */
+/**
+ * Browsers have no `Buffer.concat`.
+ * @param {Uint8Array[]} parts
+ */
 export function concat(parts) {
   const joined = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let offset = 0;

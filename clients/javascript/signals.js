@@ -5,7 +5,6 @@ import { emitChange, Feed } from "./feed.js";
 import { toReadPosition, toSignal } from "./messages.js";
 
 export class Signals {
-  #client;
   /** @type {Feed<import("./index.js").Json>} */
   #feed;
   #emitChange;
@@ -21,7 +20,6 @@ export class Signals {
    */
   constructor(client, username, given) {
     if (typeof username !== "string") throw new TypeError("chat.signals needs a user.");
-    this.#client = client;
     const options = checkOptions("chat.signals", given);
     const fields = { username, read_positions: options.readPositions || undefined };
     const what = `the signals of "${username}"`;

@@ -51,7 +51,10 @@ export function onAbort(signal, action) {
   return () => void actions.delete(action);
 }
 
-/** An abort signal that follows its parents. Always abort it when done, to free its timers. */
+/**
+ * An abort signal that follows its parents. Always abort it when done, to free its timers. Unlike
+ * one from `AbortSignal.any`, it runs cleanups, and then detaches from parents that outlive it.
+ */
 export class Scope {
   #controller = new AbortController();
   signal = this.#controller.signal;

@@ -172,10 +172,15 @@ export async function httpsTrustsTheNamedAuthority() {
   assert.equal(await parley.room(name, { user: "ann" }).send("one"), 1);
   process.env.PARLEY_CA = `${directory}/cert`;
   await connect(url).send(name, {});
-  await connect(url, { ca: `  ${JSON.stringify(String(cert))},` }).send(name, {});
+  const annotated = `\uFEFFsubject=test\n${cert}\n# again\n${cert}the end`.replaceAll("\n", "\r\n");
+  await connect(url, { ca: new TextEncoder().encode(annotated) }).send(name, {});
+  const utf16 = Uint8Array.of(0xFF, 0xFE, ...[...cert].flatMap((byte) => [byte, 0]));
+  await fails(connect(url, { ca: utf16 }).send(name, {}), "ParleyError", /Save it as UTF-8/);
   await fails(connect(url, { ca: key }).send(name, {}), "ParleyError", /ca .*no certificate/);
   const cut = String(cert).replace(/\n.*\n/, "\n");
-  await fails(connect(url, { ca: cut }).send(name, {}), "ParleyError", /damaged/);
+  for (const ca of [cut, cert + String(cert).slice(0, 200), JSON.stringify(String(cert))]) {
+    await fails(connect(url, { ca }).send(name, {}), "ParleyError", /damaged/);
+  }
   process.env.PARLEY_CA = `${directory}/missing`;
   await fails(connect(url).send(name, {}), "ParleyError", /PARLEY_CA.*missing/);
   await fails(connect(url).room(name, { user: "ann" }).joined(), "ParleyError", /PARLEY_CA/);
