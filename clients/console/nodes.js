@@ -1,5 +1,6 @@
 // Polls every node for its status, and keeps the client on a node that is ready.
 
+import { SHIPS_WITH_NODE } from "../javascript/client.js";
 import { Parley } from "../javascript/index.js";
 import { access, checkUnauthorized, statusOf } from "./access.js";
 import { Meter } from "./metrics.js";
@@ -35,10 +36,10 @@ import { Meter } from "./metrics.js";
  * @property {Finding[]} findings
  */
 
-const token = () => access.token || undefined;
+const common = { token: () => access.token || undefined, [SHIPS_WITH_NODE]: true };
 
 /** The client shared by all views. */
-export const parley = new Parley(location.origin, { token, shuffle: false, timeout: 15 });
+export const parley = new Parley(location.origin, { ...common, shuffle: false, timeout: 15 });
 
 /** One address of a node. A node may have two: the page's origin, and the one in `urls`. */
 export class Address {
@@ -56,7 +57,7 @@ export class Address {
 
   /** @param {string} url */
   constructor(url) {
-    this.client = new Parley(url, { token, timeout: 3 });
+    this.client = new Parley(url, { ...common, timeout: 3 });
     this.url = this.client.node;
   }
 

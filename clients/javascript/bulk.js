@@ -37,7 +37,8 @@ export function isShareable({ method, path, headers }) {
 }
 
 /**
- * The JSON text of a request as an operation, or undefined if it is too large.
+ * A request as an operation, or undefined if it is too large. `text` is its JSON without the path
+ * and the key of a call, which may change between attempts.
  * @param {Outgoing} request Its body must be valid JSON.
  */
 export function encodeOperation({ method, path, headers, bytes }) {
@@ -46,25 +47,29 @@ export function encodeOperation({ method, path, headers, bytes }) {
   const hasCondition = (ifMatch ?? ifNoneMatch) !== undefined;
   const text = JSON.stringify({
     method,
-    path,
     idempotency_key: key,
     headers: hasCondition ? { "If-Match": ifMatch, "If-None-Match": ifNoneMatch } : undefined,
   });
   return {
+    path,
     text: bytes ? `${text.slice(0, -1)},"body":${decoder.decode(bytes)}}` : text,
-    size: text.length + (bytes?.length ?? 0),
+    size: path.length + text.length + (bytes?.length ?? 0),
   };
 }
 
 /** @typedef {NonNullable<ReturnType<typeof encodeOperation>>} Encoded */
 
 /**
- * @param {Encoded} operation One without a key.
- * @param {string | undefined} key
+ * The operation for the next attempt of a call.
+ * @param {Encoded} operation
+ * @param {import("./slots.js").Call | undefined} call
  */
-export function addKey(operation, key) {
-  if (key === undefined) return operation;
-  return { ...operation, text: `{"idempotency_key":"${key}",${operation.text.slice(1)}` };
+export function forCall(operation, call) {
+  if (!call) return operation;
+  const { path, headers } = call.next(operation.path);
+  const key = headers?.["Idempotency-Key"];
+  const text = key ? `{"idempotency_key":"${key}",${operation.text.slice(1)}` : operation.text;
+  return { ...operation, path, text };
 }
 
 /**
@@ -89,7 +94,10 @@ export function encodeBulk(operations, authorization) {
   /** @type {Record<string, string>} */
   const headers = { Accept: JSON_TYPE, "Content-Type": JSON_TYPE };
   if (authorization) headers.Authorization = authorization;
-  const bytes = encoder.encode(`{"operations":[${operations.map(({ text }) => text).join(",")}]}`);
+  const texts = operations.map(({ path, text }) => {
+    return `{"path":${JSON.stringify(path)},${text.slice(1)}`;
+  });
+  const bytes = encoder.encode(`{"operations":[${texts.join(",")}]}`);
   return { method: "POST", path: "/bulk", headers, bytes, operationCount: operations.length };
 }
 

@@ -10,6 +10,7 @@ import { isExposed, Nodes } from "./nodes.js";
 import { getEnv, nodeProcess } from "./platform.js";
 import { build, isBytes, withQuery } from "./request.js";
 import { decode, foreignError, isFromNode, retryableError } from "./responses.js";
+import { clusterVersion } from "./routes.js";
 import { Call, Position, POSITION_REQUIRED } from "./slots.js";
 import { after, backoff, checkSeconds, now, race, Scope, Semaphore, sleep } from "./time.js";
 import { Token } from "./token.js";
@@ -44,12 +45,17 @@ const MAX_CONCURRENT_CALLS = 64;
 const ACCEPTED_AFTER = 1;
 const PROBE_TIMEOUT = 2;
 export const CLOSE_TIMEOUT = 2;
+/**
+ * A private option for the console, which must work throughout an update. Its changes name no
+ * cluster version, so an older cluster takes their keys for ordinary ones.
+ */
+export const SHIPS_WITH_NODE = Symbol("ships with the node");
 
 export class Client {
   #ca;
   #closing = new Scope();
   #closed = new Scope();
-  #position = new Position();
+  #position;
   #permits = new Semaphore(MAX_CONCURRENT_CALLS);
   /** @type {Set<Promise<unknown>>} */
   #tasks = new Set();
@@ -70,6 +76,8 @@ export class Client {
     const { token, reuseToken, timeout = 30, shuffle = true, batching, ca, log } =
       checkOptions("new Parley", options);
     this.log = log ?? console.error;
+    const shipsWithNode = SHIPS_WITH_NODE in Object(options);
+    this.#position = new Position(shipsWithNode ? undefined : clusterVersion);
     this.batcher = new Batcher(batching ?? true);
     this.nodes = new Nodes(nodes ?? getEnv("PARLEY_HTTP_NODES") ?? LOCAL_NODES, shuffle);
     this.timeout = checkSeconds("timeout", timeout);
@@ -173,7 +181,7 @@ export class Client {
       mayShare &&= next === "resend";
       answer = await this.#exchange(platform, token, attempt, request, mayShare);
     }
-    call?.onAnswer(answer);
+    answer = call?.onAnswer(answer) ?? answer;
     if (answer.status < 300) return answer;
     // The caller would take it for the outcome. Only those who wait for a grant try again.
     const isMisleading = call?.isInDoubt && call.retry !== "attempt";
@@ -194,9 +202,10 @@ export class Client {
    */
   async #exchange(platform, token, attempt, request, mayShare) {
     attempt.signal.throwIfAborted();
-    let { path, call } = request;
+    const { call } = request;
+    let { path, headers: identity } = call?.next(request.path) ?? { path: request.path };
     /** @type {Record<string, string>} */
-    const headers = { Accept: "application/json", ...request.headers, ...call?.nextHeader() };
+    const headers = { Accept: "application/json", ...request.headers, ...identity };
     if (token) headers.Authorization = `Bearer ${token}`;
     // An acknowledgment names its job by itself.
     if (attempt.ackToken && !request.job) headers["Parley-Job"] = attempt.ackToken;

@@ -1,7 +1,7 @@
 // Calls that send their own bulks: `sendMany`, `getMany`, `badgeCounts` and acknowledgments.
 
 import { checkOptions, kindOf, warnOnce } from "./arguments.js";
-import { addKey, countFitting, encodeBulk, encodeOperation, MAX_OPERATIONS } from "./bulk.js";
+import { countFitting, encodeBulk, encodeOperation, forCall, MAX_OPERATIONS } from "./bulk.js";
 import { encode } from "./client.js";
 import { OutcomeUnknown, ParleyError, refusal } from "./errors.js";
 import { needsRoom } from "./headroom.js";
@@ -69,7 +69,7 @@ async function sendBulk(client, attempt, parts) {
   const [platform, token] = await Promise.all([client.platform(), client.token.get()]);
   attempt.signal.throwIfAborted();
   const operations = parts.flatMap(({ operation, call }) =>
-    operation ? addKey(operation, call?.nextHeader()["Idempotency-Key"]) : []
+    operation ? forCall(operation, call) : []
   );
   const [{ node }, sentAt] = [attempt, now()];
   const responses =
@@ -81,11 +81,12 @@ async function sendBulk(client, attempt, parts) {
     const next = parts.map(({ call }) => call?.onPositionRequired(answers[0].json.position));
     return next.includes("resend") ? await sendBulk(client, attempt, parts) : [];
   }
-  for (const [index, answer] of answers.entries()) {
-    parts[index].call?.onAnswer(answer);
-    if (retryableError(answer)?.refused === false) parts[index].call?.onDoubt(sentAt);
-  }
-  return answers;
+  return answers.map((answer, index) => {
+    const { call } = parts[index];
+    answer = call?.onAnswer(answer) ?? answer;
+    if (retryableError(answer)?.refused === false) call?.onDoubt(sentAt);
+    return answer;
+  });
 }
 
 /**

@@ -3,9 +3,12 @@
 // Each change names a slot, a number and a position. The cluster remembers the latest number of a
 // slot with its answer, and executes no lower one. The position is a point of the log that precedes
 // the call. It lets the cluster refuse a call that it may have executed and forgotten.
+//
+// An older node would take such a key for an ordinary one. So until it has a position, which proves
+// the cluster's version, a call also names the version that it needs. An older node refuses that.
 
-import { OutcomeUnknown, ParleyError } from "./errors.js";
-import { uniqueId } from "./request.js";
+import { OUTDATED_NODE, OutcomeUnknown, ParleyError } from "./errors.js";
+import { uniqueId, withQuery } from "./request.js";
 import { now } from "./time.js";
 
 /** The status of a request that has done nothing, because it needs a newer position. */
@@ -38,6 +41,11 @@ export class Slot {
 export class Position {
   #value = 0;
   #receivedAt = 0;
+
+  /** @param {number | undefined} clusterVersion The one that the client needs, if any. */
+  constructor(clusterVersion) {
+    this.clusterVersion = clusterVersion;
+  }
 
   /** 0 asks for a new one, and is never executed. */
   get value() {
@@ -84,16 +92,25 @@ export class Call {
     return this.retry === "own" ? (this.inDoubtSince ?? Infinity) + MAX_IN_DOUBT_TIME : Infinity;
   }
 
+  get #namesVersion() {
+    return this.#position === 0 && this.#latest.clusterVersion !== undefined;
+  }
+
   /**
-   * The header for the next request.
-   * @returns {Record<string, string>}
+   * The path and the additional header of the next request.
+   * @param {string} path
+   * @returns {{path: string, headers?: Record<string, string>}}
    */
-  nextHeader() {
-    if (this.retry !== "key" && this.retry !== "attempt") return {};
+  next(path) {
+    if (this.retry !== "key" && this.retry !== "attempt") return { path };
     this.#position ??= this.#latest.value;
-    return this.retry === "key"
-      ? { "Idempotency-Key": `parley-call/${this.#id ??= this.#slot.next()}/${this.#position}` }
-      : { "Parley-Attempt": `${this.#slot.next()}/${this.#position}` };
+    const { clusterVersion } = this.#latest;
+    if (this.#namesVersion) path = withQuery(path, `cluster_version=${clusterVersion}`);
+    if (this.retry === "attempt") {
+      return { path, headers: { "Parley-Attempt": `${this.#slot.next()}/${this.#position}` } };
+    }
+    const key = `parley-call/${this.#id ??= this.#slot.next()}/${this.#position}`;
+    return { path, headers: { "Idempotency-Key": key } };
   }
 
   /** @param {number} since When an attempt began that has no answer. */
@@ -101,11 +118,22 @@ export class Call {
     this.inDoubtSince ??= since;
   }
 
-  /** @param {import("./client.js").Answer} answer */
-  onAnswer({ status, json }) {
-    if (status < 400 || status === 504 || json?.definite !== true) return;
+  /**
+   * Returns the answer, or one with the status 501 in place of an older node's refusal.
+   * @param {import("./client.js").Answer} answer
+   */
+  onAnswer(answer) {
+    const { status, json } = answer;
+    if (status === 400 && this.#namesVersion && json?.newest_version === undefined) {
+      // No attempt without a position is executed.
+      this.inDoubtSince = undefined;
+      return { ...answer, status: 501, json: { ...json, status: 501, detail: OUTDATED_NODE } };
+    }
     // The key would only yield this refusal again, so a wait for room needs another one.
-    this.inDoubtSince = this.#id = undefined;
+    if (status >= 400 && status !== 504 && json?.definite === true) {
+      this.inDoubtSince = this.#id = undefined;
+    }
+    return answer;
   }
 
   /**

@@ -63,7 +63,8 @@ export async function unknownAndMalformedOptionsAreRefused() {
 export async function otherSpellingsTakeEffect() {
   const { cache } = parley;
   await cache.set(name, 2, { TTL: 600, EX: undefined });
-  assert.ok((await parley.call("cache.get", name)).expires_in > 0);
+  const [entry] = (await parley.call("cache.list", { after: name })).values;
+  assert.ok(entry.key === name && entry.expires_in > 0);
   await fails(cache.set(name, 3, runInNewContext("({ Version: 0 })")), "Conflict");
   const schedule = await parley.schedules.set(name, "a", {}, { every: 86_400, time_limit: 7 });
   assert.equal(schedule.timeLimit, 7);

@@ -37,7 +37,7 @@ export async function callReachesAnyRoute() {
   assert.deepEqual((await taken).message, { n: 1 });
   await fails(parley.call("queue.receive", name, { wait: 0.1 }), "ParleyError", /empty/);
   await fails(parley.call("cache.got", name), "TypeError", /no operation/);
-  await fails(parley.call("cache.get", name, { tll: 1 }), "TypeError", /no parameter "tll"/);
+  await fails(parley.call("cache.get", name, { tll: 1 }), "TypeError", /no option "tll"/);
 }
 
 export async function conditionalWritesWork() {
