@@ -178,7 +178,8 @@ export async function httpsTrustsTheNamedAuthority() {
   await fails(connect(url, { ca: utf16 }).send(name, {}), "ParleyError", /Save it as UTF-8/);
   await fails(connect(url, { ca: key }).send(name, {}), "ParleyError", /ca .*no certificate/);
   const cut = String(cert).replace(/\n.*\n/, "\n");
-  for (const ca of [cut, cert + String(cert).slice(0, 200), JSON.stringify(String(cert))]) {
+  const pasted = [JSON.stringify(String(cert)), String(cert).replace(/^/gm, "  ")];
+  for (const ca of [cut, cert + String(cert).slice(0, 200), ...pasted]) {
     await fails(connect(url, { ca }).send(name, {}), "ParleyError", /damaged/);
   }
   process.env.PARLEY_CA = `${directory}/missing`;
