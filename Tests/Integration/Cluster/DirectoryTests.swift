@@ -10,11 +10,13 @@ import Testing
 /// `Tests/Directories` has a data directory for every format so far, each written by the release
 /// that used it. `1.tgz` has those of all members of a version 1 cluster. Extending.md explains how
 /// to add one.
-private enum OldDirectories {
+enum OldDirectories {
     static let path = package + "/Tests/Directories"
     /// A federated cluster, with guests in its rooms and with users in rooms of the other cluster.
     static let federated = "1-federated.tgz"
-    static let all = names(in: path, prefix: "").filter { $0 != federated }.sorted()
+    static let all = archives(in: "").filter { $0 != federated }
+    /// Whether two of three members raise an old cluster version without the third.
+    static let pairsRaiseVersion = false
     /// The format of the previous release, which the changelog names, and all newer ones.
     static let recent: [String] = {
         let changelog = String(decoding: contents(of: package + "/CHANGELOG.md"), as: UTF8.self)
@@ -22,7 +24,15 @@ private enum OldDirectories {
         return all.filter { version(of: $0) >= release.flatMap { Int($0.1) } ?? 0 }
     }()
 
-    static func version(of file: String) -> Int { Int(file.prefix { $0.isNumber }) ?? 0 }
+    /// - Parameter folder: Empty, or with a slash at its end. The results begin with it.
+    static func archives(in folder: String) -> [String] {
+        names(in: "\(path)/\(folder)", prefix: "").filter { $0.hasSuffix(".tgz") }.sorted()
+            .map { folder + $0 }
+    }
+
+    static func version(of file: String) -> Int {
+        file.split(separator: "/").last.flatMap { Int($0.prefix { $0.isNumber }) } ?? 0
+    }
 
     /// Extracts `node1` and so on into `directory`, and returns the number of nodes.
     static func unpack(_ file: String, into directory: String) throws -> Int {
@@ -76,6 +86,37 @@ extension Live {
                 #expect(missing == [])
             }
             try cluster.waitUntilEqual()
+        }
+
+        @Test("any two of three members start with all their data", .long, arguments: [1, 2, 3])
+        func openPair(absent: Int) throws {
+            let cluster = try Cluster(3, starts: false)
+            #expect(try OldDirectories.unpack("1.tgz", into: cluster.directory.path) == 3)
+            let pair = cluster.nodes.filter { $0.number != absent }
+            for node in pair { try node.start() }
+            for node in pair {
+                try node.waitUntilReady()
+                #expect(try OldDirectories.expected(in: "1.tgz").missing(in: node) == [])
+                guard OldDirectories.pairsRaiseVersion else { continue }
+                #expect(
+                    try sendRequest("POST", node, "/cache/opened", #"{"data": 1}"#).status < 300)
+            }
+            try cluster.waitUntilEqual()
+        }
+
+        @Test(
+            "a node starts from a restored backup with all its data", .long,
+            arguments: OldDirectories.archives(in: "Backups/"))
+        func restore(file: String) throws {
+            let cluster = try Cluster(1, starts: false)
+            let node = cluster.nodes[0]
+            _ = try OldDirectories.unpack(file, into: cluster.directory.path)
+            let (status, output) = try runToEnd(
+                try program("parley"),
+                ["restore", cluster.directory.path + "/backup", "--data-dir", node.dataDirectory])
+            try #require(status == .exited(0), "\(output)")
+            try cluster.start()
+            #expect(try OldDirectories.expected(in: file).missing(in: node) == [])
         }
 
         @Test("a log of the previous version has a checkpoint, which opening it verifies")

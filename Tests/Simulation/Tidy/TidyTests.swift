@@ -258,7 +258,7 @@ import Testing
         let swift = sources("Sources", "Tests")
         let files = TidyPackage.files(below: "Tests").filter {
             !$0.hasSuffix(".swift") && !$0.hasPrefix("Tests/Planted/")
-                && !$0.hasPrefix("Tests/Python/")
+                && !$0.hasPrefix("Tests/Python/") && !$0.hasPrefix("Tests/Directories/")
         }
         let texts =
             swift.map { $0.literals.map(\.text).joined(separator: "\n") }
