@@ -483,11 +483,6 @@ export const routes = {
     query: [],
     headers: [], retry: "never", isShareable: false,
   },
-  "cluster.transfer": {
-    method: "POST", path: "/cluster/transfer",
-    query: ["to"],
-    headers: [], retry: "never", isShareable: false,
-  },
   "block.list": {
     method: "GET", path: "/blocks",
     query: [],

@@ -17,7 +17,7 @@ VERSION = (ROOT / "VERSION").read_text().strip()
 NOTE = "Written by scripts/generators/clients.py from clients/openapi.yaml. Do not edit."
 DESCRIPTION = yaml.safe_load((ROOT / "clients/openapi.yaml").read_text())
 
-#: The cluster version that the libraries need. Raise it when they begin to use a newer feature.
+#: The libraries need a cluster of their own release.
 CLUSTER_VERSION = DESCRIPTION["x-cluster-version"]
 
 #: `repeat` is a keyword.

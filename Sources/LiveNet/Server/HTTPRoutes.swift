@@ -77,9 +77,6 @@ extension LiveNode {
         Route(declaration: NodeRoutes.ready) { node, _, _, _ in node.ready() },
         Route(declaration: NodeRoutes.cluster) { node, request, _, _ in node.cluster(request) },
         Route(declaration: NodeRoutes.create) { node, _, _, _ in node.create() },
-        Route(declaration: NodeRoutes.transfer) { node, _, fields, _ in
-            node.transfer(to: fields[NodeRoutes.successor])
-        },
         Route(declaration: BlockRoutes.list) { node, _, _, access in node.blockReport(for: access)
         },
         Route(declaration: BlockRoutes.verify) { node, _, _, _ in node.verifyBlocks() },
@@ -226,27 +223,6 @@ extension LiveNode {
         }
         step(.found)
         return NodeRoutes.created.response(())
-    }
-
-    /// Transfers leadership, to the member given as `?to=node2` if there is one.
-    private func transfer(to name: String?) -> HTTPResponse {
-        var target: NodeID?
-        if let name {
-            let others = node.members.filter { $0 != settings.node }
-            guard let member = others.first(where: { "\($0)" == name }) else {
-                let names = others.map(\.description).joined(separator: ", ")
-                return problem(
-                    .badRequest, "No such member", "to must be one of the other members: \(names).")
-            }
-            target = member
-        }
-        guard node.raft.role == .leader else {
-            return problem(
-                .conflict, "Not the leader",
-                node.raft.leader.map { "\($0) leads: ask it." } ?? "No leader is known here.")
-        }
-        step(.transfer(target))
-        return NodeRoutes.handover.response(target, status: .accepted)
     }
 
     private func problem(_ status: HTTPStatus, _ title: String, _ detail: String) -> HTTPResponse {

@@ -82,7 +82,7 @@ extension LiveNode {
                 "The dead letters of all queues."),
             Metric("memory_bytes", Self.residentBytes, "Resident memory of the process."),
         ] + [quorumMetrics, certificateMetrics, blockMetrics, imageMetrics].joined()
-            + [redisMetrics, legacyMetrics].joined()
+            + redisMetrics
     }
 
     private var quorumMetrics: [Metric] {
@@ -140,18 +140,6 @@ extension LiveNode {
             Metric(
                 "unrecoverable_images", report.unrecoverableCount,
                 "Damaged images of which no member has a good copy."),
-        ]
-    }
-
-    /// Legacy names of the same metrics, for existing dashboards.
-    private var legacyMetrics: [Metric] {
-        [
-            Metric(
-                "log_bytes_written_total", storage.bytesWritten, "See log_written_bytes_total."),
-            Metric("log_bytes_in_memory", node.raft.log.residentBytes, "See log_memory_bytes."),
-            Metric(
-                "log_last_batch_microseconds", storage.lastBatch.nanoseconds / 1_000,
-                "See log_sync_seconds."),
         ]
     }
 

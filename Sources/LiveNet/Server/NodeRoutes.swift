@@ -50,28 +50,15 @@ enum NodeRoutes {
         HTTPResponseSpec(200, "all of it").with("application/octet-stream", .bytes))
     static let confirmBackup = HTTPRoute(
         "backup.confirm", .post, "/backup/confirm",
-        "Record in this node's metrics that a complete backup was stored", body: .ignored,
+        "Record in this node's metrics that a complete backup was stored",
         responses: [.ok("it is recorded", confirmed)])
 
     static let create = HTTPRoute(
         "cluster.create", .post, "/cluster/create", "Bootstrap a new cluster with only this node",
-        body: .ignored,
         responses: [
             .ok("it is created", created),
             HTTPResponseSpec(409, "there is a cluster"),
         ])
-    static let transfer = HTTPRoute(
-        "cluster.transfer", .post, "/cluster/transfer",
-        "For older scripts: POST /members/{node}/lead does this at any node", query: [successor],
-        body: .optional([]),
-        responses: [
-            HTTPResponseSpec(202, "another member will lead", handover.schema),
-            HTTPResponseSpec(409, "this node does not lead"),
-        ])
-    static let successor = Field(
-        "to", .string.example("node2"),
-        "The next leader. Without it, that is the member whose log reaches furthest."
-    )
 
     // MARK: Responses
 
@@ -81,12 +68,6 @@ enum NodeRoutes {
     static let alive = Shape<NodeID> {
         $0.status("ok")
         $0.member("node", name) { $0 }
-    }
-    static let handover = Shape<NodeID?> {
-        $0.status("handing over")
-        $0.member("to", "The next leader.") {
-            $0?.description ?? "the member whose log reaches furthest"
-        }
     }
     static let hello = Shape<NodeSettings> {
         $0.member("message", "A greeting with the node's name.") { "Hello from Node \($0.node)" }

@@ -1,8 +1,7 @@
 /// The parts of the nodes' explanations that only a user of HTTP can follow.
 ///
 /// `parley` replaces each with advice of its own, so an explanation that names a route or a
-/// parameter must use one of these. It finds them in the responses of older nodes too, so keep their
-/// wording.
+/// parameter must use one of these.
 package enum HTTPAdvice: String, CaseIterable, Sendable {
     case findRoom = "This is not the ID of a room. GET /rooms?name= finds a room by name"
     case listMembers = "GET /members lists all nodes"

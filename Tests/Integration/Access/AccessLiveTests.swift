@@ -51,7 +51,7 @@ extension Live {
                 ("GET", "/metrics"), ("GET", "/cluster"), ("GET", "/members"), ("GET", "/locks"),
                 ("GET", "/cache/a"), ("GET", "/cache/a?consistency=stale"), ("GET", "/backup"),
                 ("POST", "/lock/a"), ("POST", "/queue/a"), ("POST", "/batch"),
-                ("POST", "/cluster/create"), ("POST", "/cluster/transfer"), ("POST", "/images"),
+                ("POST", "/cluster/create"), ("POST", "/images"),
                 ("GET", "/images"), ("GET", "/access/revoked"), ("GET", "/nothing"),
                 ("GET", "/blocks"), ("POST", "/blocks/verify"), ("POST", "/blocks/give-up"),
             ]

@@ -72,7 +72,7 @@ def test_each_route_succeeds_with_the_documented_response(tmp_path: Path) -> Non
         for use in [use_values, use_locks, use_jobs, use_schedules, use_rooms, use_images]:
             use(call)
         call.each("access.revoke access.list access.allow")
-        last = {"cluster.create", "cluster.transfer", "member.add", "member.lead", "member.remove"}
+        last = {"cluster.create", "member.add", "member.lead", "member.remove"}
         call.each(" ".join(sorted(routes().keys() - call.succeeded - last)))
         call("cluster.create", 409)
         call("member.add", node="node1", raw=b"{}")
@@ -85,8 +85,6 @@ def test_each_route_succeeds_with_the_documented_response(tmp_path: Path) -> Non
         call.cluster.start(1, wait=False)
         until(lambda: is_listening(call.cluster), "the node to listen")
         call("cluster.create")
-        until(lambda: call.cluster.is_ready(1), "the node to lead")
-        call("cluster.transfer")
     assert call.succeeded == routes().keys()
 
 

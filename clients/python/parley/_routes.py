@@ -397,10 +397,6 @@ ROUTES: dict[str, Route] = {
         "POST", "/cluster/create",
         [],
         [], "never", False),
-    "cluster.transfer": Route(
-        "POST", "/cluster/transfer",
-        ["to"],
-        [], "never", False),
     "block.list": Route(
         "GET", "/blocks",
         [],

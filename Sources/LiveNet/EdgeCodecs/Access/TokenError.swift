@@ -92,7 +92,6 @@ public enum TokenError: Error, Equatable, Sendable, CustomStringConvertible {
         case .audience(let expected, let claim):
             "the token is for another service: its `\(claim)` must be "
                 + expected.map { "`\($0)`" }.joined(separator: " or ")
-        // The libraries of 1.2 and earlier match these two sentences.
         case .notYetValid(let start, let now):
             "the token is valid from \(CivilTime(start).text); here it is \(CivilTime(now).text)"
         case .expired(let end, let now):

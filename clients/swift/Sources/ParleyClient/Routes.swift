@@ -399,10 +399,6 @@ struct Route: Sendable {
             method: "POST", path: "/cluster/create",
             query: [],
             headers: [], retry: .never, isShareable: false),
-        "cluster.transfer": Route(
-            method: "POST", path: "/cluster/transfer",
-            query: ["to"],
-            headers: [], retry: .never, isShareable: false),
         "block.list": Route(
             method: "GET", path: "/blocks",
             query: [],
