@@ -5,6 +5,7 @@ info:
   description: >-
     Chat, locks, queues, cache, registers and images. Any node answers any request.
     The length of a string counts its bytes in UTF-8, unless it has `x-unit`.
+    A change with an unknown field is refused.
     Any JSON response may have `ignored`, which lists the request's fields that had no effect.
     `x-retry` says how a request is retried after a lost response: `repeat` it, use the same `key`,
     make a new `attempt`, or `never` retry it.
@@ -1829,7 +1830,7 @@ paths:
           description: "A repetition with the same key gets the first response again."
           schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "201": {description: "the upload is begun", headers: {Location: {description: "The path of the image.", schema: {type: string}}, Parley-Owner: {description: "`user`, with `parley-user`. Older nodes ignore that key.", schema: {type: string}}, Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}, Upload-Expires: {description: "When the upload is deleted unless it continues.", schema: {type: string}}}}
+        "201": {description: "the upload is begun", headers: {Location: {description: "The path of the image.", schema: {type: string}}, Parley-Owner: {description: "`user`, with `parley-user`.", schema: {type: string}}, Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}, Upload-Expires: {description: "When the upload is deleted unless it continues.", schema: {type: string}}}}
         "404": {description: "this cluster has no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "409": {description: "the room is closed", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "412": {description: "`Tus-Resumable` names another version", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
@@ -2148,7 +2149,6 @@ paths:
       operationId: member.lead
       summary: "Transfer leadership to a member"
       x-retry: key
-      x-ignores-body: true
       parameters:
         - name: node
           in: path
@@ -3414,7 +3414,6 @@ paths:
       operationId: backup.confirm
       summary: "Record in this node's metrics that a complete backup was stored"
       x-retry: never
-      x-ignores-body: true
       responses:
         "200": {description: "it is recorded", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["confirmed"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -3514,36 +3513,9 @@ paths:
       operationId: cluster.create
       summary: "Bootstrap a new cluster with only this node"
       x-retry: never
-      x-ignores-body: true
       responses:
         "200": {description: "it is created", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["created"]}}}}}}
         "409": {description: "there is a cluster", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "400": {$ref: "#/components/responses/Invalid"}
-        "401": {$ref: "#/components/responses/Unauthenticated"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "413": {$ref: "#/components/responses/TooLarge"}
-        "415": {$ref: "#/components/responses/Unsupported"}
-        "422": {$ref: "#/components/responses/KeyReused"}
-        "428": {$ref: "#/components/responses/NoPosition"}
-        "429": {$ref: "#/components/responses/Limited"}
-        "503": {$ref: "#/components/responses/Unavailable"}
-        "504": {$ref: "#/components/responses/Unknown"}
-        "507": {$ref: "#/components/responses/Full"}
-        default: {$ref: "#/components/responses/Refused"}
-  /cluster/transfer:
-    post:
-      operationId: cluster.transfer
-      summary: "For older scripts: POST /members/{node}/lead does this at any node"
-      x-retry: never
-      parameters:
-        - name: to
-          in: query
-          required: false
-          description: "The next leader. Without it, that is the member whose log reaches furthest."
-          schema: {type: string, examples: ["node2"]}
-      responses:
-        "202": {description: "another member will lead", content: {"application/json": {schema: {type: object, required: [status, to], properties: {status: {description: "The outcome.", type: string, enum: ["handing over"]}, to: {description: "The next leader.", type: string}}}}}}
-        "409": {description: "this node does not lead", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -3581,7 +3553,6 @@ paths:
       operationId: block.verify
       summary: "Verify all blocks and images of this node now"
       x-retry: never
-      x-ignores-body: true
       responses:
         "202": {description: "it will be done; GET /blocks shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}

@@ -6,7 +6,7 @@ struct ParseCounts {
     var schedules = 0
     private var names = 0
 
-    /// Classifying a name takes microseconds, and a request has room for 100,000 of them.
+    /// Resolving a name takes microseconds, and a request has room for 100,000 of them.
     static let maxNames = 5_000
 
     /// Counts a name that is not in its documented spelling.

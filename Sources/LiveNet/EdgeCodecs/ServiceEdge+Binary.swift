@@ -14,7 +14,7 @@ extension ServiceEdge {
 
     static var binaryMessageType: MessageType {
         let field = Field(required: "message", .string, "")
-        return MessageType(name, [field] + MessageRequest.numberingFields) {
+        return MessageType(name, [field] + MessageRequest.numberingFields, change: []) {
             encode(failure: $2, $1, message(in: $0.reader)?.key, into: &$3)
         } handler: { request in
             let message = message(in: request.reader)

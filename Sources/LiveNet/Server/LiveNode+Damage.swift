@@ -13,11 +13,10 @@ enum BlockRoutes {
         body: .ignored, responses: [.ok("what the node has found so far", report)])
     static let verify = HTTPRoute(
         "block.verify", .post, "/blocks/verify", "Verify all blocks and images of this node now",
-        body: .ignored, responses: [accepted])
+        responses: [accepted])
     static let giveUp = HTTPRoute(
         "block.give_up", .post, "/blocks/give-up",
         "Give up an unrecoverable block on all members, and lose its contents", query: [name],
-        body: .optional([]),
         responses: [
             accepted,
             HTTPResponseSpec(409, "a member may still have a copy, or it cannot be done now"),
@@ -29,7 +28,6 @@ enum BlockRoutes {
     static let giveUpImage = HTTPRoute(
         "block.give_up_image", .post, "/blocks/give-up-image",
         "Give up an unrecoverable image, which deletes it on all members", query: [image],
-        body: .optional([]),
         responses: [
             accepted,
             HTTPResponseSpec(409, "a member may still have a copy, or it cannot be done now"),

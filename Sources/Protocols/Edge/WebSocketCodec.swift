@@ -39,7 +39,7 @@ public protocol WebSocketCodec {
     func verify(token: String) throws(HTTPProblem) -> Access?
 }
 
-/// The unknown names in a WebSocket request, which its reply lists.
+/// The names without effect in a WebSocket request, which its reply lists.
 public struct IgnoredFields: Equatable, Sendable {
     public let names: [String]
     /// The prefix of the reply's `type`.

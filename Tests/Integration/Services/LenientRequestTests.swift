@@ -61,23 +61,20 @@ extension Live {
             }
         }
 
-        @Test("null is stored as data and means absent elsewhere, and harmless fields are accepted")
+        @Test(
+            "null is stored as data and means absent elsewhere, and an operation may have any headers"
+        )
         func harmless() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
             for body in [
                 #"{"data": null, "ttl": 60}"#,
-                #"{"data": null, "author": "ann", "if_match": null}"#,
+                #"{"data": null, "author": null, "if_match": null}"#,
             ] {
                 let answer = try send("POST /cache/none", node, body)
                 #expect(answer.status == 200, "\(detail(answer))")
             }
             #expect(try send("PUT /registers/a", node, #"{"worth": "x"}"#).status == 400)
-            #expect(try send("POST /queue/q", node, "{}").status == 200)
-            let message = try send("GET /queue/q", node)
-            let receipt = try #require(message.json["receipt"] as? String)
-            let done = #"{"receipt": "\#(receipt)", "duration_ms": 12, "version": 3}"#
-            #expect(try send("POST /queue/q/ack", node, done).status == 200)
             let fields = #"{"If-Match": "\"9999\"", "Accept": "*/*"}"#
             let operation =
                 #"{"method": "POST", "path": "/cache/none", "body": {"data": 2}, "headers": \#(fields)}"#
@@ -107,19 +104,17 @@ extension Live {
             #expect(try send("POST /lock/a", node, #"{"sharde": true}"#).status == 400)
         }
 
-        @Test("unknown harmless fields are ignored and listed in the response")
+        @Test("the fields of a response that is sent back are ignored, and listed")
         func ignored() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
-            let value = try send(
-                "POST /cache/a", node, #"{"author": "ann", "data": 1, "client_version": "2.0"}"#)
-            #expect(value.status == 200)
-            #expect(value.json["ignored"] as? [String] == ["author", "client_version"])
+            let body = #"{"key": "a", "data": 1, "cache_state": "S"}"#
+            let value = try send("POST /cache/a", node, body)
+            #expect(value.json["ignored"] as? [String] == ["key", "cache_state"])
             let batch = try send(
                 "POST /batch", node,
-                #"{"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}, "note": 5}]}"#
-            )
-            #expect(batch.json["ignored"] as? [String] == ["operations[0].note"])
+                #"{"operations": [{"method": "POST", "path": "/cache/a", "body": \#(body)}]}"#)
+            #expect((batch.json["ignored"] as? [String])?.first == "operations[0].key")
             #expect(try send("POST /cache/a", node, #"{"data": 1}"#).json["ignored"] == nil)
             // The fields of a queue message are payload, and are not checked.
             let message = #"{"ttl": 5, "version": 1, "data": {}}"#
@@ -132,32 +127,29 @@ extension Live {
             let cluster = try Cluster(1)
             let client = try cluster.nodes[0].connect()
             let created = try client.request(
-                "create_room", ["roomName": "tea", "creator-id": "ann", "colour": "green"],
+                "create_room", ["roomName": "tea", "creator-id": "ann"],
                 for: "room_created")
-            #expect(created.data["ignored"] as? [String] == ["colour"])
             let room = try #require(created.data["room_id"] as? String)
             let joined = try client.request(
                 "join_room", ["RoomID": room, "USERNAME": "ann"], for: "join_room_success")
             #expect(joined.data["ignored"] == nil)
             let fields = [
-                "room_id": room, "username": "ann", "content": "hello", "timestamp_ms": "17",
-                "version": "1",
+                "room_id": room, "username": "ann", "content": "hello", "timestamp": "17",
             ]
             let refused = try client.request(
                 "send_message", fields.merging(["expires_in": "60"]) { $1 }, for: "message_error")
             #expect((refused.data["error"] as? String)?.contains("expires_in") == true)
             let sent = try client.request(
-                "send_message", fields.merging(["clientMessageId": "a", "mood": "good"]) { $1 },
+                "send_message", fields.merging(["clientMessageId": "a"]) { $1 },
                 for: "message_sent")
             #expect(sent.data["client_message_id"] as? String == "a")
-            #expect(
-                Set(sent.data["ignored"] as? [String] ?? []) == ["mood", "timestamp_ms", "version"])
+            #expect(sent.data["ignored"] as? [String] == ["timestamp"])
             client.send(
                 text: Array(
-                    #"{"type": "join_room", "id": 1, "room_id": "\#(room)", "username": "ann"}"#
+                    #"{"type": "join_room", "room_id": "\#(room)", "username": "ann"}"#
                         .utf8))
             let flat = try client.take(["join_room_success"], within: 10)
-            #expect(flat.data["ignored"] as? [String] == ["id"])
+            #expect(flat.data["room_id"] as? String == room)
         }
 
         @Test("numbers of any size are returned exactly as they were sent")

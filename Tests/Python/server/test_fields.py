@@ -110,6 +110,10 @@ def cases(route: Route, container: str) -> Iterator[Case]:
     if has_json:
         yield from body_cases(route, container)
     reads_body = has_json and not {"x-ignores-body", "x-body-is-data"} & route.operation.keys()
+    if route.method not in ("GET", "HEAD") or route.operation["x-retry"] == "attempt":
+        for location in ["query", "body"] if reads_body else ["query"]:
+            call = minimal(route).adding(location, "colour", "red")
+            yield Case(f"an unknown name in the {location}", call, "refused", "colour")
     for field in fields_of(route).values():
         # A batch has one key for all of its operations.
         if (container, field.name) == ("batch", "Idempotency-Key"):

@@ -1,15 +1,20 @@
 """Which requests a node refuses, and the reasons that it gives."""
 
+import contextlib
 import copy
 import json
+import re
 import shutil
 import subprocess
 import uuid
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+import openapi
 import pytest
+from calls import Call, Connection
 from websockets.sync.client import connect
 
 from cluster import PROGRAMS, ROOT, Cluster, until
@@ -69,18 +74,72 @@ def admin(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Caller]:
             {"data": {}, "every": 3600},
             "StartDate ENDTIME not-before isenabled max_runs jitter State window.start next_run",
         ),
-        ("PUT /queue/a/settings", {"rate": 5}, "period perSeconds ratelimit concurrency"),
-        ("POST /cache/a", {"data": 1}, "valid_to deleteAt isPrivate limit2"),
+        ("PUT /queue/a/settings", {"rate": 5}, "period ratelimit concurrency attempts"),
+        ("POST /cache/a", {"data": 1}, "valid_to deleteAt ex author client_version"),
         ("PUT /registers/a", {"value": "x"}, "ends disabled publish_at"),
+        ("POST /queue/a/nack", {"receipt": "8-9"}, "attempts backoff message"),
+        ("POST /queue/a/ack", {"receipt": "8-9"}, "duration_ms"),
     ],
 )
-def test_unknown_times_and_conditions_are_refused(
+def test_an_unknown_field_of_a_change_is_refused(
     admin: Caller, route: str, body: dict[str, object], names: str
 ) -> None:
     for name in names.split():
         assert name in admin.http(400, route, body | {name: 1})["detail"]
-    harmless = ["sender", "backend", "created_at", "description", "client_start"]
-    assert admin.http(200, route, body | dict.fromkeys(harmless, 1))["ignored"] == harmless
+
+
+def test_the_refusal_suggests_the_nearest_name(admin: Caller) -> None:
+    operation: dict[str, Any] = {"method": "POST", "path": "/cache/typo", "body": {"data": 1}}
+    problems = [
+        admin.http(400, "POST /cache/typo", {"data": 1, "tll": 60}),
+        admin.http(400, "POST /cache/typo?tll=60", {"data": 1}),
+    ]
+    mistakes: list[dict[str, Any]] = [
+        {"tll": 60},
+        {"query": {"tll": 60}},
+        {"body": {"data": 1, "tll": 60}},
+    ]
+    for mistake in mistakes:
+        body = {"operations": [operation | mistake]}
+        problems.append(admin.http(400, "POST /batch", body))
+        problems.append(admin.http(200, "POST /bulk", body)["responses"][0]["body"])
+    assert all("Did you mean ttl?" in each["detail"] for each in problems), problems
+    admin.http(400, "POST /cache/typo?_expires=60", {"data": 1})
+    admin.http(404, "GET /cache/typo?_=17")
+    assert "mean" not in admin.http(400, "POST /cache/typo", {"data": 1, "colour": 1})["detail"]
+    room = {"room_name": "typo", "creator_id": "ann", "privat": True}
+    assert "Did you mean private?" in admin.chat("create_room", data=room)
+
+
+def test_reads_headers_and_envelopes_may_have_any_names(admin: Caller) -> None:
+    write = {"method": "POST", "path": "/queue/free", "body": {"tll": 1}}
+    admin.http(200, "POST /batch", {"operations": [write | {"headers": {"X-Expires": "1"}}]})
+    admin.http(400, "POST /batch", {"operations": [write | {"headers": {"If-Match": '"1"'}}]})
+    assert admin.http(200, "GET /queue/free/stats", {"colour": 1})["ignored"] == ["colour"]
+    room = {"room_name": "free", "creator_id": "ann"}
+    reply = admin.chat("create_room", data=room, expires=1)
+    assert json.loads(reply)["data"]["ignored"] == ["expires"]
+    assert json.loads(admin.chat("list_rooms", data={"max": 1}))["data"]["ignored"] == ["max"]
+
+
+def test_the_documented_synonyms_are_read(admin: Caller) -> None:
+    routes = {
+        "ttl": "POST /cache/a",
+        "wait": "POST /queue/a/receive",
+        "visibility": "POST /queue/a/receive",
+        "delay": "POST /queue/a/nack",
+        "max": "POST /queue/a/receive",
+        "attempts": "PUT /queue/a/sources/s",
+        "if_match": "POST /cache/a",
+        "timezone": "PUT /queue/a/schedules/s",
+        "paused": "PUT /queue/a/settings",
+    }
+    page = (ROOT / "docs/reference/HTTP.md").read_text()
+    for field, route in routes.items():
+        [row] = re.findall(rf"^\| `{field}` \| (`.*`) \|$", page, re.MULTILINE)
+        for name in re.findall(r"`(\w+)`", row):
+            detail = admin.http(400, route, {name: []})["detail"]
+            assert detail.lower().replace("-", "_").startswith(f"{field} "), name
 
 
 def test_a_response_can_be_sent_back(admin: Caller) -> None:
@@ -94,14 +153,34 @@ def test_a_response_can_be_sent_back(admin: Caller) -> None:
     admin.http(400, "DELETE /queue/c", {"count": 1})
     admin.http(200, "POST /queue/c/ack", admin.http(200, "POST /queue/c/receive"))
     room = admin.http(200, f"GET /rooms/{admin.room('echo')}")
-    assert "join_room_success" in admin.chat("join_room", data=room | {"username": "ann"})
+    joined = json.loads(admin.chat("join_room", data=room | {"username": "ann"}))["data"]
+    assert "join_room_success" in admin.chat("join_room", data=joined | {"username": "ann"})
+    path = f"/rooms/{room['room_id']}/messages/1"
+    message = admin.http(200, f"GET {path}")
+    admin.http(200, f"PATCH {path}", message | {"content": "edited"})
+    assert "read_position" in admin.chat("mark_read", data=admin.http(200, f"GET {path}"))
+    admin.http(200, "POST /cache/b", {"data": 1})
+    value = admin.http(200, "GET /cache/b")
+    assert admin.http(200, "POST /cache/b", value)["ignored"] == ["key", "source", "cache_state"]
 
 
-def test_an_acknowledgment_may_describe_its_job(admin: Caller) -> None:
+def test_a_lone_field_of_a_response_is_taken_for_an_option(admin: Caller) -> None:
     admin.http(200, "POST /queue/d", {})
-    receipt = {"receipt": admin.http(200, "POST /queue/d/receive?visibility=600")["receipt"]}
-    admin.http(400, "POST /queue/d/extend", receipt | {"time_limit": 600})
-    admin.http(200, "POST /queue/d/ack", receipt | {"start_time": 1})
+    job = admin.http(200, "POST /queue/d/receive?visibility=600")
+    report = {"receipt": job["receipt"], "time_limit": 600}
+    admin.http(400, "POST /queue/d/extend", report)
+    admin.http(200, "POST /queue/d/extend", report | {"id": job["id"]})
+    mute = {"restriction": "muted", "restricted_until": "2030-01-01T00:00:00Z"}
+    admin.http(400, f"PUT /rooms/{admin.room('lone')}/restrictions/ben", mute)
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-be", "utf-32", "latin-1"])
+def test_a_body_in_another_encoding_is_refused(cluster: Cluster, encoding: str) -> None:
+    with contextlib.closing(Connection(cluster.port(1))) as node:
+        for route in ["cache.set", "queue.send"]:
+            call = Call.minimal(openapi.routes()[route])
+            content = '{"data": "é"}'.encode(encoding)
+            assert "UTF-8" in node.call(replace(call, content=content)).body["detail"]
 
 
 def test_thousands_of_unknown_fields_are_refused(admin: Caller) -> None:

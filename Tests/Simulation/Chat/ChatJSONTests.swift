@@ -61,7 +61,7 @@ struct ChatJSONTests {
                 .chat(.createRoom(name: "a", creator: "b", description: ""))
             ),
             (
-                #"{"data":{"room_name":"ä","creator_id":"b","description":"d","x":[1]},"type":"create_room"}"#,
+                #"{"data":{"room_name":"ä","creator_id":"b","description":"d"},"x":[1],"type":"create_room"}"#,
                 .chat(.createRoom(name: "ä", creator: "b", description: "d"))
             ),
             (

@@ -153,7 +153,7 @@ struct RoomJSONTests {
     func reuse() {
         let texts = [
             #"{"type":"join_room","data":{"room_id":"\#(room)","username":"u","since":3}}"#,
-            #"{"type":"join_room","data":{"roomId":"\#(room)","username":"u","color":1}}"#,
+            #"{"type":"join_room","data":{"roomId":"\#(room)","username":"u"},"color":1}"#,
             #"{"type":"join_room","data":{"room_id":"x","username":"u"}}"#,
             #"{"type":"join_room"}"#, #"{"type":"list_rooms"}"#, #"{"type":"join"}"#, "{}", "{",
         ].map { Array($0.utf8) }

@@ -188,7 +188,7 @@ struct ValidationTests {
     @Test("a long name is cut before it is compared, which would take quadratic time")
     func combiningMarks() throws {
         let name = "aa" + String(repeating: "\u{301}\u{316}", count: 500)
-        let request = try route(.post, "/cache/a", #"{"data":1,"\#(name)":1}"#)
+        let request = try route(.get, "/cache/a", #"{"\#(name)":1}"#)
         #expect(request.unknownParameters.map(\.utf8.count) == [256])
     }
 

@@ -35,7 +35,7 @@ struct JobRoutesTests {
         let requests = [
             (HTTPMethod.post, "/queue/a?priority=3", "{}"),
             (.post, "/queue/b?delay=5&limit=x", "{}"),
-            (.post, "/queue/c/ack", #"{"receipt": "8-9", "note": 1}"#),
+            (.post, "/queue/c/ack", #"{"receipt": "8-9", "id": "8"}"#),
             (.get, "/queue/d/stats?wait=x", ""), (.get, "/queues", ""),
         ].map { HTTPRequest(method: $0.0, target: $0.1, body: Array($0.2.utf8)) }
         let host = Host()

@@ -21,7 +21,7 @@ public enum RevocationEdge: ServiceEdge {
         HTTPRoute(
             "access.revoke", .post, "/access/revoked/{name}",
             "Revoke the tokens of a user, as web/ann, or of a whole issuer, as web",
-            path: [caller], query: [issuedBefore], body: .optional([]), responses: [done]
+            path: [caller], query: [issuedBefore], responses: [done]
         ) { request in
             let command = request[issuedBefore].map {
                 RevocationCommand.revokeIssued(before: $0 ?? .now)

@@ -52,9 +52,6 @@ public enum BatchEdge: ServiceEdge {
                 throw .invalid("operation", "Operation \(index): \(error.detail)")
             }
         }
-        for command in commands.compactMap(\.roomCommand) {
-            try batchRequest.checkNoUserIsIgnored(unless: command.requester.user)
-        }
         let grantCount = commands.count { Services.traits(of: $0).grantsResource }
         guard grantCount <= Batch.maxGrants else {
             throw HTTPProblem(

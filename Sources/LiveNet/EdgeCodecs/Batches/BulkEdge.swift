@@ -47,11 +47,6 @@ public enum BulkEdge: ServiceEdge {
 
     /// Throws only if the bulk as a whole is invalid.
     static func request(_ bulk: RouteRequest) throws(HTTPProblem) -> ServiceRequest {
-        if let name = bulk.ignoredNames.first {
-            throw .invalid(
-                "body",
-                "A bulk has only \"operations\". Give \"\(name.prefix(64))\" to each of them.")
-        }
         let list = bulk[operations]
         let operations = list.operations.map { members in
             Result { () throws(HTTPProblem) in

@@ -41,23 +41,21 @@ struct OperationList: Equatable, Sendable {
 struct NestedRequest {
     var http: HTTPRequest
     let target: HTTPTarget
-    /// Conditions and parameters.
-    private let members: [RequestParameter]
+    private let members: OperationMembers
 
     fileprivate static let method = Field(
         required: "method", .string, "The method, such as `POST`.")
     fileprivate static let path = Field(required: "path", .string, "The path, with its query.")
     fileprivate static let key = Field(
         "idempotency_key", .string, "In a bulk: the operation's `Idempotency-Key`.")
-    /// Includes a common condition, because classifying an unknown name is slow.
-    private static let names = [
-        "method", "path", "body", "idempotency_key", "headers", "if_match", "query",
-    ]
+    static let names = ["method", "path", "body", "idempotency_key", "headers", "query"]
 
     init(_ sent: [JSONScanner.Member], in text: [UInt8], _ reader: JSONReader) throws(HTTPProblem) {
         var (method, path, key, body): (String?, String?, String?, [UInt8]?)
-        var members: [RequestParameter] = []
-        func add(_ member: JSONScanner.Member, among names: [String]) throws(HTTPProblem) {
+        var members = OperationMembers()
+        func add(_ member: JSONScanner.Member, among names: [String], isHeader: Bool = false)
+            throws(HTTPProblem)
+        {
             let value = text[member.value]
             func string(_ field: AnyField) throws(HTTPProblem) -> String {
                 if let plain = value.withUnsafeBufferPointer({ String(plainJSON: $0) }) {
@@ -69,7 +67,8 @@ struct NestedRequest {
             // Null counts as absent.
             guard value.first != UInt8(ascii: "n") else { return }
             var isRepeated = false
-            switch FieldNames.spelling(of: member.name, among: names) {
+            let name = FieldNames.spelling(of: member.name, among: names)
+            switch name {
             case "method": isRepeated = exchange(&method, with: try string(Self.method)) != nil
             case "path": isRepeated = exchange(&path, with: try string(Self.path)) != nil
             case "body": isRepeated = exchange(&body, with: Array(value)) != nil
@@ -82,8 +81,16 @@ struct NestedRequest {
                 else {
                     throw .invalid("operation", "\(member.name) must be an object.")
                 }
-                for field in fields { try add(field, among: ["idempotency_key"]) }
-            default: members.append(RequestParameter(name: member.name, value: Array(value)))
+                for field in fields {
+                    try add(field, among: ["idempotency_key"], isHeader: name == "headers")
+                }
+            default:
+                let other = RequestParameter(name: member.name, value: Array(value))
+                if isHeader {
+                    members.headers.append(other)
+                } else {
+                    members.parameters.append(other)
+                }
             }
             if isRepeated { throw .invalid("operation", "\"\(member.name)\" is there twice.") }
         }

@@ -24,6 +24,7 @@ public enum CacheEdge: ServiceEdge {
             "cache.set", .post, "/cache/{key}", "Write a value", query: [lifetime],
             headers: CommonFields.writeConditions,
             body: .object([data], example: #"{"data": "any JSON value"}"#),
+            echoes: [value.schema],
             responses: [
                 .ok("it is written", written, headers: CommonFields.entityTag),
                 CommonFields.conditionFailed,

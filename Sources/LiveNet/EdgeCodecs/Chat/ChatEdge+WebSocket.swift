@@ -16,15 +16,24 @@ extension ChatEdge {
         Fields.wantedName, Fields.roomCursor, Fields.listLimit, Fields.actingUser,
     ]
 
+    // A client may name a room or a message by sending its whole description back.
+    private static let room = [RoomShapes.discovered.schema, joined]
+    private static let joined = Schema.object(
+        RoomShapes.room.properties + ofJoins.optional)
+    private static let ofJoins: Schema.Properties = [
+        "members": .any, "created_at": .any, "history_from": .any, "history_complete": .any,
+    ]
+    private static let message = [RoomShapes.message.schema, RoomShapes.change.schema]
+
     private static let roomTypes = [
         MessageType(
-            "create_room", Fields.creation, reply: "room_created",
+            "create_room", Fields.creation, change: room, reply: "room_created",
             error: { ChatJSON.createFailed($1, $2, &$3) }, handler: { .chat($0.roomCreation()) }),
         MessageType("list_rooms", search, reply: "rooms_list") { .chat($0.rooms(isGlobal: false)) },
         MessageType("discover_rooms", search, reply: "global_rooms_list") {
             .chat($0.rooms(isGlobal: true))
         },
-        MessageType("join_room", member + start + [Fields.updates]) {
+        MessageType("join_room", member + start + [Fields.updates], change: room) {
             ChatJSON.joinFailed($0.sentRoom, $1, $2, &$3)
         } handler: {
             let room = $0.room
@@ -33,7 +42,7 @@ extension ChatEdge {
             if $0[Fields.updates] { return .chat(.joinWithUpdates(room: room, user: user, start)) }
             return .chat(.joinRoom(room: room, user: user, since: start.since, limit: start.limit))
         },
-        MessageType("leave_room", member) { request, error, text, out in
+        MessageType("leave_room", member, change: room) { request, error, text, out in
             guard error == .roomNotFound else { return ChatJSON.failed(error, text, &out) }
             // Leaving a room that does not exist succeeds.
             ChatJSON.left(request.sentRoom, request.user, &out)
@@ -41,7 +50,7 @@ extension ChatEdge {
             .chat(.leaveRoom(room: $0.room, user: $0.user))
         },
         MessageType(
-            "delete_room", member,
+            "delete_room", member, change: room,
             error: { ChatJSON.deletionFailed($0.sentRoom, nil, $1, $2, &$3) },
             handler: { .chat(.deleteRoom(room: $0.room, user: $0.user)) }),
         chat("watch_room", [Fields.actingUser] + start + [Fields.roomID]) {
@@ -53,7 +62,7 @@ extension ChatEdge {
     ]
 
     private static let historyTypes = [
-        MessageType("send_message", member + Fields.draft, reply: "message_") {
+        MessageType("send_message", member + Fields.draft, change: message, reply: "message_") {
             ChatJSON.messageFailed($0.sentRoom, $0[Fields.clientMessageID], $1, $2, &$3)
         } handler: {
             let room = $0.room
@@ -76,7 +85,10 @@ extension ChatEdge {
             }
             return .getHistory(room: $0.room, user: user, range)
         },
-        chat("edit_message", oneMessage + [Fields.newContent, Fields.newData, Fields.roomID]) {
+        chat(
+            "edit_message", oneMessage + [Fields.newContent, Fields.newData, Fields.roomID],
+            change: message
+        ) {
             let user = $0[Fields.actingUser]
             let sequence = $0.sequence
             let edit = $0.edit
@@ -85,12 +97,15 @@ extension ChatEdge {
             }
             return .editMessage(room: $0.room, user: user, sequence: sequence, edit)
         },
-        chat("delete_message", oneMessage + [Fields.roomID]) {
+        chat("delete_message", oneMessage + [Fields.roomID], change: message) {
             let user = $0[Fields.actingUser]
             let sequence = $0.sequence
             return .deleteMessage(room: $0.room, user: user, sequence: sequence)
         },
-        chat("mark_read", oneMessage + [Fields.roomID], reply: "read_position") {
+        chat(
+            "mark_read", oneMessage + [Fields.roomID],
+            change: message + [RoomShapes.position.schema], reply: "read_position"
+        ) {
             let user = $0[Fields.actingUser]
             let sequence = $0.sequence
             return .markRead(room: $0.room, user: user, sequence: sequence)
@@ -98,7 +113,7 @@ extension ChatEdge {
     ]
 
     private static let userTypes = [
-        chat("signal", Fields.signal + [Fields.receiver, Fields.roomID]) {
+        chat("signal", Fields.signal + [Fields.receiver, Fields.roomID], change: []) {
             let user = $0[Fields.actingUser]
             let name = $0.nonEmpty(Fields.signalName)
             let receiver = $0[Fields.receiver].map(Signal.Target.user)
@@ -119,10 +134,11 @@ extension ChatEdge {
 
     /// A request with the regular error reply, which repeats the fields that identify it.
     private static func chat(
-        _ name: String, _ fields: [AnyField], reply: String? = nil, error prefix: String? = nil,
+        _ name: String, _ fields: [AnyField], change: [Schema]? = nil, reply: String? = nil,
+        error prefix: String? = nil,
         _ handler: @escaping @Sendable (MessageRequest) -> ChatRequest
     ) -> MessageType {
-        MessageType(name, fields, reply: reply) { request, error, text, out in
+        MessageType(name, fields, change: change, reply: reply) { request, error, text, out in
             let target = request.echo(Fields.receiver) == nil ? Fields.roomID : Fields.receiver
             let subject = fields.last === Fields.roomID ? target : Fields.sender
             out.text(#"{"type":"#, (prefix ?? name) + "_error")

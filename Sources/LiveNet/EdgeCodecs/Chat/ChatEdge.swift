@@ -74,6 +74,7 @@ public enum ChatEdge: ServiceEdge {
             body: .object(
                 [Fields.actingUser, Fields.newDescription, Fields.newData] + Fields.unchangeable,
                 example: #"{"data": {"title": "A blue kettle"}}"#),
+            echoes: [RoomShapes.room.schema],
             responses: [.ok("it is updated", RoomShapes.updated), noRoom, foreign]
         ) { request throws(HTTPProblem) in try request.roomUpdate() },
         HTTPRoute(
@@ -106,6 +107,7 @@ public enum ChatEdge: ServiceEdge {
             body: .object(
                 [Fields.sender] + Fields.draft, example: #"{"username": "ann", "content": "hello"}"#
             ),
+            echoes: [RoomShapes.message.schema],
             responses: [
                 HTTPResponseSpec(201, "it is in the history", RoomShapes.sent.schema), noRoom,
                 closed,
@@ -144,6 +146,7 @@ public enum ChatEdge: ServiceEdge {
             body: .object(
                 [Fields.actingUser, Fields.newContent, Fields.newData],
                 example: #"{"username": "ann", "content": "hello"}"#),
+            echoes: [RoomShapes.message.schema],
             responses: [.ok("it is edited", RoomShapes.change), noMessage, closed],
             isShareable: true
         ) { request throws(HTTPProblem) in try request.messageEdit() },
@@ -162,6 +165,7 @@ public enum ChatEdge: ServiceEdge {
             body: .object(
                 [Fields.sender, Fields.sequence],
                 example: #"{"username": "ann", "sequence_number": 1}"#),
+            echoes: [RoomShapes.message.schema],
             responses: [.ok("the position", RoomShapes.position), noRoom, foreign],
             isShareable: true
         ) { request throws(HTTPProblem) in

@@ -1,13 +1,13 @@
 import LiveCodecs
 import Protocols
 
-/// Resolves field names in WebSocket requests: `roomId` is accepted for `room_id`. An unknown name
-/// is refused if it may be significant, and otherwise listed in the reply (`FieldNames`).
+/// Resolves field names in WebSocket requests: `roomId` is accepted for `room_id`. A change
+/// refuses an unknown name in its `data`. The reply lists the names that had no effect.
 extension ChatJSON {
     /// The unknown names in a request.
     struct Names {
         var ignored: IgnoredFields?
-        /// Names that could change the meaning of the request.
+        /// The names for which the request is refused.
         var refused: [String] = []
         /// A sentence about each of `refused`.
         var problems: [String] = []
@@ -16,6 +16,12 @@ extension ChatJSON {
             guard refused.count < 20 else { return }
             refused += FieldNames.truncated([name])
             problems.append("\(excerpt(Array(name.utf8))) \(problem()).")
+        }
+
+        fileprivate mutating func refuse(unknown name: String, of type: String, _ known: [String]) {
+            guard refused.count < 20 else { return }
+            refuse(name, "is not a field of \(type), which has \(known.joined(separator: ", "))")
+            problems[problems.count - 1] += FieldNames.suggestion(for: name, among: known)
         }
     }
 
@@ -43,7 +49,7 @@ extension ChatJSON {
             return Names(refused: ["more than \(ParseCounts.maxNames) fields"])
         }
         var resolver = NameResolver(
-            type: type.text, known: schema.fields.map(\.name), names: names)
+            type: type.text, known: schema.fields.map(\.name), echoes: schema.echoes, names: names)
         resolver.read(data == nil ? others : inner ?? [], envelope: data == nil ? [] : others)
         let normalized = JSONWriter.object { writer in
             writer.field("type", type.text)
@@ -70,6 +76,7 @@ extension ChatJSON {
 private struct NameResolver {
     let type: String
     let known: [String]
+    let echoes: Echoes?
     var names: ChatJSON.Names
     var fields: [RequestParameter] = []
     var ignored: [String] = []
@@ -79,35 +86,33 @@ private struct NameResolver {
         "watch_room", "get_history", "edit_message", "delete_message", "mark_read", "signal",
     ]
 
-    /// The restrictions of similar requests that a type cannot honor.
-    private static let unsupported = [
-        "register_set": ["expected_version", "if_version", "if_match", "if_none_match"],
-        "create_room": ["read_only"],
-    ]
+    /// The conditions that `register_set` refuses even beside `data`.
+    private static let conditions = ["expected_version", "if_version", "if_match", "if_none_match"]
 
     /// `envelope` are the fields beside `data`, which may be the client's own.
     mutating func read(_ inner: [RequestParameter], envelope: [RequestParameter]) {
-        for part in inner {
-            switch meaning(of: part) {
-            // Null counts as absent, except that it removes the data of an edited message.
-            case .known(let name) where !part.isNull || name == "data": honor(part, as: name)
-            case _ where part.isNull: break
-            case .significant: refuseUnknown(part)
-            default: ignore(part)
+        let accepted = echoes?.names(in: inner.map(\.name), known: known)
+        // Null counts as absent, except that it removes the data of an edited message.
+        for part in inner where !part.isNull || meaning(of: part) == "data" {
+            if let name = meaning(of: part) {
+                honor(part, as: name)
+            } else if let accepted, FieldNames.spelling(of: part.name, among: accepted) == nil {
+                names.refuse(unknown: part.name, of: type, known)
+            } else {
+                ignored.append(part.name)
             }
         }
         let lacksUser = Self.typesWithDefaultUser.contains(type) && value(of: "username") == nil
         let positions = ["since", "before", "after", "revision", "sequence_number"]
         let hasPosition = (fields + envelope).contains { positions.contains($0.name) }
         let numbering = envelope.filter {
-            UInt64($0.text) != nil
-                && [.known("session_id"), .known("request")].contains(meaning(of: $0))
+            UInt64($0.text) != nil && ["session_id", "request"].contains(meaning(of: $0))
         }
         for part in envelope {
             switch meaning(of: part) {
-            case .known(let name) where value(of: name) == part.value || part.text.isEmpty:
+            case let name? where value(of: name) == part.value || part.text.isEmpty:
                 ignore(part)
-            case .known(let name):
+            case let name?:
                 switch name {
                 // An envelope's `version` is its own.
                 case "to_user", "since", "before", "after", "limit",
@@ -124,19 +129,16 @@ private struct NameResolver {
                     names.refuse(part.name, "is beside data, but must be in it")
                 default: ignore(part)
                 }
-            case .significant where known.contains("private"): refuseUnknown(part)
-            default: ignore(part)
+            case nil: ignore(part)
             }
         }
-        for name in ignored where lacksUser && FieldNames.suggestsUser(name) {
+        for name in ignored where lacksUser && RoomFields.suggestsUser(name) {
             names.refuse(name, "does not name the acting user; send username in data")
         }
     }
 
-    private func meaning(of part: RequestParameter) -> FieldNames.Meaning {
-        // A client may name a room by sending its whole description back.
-        let echoed = type.hasSuffix("_room") || type == "get_history" ? ["private"] : []
-        return FieldNames.meaning(of: part.name, among: known, echoed: echoed)
+    private func meaning(of part: RequestParameter) -> String? {
+        FieldNames.meaning(of: part.name, among: known)
     }
 
     private func value(of name: String) -> [UInt8]? { fields.first { $0.name == name }?.value }
@@ -151,21 +153,12 @@ private struct NameResolver {
         names.refuse(part.name, "is \(new), but \(name) is also \(old); send it once")
     }
 
+    /// Ignores a field beside `data`.
     private mutating func ignore(_ part: RequestParameter) {
-        let restriction = Self.unsupported[type].flatMap {
-            FieldNames.spelling(of: part.name, among: $0)
-        }
-        guard restriction == nil || ["", "false"].contains(part.text.asName) else {
-            return refuseUnknown(part)
-        }
-        ignored.append(part.name)
-    }
-
-    private mutating func refuseUnknown(_ part: RequestParameter) {
-        let problem =
-            "is not a field of \(type), which has "
-            + (known.joined(separator: ", ").unlessEmpty ?? "none")
-        names.refuse(part.name, problem)
+        guard type == "register_set", !["", "false"].contains(part.text.asName),
+            FieldNames.spelling(of: part.name, among: Self.conditions) != nil
+        else { return ignored.append(part.name) }
+        names.refuse(unknown: part.name, of: type, known)
     }
 }
 

@@ -77,7 +77,7 @@ extension MessageRequest {
             throw refusal(.invalidRequest, "Missing or invalid fields: " + fields, names)
         }
         if let refused = names?.refused, !refused.isEmpty {
-            let text = "Not understood, and without it the request would mean something else: "
+            let text = "Unknown or misplaced fields: "
             throw refusal(.invalidRequest, text + refused.joined(separator: ", "), names)
         }
         if let error { throw refusal(error, "\(error.explanation)", names) }

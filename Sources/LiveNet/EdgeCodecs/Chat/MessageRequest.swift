@@ -9,6 +9,8 @@ public final class MessageType: Sendable {
     let name: TextKey
     /// The members that `data` may have.
     let fields: [AnyField]
+    /// Nil for a read, which ignores the members that it does not know. A change refuses them.
+    let echoes: Echoes?
     fileprivate let fieldNames: JSONReader.Names
     fileprivate let fieldIDs: [ObjectIdentifier]
     /// The prefix of the reply's `type`.
@@ -17,13 +19,15 @@ public final class MessageType: Sendable {
     /// The result is discarded if a field was rejected, and may only then be nil.
     let handler: @Sendable (MessageRequest) -> ClientRequest?
 
+    /// `change` is nil for a read. For a change, it has the responses that it accepts as `data`.
     init(
-        _ name: String, _ fields: [AnyField], reply: String? = nil,
+        _ name: String, _ fields: [AnyField], change: [Schema]? = nil, reply: String? = nil,
         error: @escaping ErrorWriter = { ChatJSON.failed($1, $2, &$3) },
         handler: @escaping @Sendable (MessageRequest) -> ClientRequest?
     ) {
         self.name = TextKey(name)
         self.fields = fields
+        echoes = change.map { Echoes($0) }
         fieldNames = JSONReader.Names(fields.map(\.name))
         fieldIDs = fields.map(\.id)
         replyPrefix = reply ?? name + "_"
@@ -49,7 +53,7 @@ package final class MessageRequest: FieldSource {
     private(set) var rejections: [(names: String, problem: String)] = []
     /// Fails the request although no field is rejected.
     var error: RequestError?
-    /// The unknown names, which the reply must list; nil if there are none.
+    /// The names without effect, which the reply must list; nil if there are none.
     package internal(set) var ignored: IgnoredFields?
 
     private static let envelope = JSONReader.Names(["type", "data"])

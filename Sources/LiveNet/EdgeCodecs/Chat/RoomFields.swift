@@ -1,3 +1,4 @@
+import LiveCodecs
 import Protocols
 
 /// The fields of the requests of `ChatEdge`. The rules for their values are the service's own.
@@ -20,6 +21,13 @@ enum RoomFields {
         "username", name,
         "The user on whose behalf you act. It is required unless the token names one."
     ).alias(of: actingUser).requiredWithoutToken()
+
+    /// True if a name that would be ignored, as in a read, was probably meant for the acting user.
+    /// A request without that user may have a moderator's power.
+    static func suggestsUser(_ name: String) -> Bool {
+        let names = ["user", "username", "user_id", "acting_user", "as_user", "author", "sender"]
+        return FieldNames.spelling(of: name, among: names) != nil
+    }
 
     // MARK: Rooms
 

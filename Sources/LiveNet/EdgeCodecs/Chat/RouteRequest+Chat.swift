@@ -14,13 +14,6 @@ extension RouteRequest: FieldSource {
     }
 
     func roomCreation() throws(HTTPProblem) -> ServiceMessage {
-        // Any unknown name may be a misspelling of "private".
-        if !has(RoomFields.isPrivate), let name = ignoredNames.first {
-            throw .invalid(
-                "body",
-                "\"\(name.prefix(64))\" is not understood. A room is public unless it has "
-                    + "\"private\": true.")
-        }
         let name = self[RoomFields.roomName]
         let users = self[RoomFields.users]
         var command = RoomCommand.creation(
@@ -28,7 +21,6 @@ extension RouteRequest: FieldSource {
             users: self[RoomFields.isPrivate] ? users : nil,
             roles: self[RoomFields.roles].map { ($0.user, $0.role) }, by: self[RoomFields.creator])
         command.data = self[RoomFields.data]
-        try checkNoUserIsIgnored(unless: command.requester.user)
         // Only the number of names in both fields together is still unchecked.
         if let fault = command.fault(for: name) { throw .invalid("roles", fault) }
         return .room(name, command)
@@ -61,20 +53,16 @@ extension RouteRequest: FieldSource {
         Paging(after: self[CommonFields.after], limit: self[RoomFields.listLimit])
     }
 
+    /// Throws if the request has none, but seems to name one in the wrong way.
     func actingUser() throws(HTTPProblem) -> String? {
         let user = self[RoomFields.actingUser]
-        try checkNoUserIsIgnored(unless: user)
-        return user
-    }
-
-    /// Throws if the request has no acting user, but seems to name one in the wrong way.
-    func checkNoUserIsIgnored(unless user: String?) throws(HTTPProblem) {
-        guard user == nil, let name = ignoredNames.first(where: FieldNames.suggestsUser)
-        else { return }
+        guard user == nil, let name = ignoredNames.first(where: RoomFields.suggestsUser) else {
+            return user
+        }
         throw .invalid(
             "body",
-            "\"\(name.prefix(64))\" is not understood here. The acting user is \"username\" "
-                + "(\"creator_id\" for a new room), in the body if the route has one.")
+            "\"\(name.prefix(64))\" is not understood here. The acting user is \"username\", in the "
+                + "body if the route has one.")
     }
 }
 

@@ -14,8 +14,7 @@ extension ImageEdge {
                     201, "the upload is begun",
                     headers: [
                         "Location": .string("The path of the image."),
-                        "Parley-Owner": .string(
-                            "`user`, with `parley-user`. Older nodes ignore that key."),
+                        "Parley-Owner": .string("`user`, with `parley-user`."),
                     ] + progress),
                 HTTPResponseSpec(404, "this cluster has no such room"),
                 HTTPResponseSpec(409, "the room is closed"), otherVersion,

@@ -31,7 +31,7 @@ public enum MemberEdge: ServiceEdge {
         ) { .member($0[node], $0[acceptsLoss] ? .removeAcceptingLoss : .remove) },
         HTTPRoute(
             "member.lead", .post, "/members/{node}/lead", "Transfer leadership to a member",
-            path: [node], body: .ignored, responses: accepted
+            path: [node], responses: accepted
         ) { .member($0[node], .lead) },
     ]
 

@@ -9,7 +9,8 @@ extension QueueEdge {
             body: .object(
                 [QueueFields.receipt, result, isResultDropped, requiresResult],
                 example: #"{"receipt": "8-9", "result": {"width": 640}}"#, repair: droppingResult),
-            responses: [.ok("it is recorded", acknowledged), stale], isShareable: true
+            echoes: deliveries, responses: [.ok("it is recorded", acknowledged), stale],
+            isShareable: true
         ) { request in
             let receipt = request[QueueFields.receipt]
             let isDropped = request[isResultDropped]
@@ -34,7 +35,8 @@ extension QueueEdge {
             body: .object(
                 [QueueFields.receipt, error, isFinal, trace, worker],
                 example: #"{"receipt": "8-9", "error": "no such file"}"#),
-            responses: [.ok("it is recorded", givenBack), stale], isShareable: true
+            echoes: deliveries, responses: [.ok("it is recorded", givenBack), stale],
+            isShareable: true
         ) { .queue($0.key, giveBack($0)) },
         HTTPRoute(
             "queue.extend", .post, "/queue/{name}/extend", "Extend the lease of a job",
@@ -42,7 +44,7 @@ extension QueueEdge {
             body: .object(
                 [QueueFields.receipt, progress, isBlocked],
                 example: #"{"receipt": "8-9", "progress": {"done": 3}}"#),
-            responses: [.ok("it is recorded", extended), stale]
+            echoes: deliveries, responses: [.ok("it is recorded", extended), stale]
         ) { request in
             let receipt = request[QueueFields.receipt]
             let lease = request[QueueFields.visibility]
@@ -63,6 +65,7 @@ extension QueueEdge {
     static let acknowledged = reported("message acknowledged")
     static let givenBack = reported("message given back")
     static let extended = reported("message kept")
+    private static let deliveries = [QueueShapes.delivery.schema]
     private static let stale = HTTPResponseSpec(409, "the job is not yours any more")
 
     static let acknowledgedEach = Shape<(home: Home, outcomes: [Bool])> {

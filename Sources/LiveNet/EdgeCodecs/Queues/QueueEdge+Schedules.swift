@@ -7,7 +7,6 @@ extension QueueEdge {
         HTTPRoute(
             "queue.schedule", .put, "/queue/{name}/schedules/{id}",
             "Create or replace a schedule, with either cron or every",
-            // Older nodes ignore these in the body, but refuse them in the query.
             query: [startAt, endAt, isSchedulePaused, skipsOverlap],
             body: .object(
                 [data, cron, timeZone, every, missed] + QueueFields.options

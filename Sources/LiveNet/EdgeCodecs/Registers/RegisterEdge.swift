@@ -115,7 +115,9 @@ extension RegisterEdge {
         _ name: String, _ fields: [AnyField],
         _ operation: @escaping @Sendable (MessageRequest, [UInt8]) -> RegisterOperation
     ) -> MessageType {
-        MessageType(name, fields + MessageRequest.numberingFields, reply: "register_") {
+        MessageType(
+            name, fields + MessageRequest.numberingFields, change: [read.schema], reply: "register_"
+        ) {
             encode(failure: $2, $1, $0.echo(keyField)?.unlessEmpty, into: &$3)
         } handler: {
             let key = $0.nonEmpty(keyField)

@@ -26,6 +26,10 @@ public final class HTTPRoute: Sendable {
     let isShareable: Bool
     /// It must be the `RetryRule` of the route's messages, which seeds check.
     public let retry: RetryRule
+    /// A change refuses a field that it does not know. A read ignores it, except in the query.
+    let isChange: Bool
+    /// The route's own response, and those that its declaration names.
+    let echoes: Echoes
     /// Nil for a route that belongs to no service.
     let handler: Handler?
 
@@ -47,16 +51,14 @@ public final class HTTPRoute: Sendable {
     private let maxNameBytes: Int
 
     var title: String { "\(method.name) \(path)" }
-    /// True for a change whose body can hold nothing but parameters.
-    var takesOnlyParameters: Bool { if case .none = body { method != .get } else { false } }
 
     /// A route of a service also gets the `CommonFields` of reads or of changes, unless it declares
     /// fields with the same names.
     public init(
         _ id: String, _ method: HTTPMethod, _ template: String, _ summary: String,
         path: [AnyField] = [], query: [AnyField] = [], headers: [AnyField] = [],
-        body: HTTPBody = .none, responses: [HTTPResponseSpec], isShareable: Bool = false,
-        retry: RetryRule? = nil, handler: Handler? = nil
+        body: HTTPBody = .none, echoes: [Schema] = [], responses: [HTTPResponseSpec],
+        isShareable: Bool = false, retry: RetryRule? = nil, handler: Handler? = nil
     ) {
         func merged(_ own: [AnyField], _ others: [AnyField], if isWanted: Bool = true) -> [AnyField]
         {
@@ -77,6 +79,10 @@ public final class HTTPRoute: Sendable {
         self.responses = responses
         self.isShareable = isShareable
         self.retry = retry ?? (!isChange ? .unchanged : handler == nil ? .never : .key)
+        // `GET /queue/{name}` takes a job.
+        self.isChange = isChange || retry == .attempt
+        self.echoes = Echoes(
+            responses[0].content.prefix(1).map(\.schema) + echoes, mustBeWhole: body.fields.isEmpty)
         self.handler = handler
 
         // Only a request of its own can carry the bytes that an upload's header fields describe.

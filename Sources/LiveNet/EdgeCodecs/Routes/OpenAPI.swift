@@ -39,6 +39,7 @@ public enum OpenAPI {
           description: >-
             Chat, locks, queues, cache, registers and images. Any node answers any request.
             The length of a string counts its bytes in UTF-8, unless it has `x-unit`.
+            A change with an unknown field is refused.
             Any JSON response may have `ignored`, which lists the request's fields that had no effect.
             `x-retry` says how a request is retried after a lost response: `repeat` it, use the same `key`,
             make a new `attempt`, or `never` retry it.
@@ -115,7 +116,7 @@ public enum OpenAPI {
         return switch body {
         case .none: []
         case .ignored: ["x-ignores-body: true"]
-        case .optional(let fields): fields.isEmpty ? [] : [line(object, isRequired: false)]
+        case .optional: [line(object, isRequired: false)]
         case .object: [line(object)]
         case .data: ["x-body-is-data: true", line(object)]
         case .bytes(let type, let isRequired): [line(.bytes, type: type, isRequired: isRequired)]

@@ -3,8 +3,6 @@ import Protocols
 
 /// Reads the body of an HTTP request as its route declares it: as fields, JSON data or raw bytes.
 extension RouteRequest {
-    typealias Member = (name: String, value: RawValue.Content)
-
     func readBody(of request: HTTPRequest, _ route: HTTPRoute) throws(HTTPProblem) {
         var body = request.body
         if body.first == 0xEF, body.starts(with: "\u{FEFF}".utf8) { body.removeFirst(3) }
@@ -34,7 +32,7 @@ extension RouteRequest {
             guard let members = Self.form(body, request.fields) else {
                 throw unreadable(body, request.fields, route)
             }
-            try read(members.indices, route, inBody: true) { members[$0] }
+            try read(members.indices, at: .body, route) { members[$0] }
         case .object(_, _, let repair):
             guard try !read(object: body, route) else { return }
             guard let repaired = repair?(body), try read(object: repaired, route) else {
@@ -47,76 +45,10 @@ extension RouteRequest {
     private func read(object body: [UInt8], _ route: HTTPRoute) throws(HTTPProblem) -> Bool {
         var scanner = JSONScanner(body)
         guard let found = (try? scanner.members()) ?? nil, scanner.isAtEnd else { return false }
-        try read(found.indices, route, inBody: true) {
+        try read(found.indices, at: .body, route) {
             (found[$0].name, .json(body[found[$0].value], context.reader))
         }
         return true
-    }
-
-    /// Reads the members of a body, or those of an operation.
-    func read(_ positions: Range<Int>, _ route: HTTPRoute, inBody: Bool, _ member: (Int) -> Member)
-        throws(HTTPProblem)
-    {
-        let fields = inBody ? route.memberFields : route.operationFields
-        let bodyFieldCount = inBody ? route.body.fields.count : 0
-        var names: (known: [String], echoed: [String])?
-        for position in positions {
-            let (name, value) = member(position)
-            let isNull =
-                if case .json(let bytes, _) = value { bytes.first == UInt8(ascii: "n") } else {
-                    false
-                }
-            var index = fields.firstIndex { $0.memberName == name }
-            if index == nil {
-                try context.counts.addName()
-                let known = names?.known ?? fields.map(\.memberName)
-                let echoed =
-                    names?.echoed
-                    ?? (inBody ? echoedNames(among: positions.map(member), known, route) : [])
-                names = (known, echoed)
-                let meaning = FieldNames.meaning(of: name, among: known, echoed: echoed)
-                if case .known(let name) = meaning {
-                    index = known.firstIndex(of: name)
-                } else if !isNull {
-                    // Without the name, a request might remove all messages instead of one.
-                    let isRisky = inBody && route.takesOnlyParameters && !echoed.contains(name)
-                    guard meaning == .ignorable, !isRisky else {
-                        throw unknown(name, among: fields, route)
-                    }
-                    ignoredNames.append(name)
-                }
-            }
-            guard let index, !isNull || fields[index].acceptsNull else { continue }
-            try add(
-                RawValue(field: fields[index], content: value, isParameter: index >= bodyFieldCount)
-            )
-        }
-    }
-
-    /// The names that are harmless because the client has sent a response back.
-    private func echoedNames(among members: [Member], _ known: [String], _ route: HTTPRoute)
-        -> [String]
-    {
-        func isSent(_ name: String) -> Bool { members.contains { $0.name == name } }
-        guard let response = route.responses[0].content.first?.schema.properties else { return [] }
-        // A single field of the response, such as `count`, would be meant as a parameter.
-        guard !route.body.fields.isEmpty else {
-            return response.requiredNames.allSatisfy(isSent) ? response.all.map(\.name) : []
-        }
-        // Nor is `next_run` or `time_limit` an echo without the `id` of its schedule or job.
-        let isDelivery = known.contains("receipt")
-        guard isSent("id") || !isDelivery && !known.contains("cron") else { return [] }
-        return response.requiredNames
-            + (isDelivery ? QueueShapes.delivery.properties.all.map(\.name) : [])
-    }
-
-    private func unknown(_ name: String, among fields: [AnyField], _ route: HTTPRoute)
-        -> HTTPProblem
-    {
-        .invalid(
-            "body",
-            "\"\(name.prefix(ChatJSON.maximumEcho))\" is not understood by \(route.title), and without "
-                + "it the request could mean something else. " + Self.hint(accepted: fields))
     }
 
     // MARK: Syntax
@@ -154,7 +86,10 @@ extension RouteRequest {
             reason = Self.form(body, headers) == nil ? error.text : "it is a form, not JSON"
         }
         reason = JSONSyntax.unicodeProblem(in: body) ?? reason
-        if body.prefix(2).contains(0) { reason = "it is not UTF-8; save or send the text as UTF-8" }
+        // No text has a zero byte, although it is valid UTF-8.
+        if String(validating: body, as: UTF8.self) == nil || body.contains(0) {
+            reason = "it is not UTF-8; save or send the text as UTF-8"
+        }
         if headers.mediaType?.hasPrefix("multipart/") == true {
             reason = "it is a form with files, not JSON"
         }

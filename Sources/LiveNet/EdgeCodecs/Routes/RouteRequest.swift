@@ -9,8 +9,8 @@ import Protocols
 ///
 /// ## Function
 /// Clients send the same field in the query, a header field or the body, and spell its name in many
-/// ways (`FieldNames`). Any field may restrict the request, so what cannot be read is refused. A
-/// field that is unknown but harmless, or that the handler does not use, is listed in the response.
+/// ways (`FieldNames`). Any field may restrict the request, so what cannot be read is refused, and
+/// so is an unknown field of a change. The response lists the accepted fields that had no effect.
 ///
 /// A thread reads all of its requests with one instance, so a handler must not keep it.
 public final class RouteRequest {
@@ -56,16 +56,12 @@ public final class RouteRequest {
     /// `members` are those of an operation of a batch or bulk, other than its method, path and body.
     func read(
         _ request: HTTPRequest, _ target: HTTPTarget, to route: HTTPRoute,
-        members: [RequestParameter] = []
+        members: OperationMembers = OperationMembers()
     ) throws(HTTPProblem) {
         routeID = route.id
         (key, item) = try route.names(in: target.segments)
         for parameter in target.query { try read(parameter, route) }
-        if !members.isEmpty {
-            try read(members.indices, route, inBody: false) {
-                (members[$0].name, .json(members[$0].value[...], context.reader))
-            }
-        }
+        try read(members, route)
         try readBody(of: request, route)
         if request.fields.count > 0 { try read(request.fields, route) }
         try checkClusterVersion()
@@ -148,28 +144,29 @@ public final class RouteRequest {
 
     private func read(_ parameter: HTTPParameter, _ route: HTTPRoute) throws(HTTPProblem) {
         let sent = parameter.name.asName
-        // Clients add names that start with `_` only to bypass caches.
-        guard sent.utf8.first != UInt8(ascii: "_") else { return }
         if let field = route.query.first(where: { $0.name == sent }) {
             return try add(RawValue(field: field, content: .text(parameter.value)))
         }
+        let isGet = route.method == .get || route.method == .head
+        // Clients add names that start with `_` to bypass caches.
+        if isGet, sent.utf8.first == UInt8(ascii: "_") { return }
         let known = route.query.map(\.name)
         // The URLs of files and health checks may have any other parameter.
-        let mayBeUnknown = route.handler == nil
+        let mayBeUnknown = isGet && route.handler == nil
         try context.counts.addName()
-        let meaning =
+        let name =
             mayBeUnknown
-            ? FieldNames.spelling(of: sent, among: known).map(FieldNames.Meaning.known)
+            ? FieldNames.spelling(of: sent, among: known)
             : FieldNames.meaning(of: sent, among: known)
-        if case .known(let name)? = meaning, let index = known.firstIndex(of: name) {
-            return try add(RawValue(field: route.query[index], content: .text(parameter.value)))
+        if let field = route.query.first(where: { $0.name == name }) {
+            return try add(RawValue(field: field, content: .text(parameter.value)))
         }
         guard !mayBeUnknown else { return }
         let isInBody = route.body.fields.contains { $0.name == sent }
         throw .invalid(
             "parameter",
-            "\(route.title) knows no '\(sent.prefix(ChatJSON.maximumEcho))' in the query. "
-                + (isInBody ? "Send it in the body." : Self.hint(accepted: route.query)))
+            "\(route.title) knows no '\(sent.prefix(ChatJSON.maximumEcho))' in the query."
+                + (isInBody ? " Send it in the body." : Self.hint(for: sent, among: route.query)))
     }
 
     private func read(_ headers: HTTPFields, _ route: HTTPRoute) throws(HTTPProblem) {
@@ -216,9 +213,11 @@ public final class RouteRequest {
         }
     }
 
-    static func hint(accepted fields: [AnyField]) -> String {
+    /// The sentences that follow the refusal of an unknown name. `others` may be meant too.
+    static func hint(for name: String, among fields: [AnyField], or others: [String] = []) -> String
+    {
         let names = fields.filter(\.isDocumented).map(\.memberName)
-        return names.isEmpty
-            ? "It takes no parameters." : "It takes \(names.joined(separator: ", "))."
+        let list = names.isEmpty ? "no parameters" : names.joined(separator: ", ")
+        return FieldNames.suggestion(for: name, among: names + others) + " It takes \(list)."
     }
 }

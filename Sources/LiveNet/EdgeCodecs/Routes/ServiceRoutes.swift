@@ -27,7 +27,7 @@ public enum ServiceRoutes {
     /// of an operation in a batch or bulk.
     static func match(
         _ request: HTTPRequest, _ target: HTTPTarget, into read: RouteRequest,
-        members: [RequestParameter] = []
+        members: OperationMembers = OperationMembers()
     ) throws(HTTPProblem) -> ServiceRequest? {
         let routes = candidates(target)
         for index in routes.indices where routes[index].route.method.serves(request.method) {

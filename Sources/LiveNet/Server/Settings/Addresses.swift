@@ -1,3 +1,4 @@
+import LiveCodecs
 import LiveCore
 import Protocols
 
@@ -142,7 +143,7 @@ enum PeerList {
             func field(_ names: String...) -> String? {
                 // Prefer the earlier names, regardless of the order in the object.
                 for name in names {
-                    let found = fields.first { SettingValue.folded($0.0) == name }?.1
+                    let found = fields.first { Spelling.folded($0.0) == name }?.1
                     if case .text(let text)? = found { return text }
                     if case .number(let text)? = found { return text }
                 }

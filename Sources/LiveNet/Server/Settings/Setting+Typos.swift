@@ -1,3 +1,5 @@
+import LiveCodecs
+
 /// Detects misspelled names of settings, which would otherwise be ignored silently.
 extension Setting {
     /// A warning for each name that looks like a misspelled critical setting. Without its member
@@ -15,8 +17,8 @@ extension Setting {
     /// A warning if the name is not a setting but looks like a typo of one of `settings`.
     static func typoWarning(about name: String, among settings: [String]) -> String? {
         guard !all.contains(where: { $0.variable == name }),
-            let near = SettingValue.nearest(to: name, among: settings),
-            SettingValue.editDistance(name, near) < 2
+            let near = Spelling.nearest(to: name, among: settings),
+            Spelling.editDistance(name, near) < 2
         else { return nil }
         return "there is no setting \(name): did you mean \(near)?"
     }

@@ -27,9 +27,9 @@ struct SettingSource {
                 separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             guard let setting = Setting.all.first(where: { $0.flag == parts[0] }) else {
                 let name = String(parts[0])
-                let near = SettingValue.nearest(to: name, among: Setting.all.map(\.flag)) ?? name
+                let near = Spelling.nearest(to: name, among: Setting.all.map(\.flag)) ?? name
                 let hint =
-                    SettingValue.editDistance(name, near) < 3 ? "did you mean \(near)? " : ""
+                    Spelling.editDistance(name, near) < 3 ? "did you mean \(near)? " : ""
                 throw SettingError("unknown argument \(argument); \(hint)--help lists them all")
             }
             if parts.count == 2 {

@@ -1,3 +1,4 @@
+import LiveCodecs
 import LiveCore
 import Protocols
 import Glibc
@@ -47,38 +48,11 @@ public enum SettingValue {
         return path != text && access(path, F_OK) != 0 && access(text, F_OK) == 0 ? text : path
     }
 
-    /// A name in lower case without separators: `dataDir`, `data-dir` and `DATA_DIR` are the same.
-    static func folded(_ name: String) -> String {
-        String(name.lowercased().filter { $0.isLetter || $0.isNumber })
-    }
-
-    /// The name with the smallest edit distance to `name`.
-    static func nearest(to name: String, among names: [String]) -> String? {
-        names.min { editDistance(name, $0) < editDistance(name, $1) }
-    }
-
     /// True if a name is probably a typo of a known one: `pers` for `PEERS`.
     static func isLikelyIntended(_ known: String, by name: String) -> Bool {
-        let long = folded(name)
-        let short = folded(known)
-        return editDistance(name, known) < 2 || short.count > 4 && long.hasPrefix(short)
-    }
-
-    /// The Levenshtein distance between the folded names.
-    static func editDistance(_ one: String, _ other: String) -> Int {
-        let a = Array(folded(one))
-        let b = Array(folded(other))
-        var row = Array(0...b.count)
-        for (i, one) in a.enumerated() {
-            var diagonal = i
-            row[0] = i + 1
-            for (j, other) in b.enumerated() {
-                let changed = diagonal + (one == other ? 0 : 1)
-                diagonal = row[j + 1]
-                row[j + 1] = min(changed, row[j] + 1, diagonal + 1)
-            }
-        }
-        return row[b.count]
+        let long = Spelling.folded(name)
+        let short = Spelling.folded(known)
+        return Spelling.editDistance(name, known) < 2 || short.count > 4 && long.hasPrefix(short)
     }
 }
 

@@ -1,3 +1,5 @@
+import LiveCodecs
+
 /// Reads `CONFIG_FILE`: one JSON object whose keys are setting names, ignoring case.
 struct SettingsFile {
     /// Keyed by variable name.
@@ -14,15 +16,15 @@ struct SettingsFile {
         let document: LenientJSON
         do { document = try LenientJSON(try readText(path)) } catch { throw refuse(error) }
         guard case .object(let fields) = document else { throw refuse("must hold one JSON object") }
-        let known = Setting.all.map { (SettingValue.folded($0.variable), $0) }
+        let known = Setting.all.map { (Spelling.folded($0.variable), $0) }
         var seen: [String: String] = [:]
         for (key, value) in fields {
             // Skip keys used as comments, and the `$schema` that editors read.
             if let first = key.first, "_$#/".contains(first) { continue }
-            let folded = SettingValue.folded(key)
+            let folded = Spelling.folded(key)
             guard let setting = known.first(where: { $0.0 == folded || "\($0.1.key)" == key })?.1
             else {
-                let near = SettingValue.nearest(to: key, among: Setting.all.map(\.variable)) ?? ""
+                let near = Spelling.nearest(to: key, among: Setting.all.map(\.variable)) ?? ""
                 guard SettingValue.isLikelyIntended(near, by: key) else {
                     ignored.append(key)
                     continue

@@ -1,0 +1,34 @@
+import LiveCodecs
+
+/// The responses that a client may send back as a change, although the change does not read all of
+/// their members.
+///
+/// A member that comes alone may be meant as an option, such as `time_limit` in an `extend` or
+/// `restricted_until` in a mute. So the request must also resemble the response.
+struct Echoes: Sendable {
+    private let responses: [Schema.Properties]
+    private let mustBeWhole: Bool
+
+    /// `mustBeWhole` is for a change without a body of its own. A purge with `{"count": 1}` is no
+    /// echo, and would remove all jobs instead of one.
+    init(_ responses: [Schema], mustBeWhole: Bool = false) {
+        self.responses = responses.map(\.properties)
+        self.mustBeWhole = mustBeWhole
+    }
+
+    /// The members of the responses that a request with the `sent` names resembles. `known` are the
+    /// fields of the request.
+    func names(in sent: [String], known: [String]) -> [String] {
+        responses.filter { resembles($0, sent, known) }.flatMap { $0.all.map(\.name) + ["ignored"] }
+    }
+
+    private func resembles(_ response: Schema.Properties, _ sent: [String], _ known: [String])
+        -> Bool
+    {
+        let marks = response.requiredNames.filter { mustBeWhole || !known.contains($0) }
+        let found = Set(sent.compactMap { FieldNames.spelling(of: $0, among: marks) })
+        if mustBeWhole { return found.count == marks.count }
+        // Many members of a job or a schedule look like options, so one of them proves nothing.
+        return marks.contains("id") ? found.contains("id") || found.count > 1 : !found.isEmpty
+    }
+}
