@@ -10,7 +10,7 @@ let findTea = ChatRequest.findRooms(RoomQuery(name: "tea"))
 
 func joinTea(since: UInt64? = nil, limit: UInt64? = nil, revision: UInt64? = nil) -> ChatRequest {
     let start = DeliveryStart(since: since, limit: limit, revision: revision)
-    return .joinWithUpdates(room: tea.id, user: "ann", start)
+    return .joinRoom(room: tea.id, user: "ann", start, wantsUpdates: true)
 }
 
 func room(_ number: UInt64, _ name: String, members: Int = 0) -> RoomSummary {

@@ -48,7 +48,7 @@ extension HTTPRequest {
             self = found
             target +=
                 (target.contains("?") ? "&" : "?") + "index=\(knownIndex)&wait=\(secondsText(wait))"
-        case .chat(.postSignal(let signal)):
+        case .chat(.signal(let signal, overHTTP: true)):
             self.init(.service(ServiceMessage(signal), request: nil))
         case .service, .openSession, .chat, .images: return nil
         }

@@ -49,7 +49,7 @@ extension ServiceRequest {
         _ query: ServiceMessage, _ request: RouteRequest
     ) -> ClientRequest? {
         if case .signal(let signal)? = query.chatQuery?.subject {
-            return .chat(.postSignal(signal))
+            return .chat(.signal(signal, overHTTP: true))
         }
         let isStale = request[CommonFields.consistency] == "stale"
         guard let known = request[CommonFields.index] else {

@@ -22,7 +22,7 @@ extension ChatAgent: ServiceAgent {
         info.validationError = action.validationError
         switch action {
         // The cost of a list grows with the number of rooms.
-        case .listRooms(let query):
+        case .findRooms(let query):
             let limit = query.name == nil ? Int(clamping: query.limit ?? .max) : 1
             info.cost += min(node.state.rooms.table.count, limit, ChatAgent.maximumList) / 100
         case .createRoom(let new):

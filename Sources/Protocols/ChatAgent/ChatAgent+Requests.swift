@@ -2,12 +2,12 @@
 extension ChatAgent {
     /// Handles a request that has passed admission.
     mutating func start(
-        _ action: ChatAction, _ info: inout RequestInfo, from connection: ConnectionID,
+        _ action: ChatRequest, _ info: inout RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) {
         let at = node.wallTime
         switch action {
-        case .listRooms:
+        case .findRooms:
             node.adjustPendingLists(1, of: connection)
             readList(action, for: connection, &node)
         case .createRoom(let new) where new.users == nil:
@@ -65,7 +65,7 @@ extension ChatAgent {
 
     /// Submits a `RoomCommand`, which the node then treats like one from HTTP.
     private mutating func submitRoomCommand(
-        of action: ChatAction, _ info: inout RequestInfo, for connection: ConnectionID,
+        of action: ChatRequest, _ info: inout RequestInfo, for connection: ConnectionID,
         _ node: inout AgentContext
     ) {
         guard let (key, command) = action.roomCommand else {
@@ -105,7 +105,7 @@ extension ChatAgent {
     /// Room and member limits are checked here rather than when the entry is applied, because nodes
     /// may be configured with different limits but must apply the log identically.
     func refusal(
-        of action: ChatAction, from connection: ConnectionID, _ node: AgentContext
+        of action: ChatRequest, from connection: ConnectionID, _ node: AgentContext
     ) -> Rejection? {
         switch action {
         case .joinRoom(let room, let user, _, _):
@@ -123,7 +123,7 @@ extension ChatAgent {
             && node.state.rooms.table.read(message.room, { $0.host != nil }) == true:
             return .explained(.invalidState, .foreignRoom)
         case .send, .leaveRoom: return fanOut.isExpiring(connection) ? .error(.unavailable) : nil
-        case .listRooms:
+        case .findRooms:
             return node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
                 ? nil : .limit(.connectionRequests)
         case .createRoom, .deleteRoom, .editMessage, .deleteMessage, .markRead:
@@ -161,12 +161,12 @@ extension ChatAgent {
     }
 }
 
-extension ChatAction {
+extension ChatRequest {
     /// The error for a request that is invalid regardless of the state.
     var validationError: RequestError? {
         switch self {
         case .call, .unwatchRoom: break
-        case .listRooms(let query):
+        case .findRooms(let query):
             guard query.invalidFields.isEmpty else { return .invalidRequest }
         case .joinRoom(_, let user, _, _), .listen(let user, _, _):
             guard TextRules.isName(user) else { return .invalidRequest }

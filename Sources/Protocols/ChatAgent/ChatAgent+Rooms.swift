@@ -3,7 +3,7 @@ extension ChatAgent {
     /// A request that waits for a linearizable read.
     struct RoomRequest: Equatable, Sendable {
         let connection: ConnectionID
-        let request: ChatAction
+        let request: ChatRequest
         /// For a watch: how many `unwatchRoom`s followed it. They are answered after it.
         var unwatchCount = 0
     }
@@ -18,7 +18,7 @@ extension ChatAgent {
 
     /// Continues with the request once everything committed before it is applied.
     mutating func catchUp(
-        before request: ChatAction, for connection: ConnectionID, _ node: inout AgentContext
+        before request: ChatRequest, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         // The query tells the node which blocks to load first.
         var query: ServiceMessage?

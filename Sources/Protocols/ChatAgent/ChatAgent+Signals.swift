@@ -16,7 +16,7 @@ extension ChatAgent {
     private static let maxHeldSignals = 256
 
     mutating func onSignal(
-        _ signal: Signal, of request: ChatAction, from connection: ConnectionID,
+        _ signal: Signal, of request: ChatRequest, from connection: ConnectionID,
         _ node: inout AgentContext
     ) {
         if case .room(let room) = signal.target,

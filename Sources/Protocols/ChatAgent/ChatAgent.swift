@@ -83,7 +83,7 @@ public struct ChatAgent: Equatable, Sendable {
     }
 
     mutating func readList(
-        _ request: ChatAction, for connection: ConnectionID, _ node: inout AgentContext
+        _ request: ChatRequest, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         // The legacy client leaves a room, immediately requests a list, and expects the answers in
         // that order.

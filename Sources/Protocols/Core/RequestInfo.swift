@@ -49,7 +49,7 @@ public struct RequestInfo: Equatable, Sendable {
     /// The service messages: one, or all commands of a batch.
     package var messages: [ServiceMessage] = []
     /// What a chat request asks for; nil for other requests.
-    package var chat: ChatAction?
+    package var chat: ChatRequest?
     /// Those that grant the client something, such as a lock.
     package var grants: [ServiceMessage] = []
     /// It lists all items of a service.

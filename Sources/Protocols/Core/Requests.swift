@@ -4,7 +4,7 @@ public struct PendingCommand: Equatable, Sendable {
     package enum ReplyForm: Equatable, Sendable {
         case service
         case message(MemberMessage.Reference)
-        case chat(ChatAction)
+        case chat(ChatRequest)
     }
 
     /// The client that waits for the answer; nil for commands of the node or its agents.

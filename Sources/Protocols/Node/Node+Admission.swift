@@ -182,7 +182,7 @@ extension Node {
             info.maxWait = wait
             if !query.isQuery || wait > Watches.maxWait { info.validationError = .invalidRequest }
         case .chat(let chat):
-            info.chat = ChatAction(chat)
+            info.chat = chat
             core.inspect { agents.describe(request, in: &info, $0) }
         case .images: core.inspect { agents.describe(request, in: &info, $0) }
         }

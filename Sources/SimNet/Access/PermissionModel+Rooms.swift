@@ -13,16 +13,16 @@ extension PermissionModel {
     static func needs(of request: ChatRequest, _ node: Node) -> Needs? {
         if let (key, command) = request.roomCommand { return needs(of: command, key, node) }
         switch request {
-        case .listRooms, .discoverRooms, .findRooms: return needs(toActAs: request.roomQuery?.user)
-        case .createRoom(let name, let user, _):
+        case .findRooms(let query): return needs(toActAs: query.user)
+        case .createRoom(let new):
             return needs(
-                of: RoomCommand(.create(description: "", users: nil), by: user), name, node)
-        case .joinRoom(let room, let user, _, _), .joinWithUpdates(let room, let user, _):
+                of: RoomCommand(.create(description: "", users: nil), by: new.creator), new.name,
+                node)
+        case .joinRoom(let room, let user, _, _):
             return needs(.read, room, as: user, mayBeForeign: true, node).writing(as: user)
         case .deleteRoom(let room, let user):
             return needs(.write, room, as: user, mayBeForeign: true, node).creatingOrDeletingRoom
-        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            guard let message = request.message else { preconditionFailure("it has no message") }
+        case .send(let message):
             let id = message.room
             let user = message.user
             var needs = needs(.write, id, as: user, mayBeForeign: true, node)
@@ -31,16 +31,14 @@ extension PermissionModel {
                 needs.writeIfReadable = Right("moderate", room.name, isWrite: false, subject: user)
             }
             return needs.writing(as: user, isMessage: true)
-        case .leaveRoom(_, let user), .listen(let user), .listenWithPositions(let user),
-            .listenWithInbox(let user, _):
+        case .leaveRoom(_, let user), .listen(let user, _, _):
             return needs(toActAs: user)
         case .unwatchRoom, .unlisten: return Needs()
         case .watchRoom(let room, let user, _), .getHistory(let room, let user, _):
             return needs(.read, room, as: user, node)
-        case .signal(let signal), .postSignal(let signal): return needs(of: signal, node)
+        case .signal(let signal, _): return needs(of: signal, node)
         case .call(let call, let context): return needs(of: call, context)
-        case .createPrivateRoom, .createRoomWithRoles, .editMessage, .deleteMessage, .markRead:
-            return nil
+        case .editMessage, .deleteMessage, .markRead: return nil
         }
     }
 

@@ -133,17 +133,16 @@ extension ChatClient {
         var copies = prng.chance(1, in: 10) ? 2 : 1
         let subject: ErraticState.Subject
         switch request {
-        case .listRooms, .discoverRooms, .findRooms, .call:
+        case .findRooms, .call:
             subject = .list
             if prng.chance(1, in: 12) { copies = prng.int(in: 8..<11) }
-        case .createRoom, .createPrivateRoom, .createRoomWithRoles: subject = .create
-        case .joinRoom(let room, _, _, _), .joinWithUpdates(let room, _, _): subject = .join(room)
+        case .createRoom: subject = .create
+        case .joinRoom(let room, _, _, _): subject = .join(room)
         case .leaveRoom(let room, _): subject = .leave(room)
         case .deleteRoom(let room, _):
             subject = .delete(room)
             copies = 1
-        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            guard let message = request.message else { preconditionFailure("it has no message") }
+        case .send(let message):
             let key = message.draft.clientMessageID
             subject = .message(message.room, key)
             if key == nil || options.isFederated { copies = 1 }
@@ -152,8 +151,8 @@ extension ChatClient {
         case .editMessage(let room, _, _, _), .deleteMessage(let room, _, _):
             subject = .change(room)
         case .markRead(let room, _, _): subject = .read(room)
-        case .listen, .listenWithPositions, .listenWithInbox, .unlisten: subject = .listen
-        case .signal, .postSignal: return out.emit(.request(.chat(request)))
+        case .listen, .unlisten: subject = .listen
+        case .signal: return out.emit(.request(.chat(request)))
         }
         guard !erratic.pending.contains(subject) else { return }
         for _ in 0..<copies {
@@ -239,10 +238,10 @@ extension ChatClient {
             let roles = (0...prng.below(3)).map { _ in
                 InitialRole(user: drawUser(options), role: prng.pick(UserRole.allCases))
             }
-            return .createRoomWithRoles(
+            return .createRoom(
                 name: name, creator: creator, description: description, users: users, roles: roles)
         }
-        return .createPrivateRoom(
+        return .createRoom(
             name: name, creator: creator, description: description, users: users)
     }
 

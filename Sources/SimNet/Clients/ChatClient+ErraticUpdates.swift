@@ -13,7 +13,7 @@ extension ChatClient {
         case 0..<3:
             erratic.seats.append(.init(room: room, user: named))
             if erratic.seats.count > 4 { erratic.seats.removeFirst() }
-            return .joinWithUpdates(room: room, user: named, drawStart(known))
+            return .joinRoom(room: room, user: named, drawStart(known), wantsUpdates: true)
         case 3..<6: return .watchRoom(room: room, user: acting, drawStart(known))
         case 6: return .unwatchRoom(room: room)
         case 7, 8:
@@ -31,8 +31,9 @@ extension ChatClient {
         case 15, 16: return .signal(drawSignal(in: room, from: acting, as: named, options))
         case 17:
             return prng.pick([
-                .listen(user: named), .listenWithPositions(user: named), .unlisten(user: named),
-                .listenWithInbox(user: named, withPositions: false),
+                .listen(user: named), .listen(user: named, withPositions: true),
+                .unlisten(user: named),
+                .listen(user: named, withInbox: true),
             ])
         default:
             let name = newName()
@@ -41,10 +42,11 @@ extension ChatClient {
             let key = prng.pick([name, name, "\(idPrefix)-a"])
             let data = drawData(name, options)
             let request: ChatRequest = prng.pick([
-                .sendMessageWithData(
+                .sendMessage(
                     room: room, user: named, content: content, clientMessageID: key, data: data),
-                .sendAndMarkRead(
-                    room: room, user: named, content: content, clientMessageID: key, data: data),
+                .sendMessage(
+                    room: room, user: named, content: content, clientMessageID: key, data: data,
+                    marksRead: true),
             ])
             erratic.lastMessage = request
             return request

@@ -38,7 +38,8 @@ extension ChatClient {
         }
         if !follower.hasAskedForInbox {
             follower.hasAskedForInbox = true
-            return request(.listenWithInbox(user: user, withPositions: prng.chance(1, in: 2)))
+            return request(
+                .listen(user: user, withPositions: prng.chance(1, in: 2), withInbox: true))
         }
         if goal != .none {
             guard let room = wanted.first else { return goal = .done }
@@ -68,8 +69,9 @@ extension ChatClient {
                 prng.chance(2, in: 3) ? .room(follower.rooms[room].id) : .user(other)
             out.emit(.request(.chat(.signal(Signal(to: target, from: user, name: newName())))))
         case 12, 13: request(prng.chance(2, in: 3) ? .listen(user: user) : .unlisten(user: user))
-        case 14: request(.listenWithPositions(user: user))
-        case 15..<18: request(.listenWithInbox(user: user, withPositions: prng.chance(3, in: 4)))
+        case 14: request(.listen(user: user, withPositions: true))
+        case 15..<18:
+            request(.listen(user: user, withPositions: prng.chance(3, in: 4), withInbox: true))
         default: request(drawRequest(in: follower.rooms[room]))
         }
     }
@@ -110,7 +112,7 @@ extension ChatClient {
         request(
             room.isWatching
                 ? .watchRoom(room: room.id, user: user, start)
-                : .joinWithUpdates(room: room.id, user: user, start))
+                : .joinRoom(room: room.id, user: user, start, wantsUpdates: true))
     }
 
     private mutating func request(_ request: ChatRequest) {
@@ -150,7 +152,7 @@ extension ChatClient {
         controlTimeoutAt = nil
         switch (message, request) {
         case (.chat(.globalRoomsList(let list, _)), _): follow(list)
-        case (.chat(.joined(let reply)), .joinWithUpdates(_, _, let start)),
+        case (.chat(.joined(let reply)), .joinRoom(_, _, let start, _)),
             (.chat(.watching(let reply)), .watchRoom(_, _, let start)):
             onSubscribed(reply, start)
         case (.chat(.left(let room, _)), _), (.chat(.unwatched(let room)), _):

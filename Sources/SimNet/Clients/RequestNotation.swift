@@ -197,7 +197,7 @@ extension ClientRequest {
     var serviceMessage: ServiceMessage? {
         switch self {
         case .service(let message, _), .watch(let message, _, _): message
-        case .chat(.postSignal(let signal)): ServiceMessage(signal)
+        case .chat(.signal(let signal, overHTTP: true)): ServiceMessage(signal)
         case .openSession, .chat, .images: nil
         }
     }

@@ -272,7 +272,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             timeoutAt = now + prng.interval(from: .zero, to: wait + .milliseconds(20))
         }
         if case .signal(let signal)? = current.request.chatQuery?.subject {
-            return out.emit(.request(.chat(.postSignal(signal))))
+            return out.emit(.request(.chat(.signal(signal, overHTTP: true))))
         }
         out.emit(.request(request))
     }

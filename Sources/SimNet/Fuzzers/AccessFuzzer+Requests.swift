@@ -103,14 +103,15 @@ extension AccessFuzzer {
             return prng.pick([
                 .editMessage(room: room, user: acting, sequence: 1, MessageEdit(content: "ho")),
                 .markRead(room: room, user: acting, sequence: 1), .listen(user: user),
-                .postSignal(Signal(to: target, from: acting, name: "typing")),
-                .listenWithPositions(user: user),
-                .listenWithInbox(user: user, withPositions: false),
-                .sendAndMarkRead(
-                    room: room, user: user, content: "hi", clientMessageID: nil, data: nil),
-                .createPrivateRoom(
+                .signal(Signal(to: target, from: acting, name: "typing"), overHTTP: true),
+                .listen(user: user, withPositions: true),
+                .listen(user: user, withInbox: true),
+                .sendMessage(
+                    room: room, user: user, content: "hi", clientMessageID: nil, data: nil,
+                    marksRead: true),
+                .createRoom(
                     name: cluster.text, creator: user, description: "", users: [user]),
-                .createRoomWithRoles(
+                .createRoom(
                     name: cluster.text, creator: user, description: "", users: [],
                     roles: [InitialRole(user: user, role: .poster)]),
             ])
@@ -312,7 +313,7 @@ extension AccessFuzzer {
         let name = prng.pick(Self.names)
         let request = ClientRequest.chat(
             prng.chance(1, in: 3)
-                ? .createPrivateRoom(name: name, creator: "ann", description: "", users: ["ann"])
+                ? .createRoom(name: name, creator: "ann", description: "", users: ["ann"])
                 : .createRoom(name: name, creator: "ann", description: ""))
         try submit(request)
         try finish(request)

@@ -28,10 +28,11 @@ struct OwnerFuzzer {
         let small = Signal(to: .user("all"), from: nil, name: "typing")
         var refusals = 0
         for _ in 0..<2_000 where refusals < 8 {
-            let reply = try host.ask(.chat(.postSignal(large)), on: prng.pick(greedy))
+            let reply = try host.ask(.chat(.signal(large, overHTTP: true)), on: prng.pick(greedy))
             guard reply?.reportedError == .overloaded else { continue }
             refusals += 1
-            guard case .answered? = try host.ask(.chat(.postSignal(small)), on: modest) else {
+            guard case .answered? = try host.ask(.chat(.signal(small, overHTTP: true)), on: modest)
+            else {
                 throw Violation("isolation", "the signal of a modest caller is refused")
             }
             try host.run(for: Int64(prng.int(in: 0..<3)))

@@ -97,7 +97,7 @@ struct RejoinFuzzer {
         let stored = try history()
         let client = try host.connect()
         let request: ChatRequest = prng.pick([
-            .joinWithUpdates(room: room, user: Self.user, start),
+            .joinRoom(room: room, user: Self.user, start, wantsUpdates: true),
             .watchRoom(room: room, user: Self.user, start),
         ])
         try host.step(.request(client, .chat(request)))

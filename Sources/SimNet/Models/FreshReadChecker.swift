@@ -95,7 +95,7 @@ extension ServerMessage {
 extension ClientRequest {
     fileprivate var isRead: Bool {
         switch self {
-        case .chat(.listRooms), .chat(.discoverRooms), .chat(.findRooms), .watch: true
+        case .chat(.findRooms), .watch: true
         case .service(let message, _): message.isQuery
         default: false
         }

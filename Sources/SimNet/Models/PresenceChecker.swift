@@ -30,7 +30,6 @@ package struct PresenceChecker: Checker {
         switch event {
         case .disconnected(let connection): clients.remove(id, connection)
         case .request(let connection, .chat(.joinRoom(_, let user, _, _))),
-            .request(let connection, .chat(.joinWithUpdates(_, let user, _))),
             .request(let connection, .chat(.leaveRoom(_, let user))):
             clients.update(id, connection) { client in
                 let isSameUser = client.user?.hasSameBytes(user) ?? true

@@ -10,7 +10,7 @@ private func publish(_ content: String) -> RoomCommand.Action {
 extension NodeNet {
     fileprivate mutating func listen(as user: String, at id: UInt32 = 1) -> ConnectionID {
         let client = connectClient(id)
-        _ = send(id, client, .listenWithInbox(user: user, withPositions: false))
+        _ = send(id, client, .listen(user: user, withInbox: true))
         return client
     }
 

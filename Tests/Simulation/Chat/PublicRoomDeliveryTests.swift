@@ -7,7 +7,7 @@ private func publish(_ content: String) -> RoomCommand.Action {
     .publish(content: content, data: nil, clientMessageID: nil)
 }
 
-private let listenAsBen = ChatRequest.listenWithInbox(user: "ben", withPositions: false)
+private let listenAsBen = ChatRequest.listen(user: "ben", withInbox: true)
 
 @Suite("Chat: subscriptions, mutes and bans on open connections")
 struct PublicRoomDeliveryTests {
@@ -62,7 +62,7 @@ struct PublicRoomDeliveryTests {
         let room = try net.createRoom("tea", users: nil)
         net.run(.subscribe("ben"), in: room, by: nil)
         let requests: [ChatRequest] = [
-            .joinWithUpdates(room: room, user: "cat", DeliveryStart()),
+            .joinRoom(room: room, user: "cat", DeliveryStart(), wantsUpdates: true),
             .joinRoom(room: room, user: "cat", since: nil),
             .joinRoom(room: room, user: "ben", since: nil),
             .watchRoom(room: room, user: "ben", DeliveryStart()),

@@ -19,7 +19,8 @@ struct RoomDeliveryTests {
         let room = try net.createRoom("tea", users: nil)
         let (old, new, watcher) = (net.connectClient(1), net.connectClient(2), net.connectClient(3))
         _ = net.send(1, old, .joinRoom(room: room, user: "ann", since: nil))
-        _ = net.send(2, new, .joinWithUpdates(room: room, user: "ben", DeliveryStart()))
+        _ = net.send(
+            2, new, .joinRoom(room: room, user: "ben", DeliveryStart(), wantsUpdates: true))
         let applied = net[3].state.applied
         _ = net.send(3, watcher, .watchRoom(room: room, user: nil, DeliveryStart()))
         _ = net.send(2, new, .signal(Signal(to: .room(room), from: "ben", name: "typing")))
@@ -70,7 +71,8 @@ struct RoomDeliveryTests {
         let room = try net.createRoom("tea", users: nil)
         let (both, other) = (net.connectClient(2), net.connectClient(3))
         _ = net.send(2, both, .listen(user: "ben"))
-        _ = net.send(2, both, .joinWithUpdates(room: room, user: "ben", DeliveryStart()))
+        _ = net.send(
+            2, both, .joinRoom(room: room, user: "ben", DeliveryStart(), wantsUpdates: true))
         _ = net.send(3, other, .listen(user: "cat"))
         _ = net.send(
             1, net.connectClient(1), .signal(Signal(to: .user("ben"), from: "ann", name: "hi")))
@@ -83,7 +85,8 @@ struct RoomDeliveryTests {
         var net = NodeNet.newest()
         let room = try net.createRoom("tea", users: ["ann", "ben"])
         let ben = net.connectClient(2)
-        _ = net.send(2, ben, .joinWithUpdates(room: room, user: "ben", DeliveryStart()))
+        _ = net.send(
+            2, ben, .joinRoom(room: room, user: "ben", DeliveryStart(), wantsUpdates: true))
         let signal = Signal(to: .room(room), from: "ann", name: "typing")
         net.step(2, .peer(node(1), .signal(signal, after: net[2].state.applied.index.next)))
         net.run(publish("a"), in: room, by: "ann")
@@ -108,7 +111,9 @@ struct RoomDeliveryTests {
         let (leader, away) = (net.leader, net.followers[0])
         let room = try net.createRoom("tea", users: ["ann", "ben"])
         let clients = (0..<3).map { _ in net.connectClient(away) }
-        _ = net.send(away, clients[0], .joinWithUpdates(room: room, user: "ben", DeliveryStart()))
+        _ = net.send(
+            away, clients[0],
+            .joinRoom(room: room, user: "ben", DeliveryStart(), wantsUpdates: true))
         _ = net.send(away, clients[1], .watchRoom(room: room, user: "ben", DeliveryStart()))
         _ = net.send(away, clients[2], .watchRoom(room: room, user: "ann", DeliveryStart()))
         net.run(publish("a"), in: room, by: "ann", at: leader)
@@ -145,15 +150,17 @@ struct RoomDeliveryTests {
         let (leader, away) = (net.leader, net.followers[0])
         let room = try net.createRoom("tea", users: ["ann", "ben"])
         let clients = (0..<3).map { _ in net.connectClient(away) }
-        _ = net.send(away, clients[0], .listenWithPositions(user: "ben"))
+        _ = net.send(away, clients[0], .listen(user: "ben", withPositions: true))
         _ = net.send(away, clients[1], .listen(user: "ben"))
-        _ = net.send(away, clients[2], .listenWithPositions(user: "ann"))
+        _ = net.send(away, clients[2], .listen(user: "ann", withPositions: true))
         if isInSnapshot { net.isolate(away) }
         let ben = net.connectClient(leader)
         _ = net.send(leader, ben, .joinRoom(room: room, user: "ben", since: nil))
         _ = net.send(
             leader, ben,
-            .sendAndMarkRead(room: room, user: "ben", content: "a", clientMessageID: nil, data: nil)
+            .sendMessage(
+                room: room, user: "ben", content: "a", clientMessageID: nil, data: nil,
+                marksRead: true)
         )
         net.run(.markRead(sequence: 1), in: room, by: "ben", at: leader)
         for _ in 0..<30 { net.run(publish("later"), in: room, by: "ann", at: leader) }
@@ -188,7 +195,7 @@ struct RoomDeliveryTests {
         let (room, ann, bob) = net.shareRoom()
         let secret = try net.nets[0].createRoom("secret", users: ["bob"])
         func send(as user: String) -> ChatRequest {
-            .sendMessageWithData(
+            .sendMessage(
                 room: room, user: user, content: "a", clientMessageID: nil, data: [0x31])
         }
         _ = net.send(0, ann, send(as: "ann"))
@@ -275,7 +282,7 @@ struct RoomPermissionTests {
     @Test("a listener learns no position in a room that its token does not cover")
     mutating func hiddenPositions() {
         let clients = [net.connectUser("ann"), net.connectUser("ann", read: ["room:tea"])]
-        for client in clients { _ = net.send(1, client, .listenWithPositions(user: "ann")) }
+        for client in clients { _ = net.send(1, client, .listen(user: "ann", withPositions: true)) }
         net.run(.markRead(sequence: 1), in: tea, by: "ann", via: backend)
         #expect(clients.map { net.events(1, $0) } == [["listening"], ["listening", "read 1"]])
     }

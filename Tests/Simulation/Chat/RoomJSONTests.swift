@@ -18,11 +18,12 @@ struct RoomJSONTests {
             ChatRequest(
                 sending: MessageDraft(content: "c", data: data, clientMessageID: "k"), to: room,
                 as: "u"),
-            .createPrivateRoom(name: "n", creator: "u", description: "", users: []),
-            .createRoomWithRoles(
+            .createRoom(name: "n", creator: "u", description: "", users: []),
+            .createRoom(
                 name: "n", creator: "u", description: "", users: ["v"],
                 roles: UserRole.allCases.map { InitialRole(user: "\($0)", role: $0) }),
-            .findRooms(RoomQuery(user: "u")), .joinWithUpdates(room: room, user: "u", start),
+            .findRooms(RoomQuery(user: "u")),
+            .joinRoom(room: room, user: "u", start, wantsUpdates: true),
             .watchRoom(room: room, user: nil, DeliveryStart(revision: current)),
             .unwatchRoom(room: room),
             .getHistory(room: room, user: "u", HistoryRange(before: current)),
@@ -32,9 +33,9 @@ struct RoomJSONTests {
             .markRead(room: room, user: "u", sequence: current),
             .signal(Signal(to: .room(room), from: "u", name: "n", data: data)),
             .signal(Signal(to: .user("v"), from: nil, name: "n")), .listen(user: "u"),
-            .unlisten(user: "u"), .listenWithPositions(user: "u"),
-            .listenWithInbox(user: "u", withPositions: true),
-            .listenWithInbox(user: "u", withPositions: false),
+            .unlisten(user: "u"), .listen(user: "u", withPositions: true),
+            .listen(user: "u", withPositions: true, withInbox: true),
+            .listen(user: "u", withInbox: true),
             ChatRequest(
                 sending: MessageDraft(content: "c", data: data, marksRead: true), to: room, as: "u"),
         ]

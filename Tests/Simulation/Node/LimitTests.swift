@@ -182,7 +182,7 @@ struct LimitTests {
         }
         for text in ["\u{1}", "x\u{0}", "\u{9B}", String(repeating: "x", count: 4_097)] {
             let request = ChatRequest.createRoom(name: "tea", creator: "ann", description: text)
-            #expect(ChatAction(request).validationError == .invalidRequest)
+            #expect(request.validationError == .invalidRequest)
         }
     }
 

@@ -40,9 +40,9 @@ struct ChatClientTests {
                 case .connect(let node):
                     events = [.connected(node)]
                     hasFailedHere = false
-                case .request(.chat(.createRoom(let name, _, _))):
+                case .request(.chat(.createRoom(let new))):
                     let summary = RoomSummary(
-                        id: room, name: name, description: "", memberCount: 0,
+                        id: room, name: new.name, description: "", memberCount: 0,
                         admin: .node(NodeID(1)))
                     events.append(
                         .message(
@@ -53,7 +53,9 @@ struct ChatClientTests {
                 case .request(.chat(.joinRoom(let id, _, _, _))):
                     events.append(.message(.chat(.joinFailed(room: id, error))))
                     hasFailedHere = true
-                case .request(.chat(.sendMessage(let id, _, _, let name))):
+                case .request(.chat(.send(let message))):
+                    let id = message.room
+                    let name = message.draft.clientMessageID
                     if id == room {
                         found.here += hasFailedHere ? 1 : 0
                         found.later += hasFailedHere ? 0 : 1

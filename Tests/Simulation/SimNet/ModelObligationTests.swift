@@ -103,7 +103,7 @@ struct ModelObligationTests {
     func staleInbox(isTold: Bool) throws {
         var harness = try ModelHarness()
         let (ann, bob) = (try harness.connect(1), try harness.connect(2))
-        try harness.send(bob, .chat(.listenWithInbox(user: "bob", withPositions: false)))
+        try harness.send(bob, .chat(.listen(user: "bob", withInbox: true)))
         harness.mutation = {
             if !isTold, case .deliver(_, .chat(.inboxChanged)) = $0 { [] } else { [$0] }
         }
@@ -111,7 +111,7 @@ struct ModelObligationTests {
             try harness.send(
                 ann,
                 .chat(
-                    .createPrivateRoom(name: "tea", creator: "ann", description: "", users: ["bob"])
+                    .createRoom(name: "tea", creator: "ann", description: "", users: ["bob"])
                 ))
         }
         #expect(isTold ? message.isEmpty : message.contains("in its inbox"), "\(message)")

@@ -167,8 +167,11 @@ private struct WorkloadHarness {
         case .chat(.createRoom): .chat(.createFailed(.unavailable))
         case .chat(.joinRoom(let room, _, _, _)): .chat(.joinFailed(room: room, .unavailable))
         case .chat(.leaveRoom(let room, _)): .chat(.leaveFailed(room: room, .unavailable))
-        case .chat(.sendMessage(let room, _, _, let name)):
-            .chat(.messageFailed(room: room, clientMessageID: name, .overloaded))
+        case .chat(.send(let message)):
+            .chat(
+                .messageFailed(
+                    room: message.room, clientMessageID: message.draft.clientMessageID, .overloaded)
+            )
         case .service(let message, _), .watch(let message, _, _):
             .serviceFailed(service: message.service, key: message.key, .unavailable)
         case .chat(.deleteRoom(let room, _)):
@@ -188,11 +191,12 @@ private struct WorkloadHarness {
 
     private mutating func serve(_ request: ClientRequest, _ client: Int) -> ServerMessage {
         switch request {
-        case .chat(.listRooms), .chat(.findRooms): return .chat(.roomsList(roomOrder.map(summary)))
         case .chat(.discoverRooms): return .chat(.globalRoomsList(roomOrder.map(summary), Reach()))
+        case .chat(.findRooms): return .chat(.roomsList(roomOrder.map(summary)))
         case .chat(.deleteRoom(let room, _)):
             return .chat(.deletionFailed(room: room, transaction: nil, .unauthorized, reason: nil))
-        case .chat(.createRoom(let name, _, _)):
+        case .chat(.createRoom(let new)):
+            let name = new.name
             guard !roomOrder.contains(where: { roomsByID[$0]!.name == name }) else {
                 return .chat(.createFailed(.nameTaken))
             }
@@ -201,18 +205,18 @@ private struct WorkloadHarness {
             roomsByID[id] = FakeRoom(name: name)
             return .chat(
                 .roomCreated(summary(id), createdAt: WallTime(milliseconds: 0), members: []))
-        case .chat(.joinRoom(let room, let user, let since, let limit)):
+        case .chat(.joinRoom(let room, let user, let start, _)):
             guard let fakeRoom = roomsByID[room] else {
                 return .chat(.joinFailed(room: room, .roomNotFound))
             }
             if !links[client].rooms.contains(room) { links[client].rooms.append(room) }
             let next = UInt64(fakeRoom.messages.count) + 1
-            let first = since.map { $0 + 1 } ?? 1
+            let first = start.since.map { $0 + 1 } ?? 1
             return .chat(
                 .joined(
                     JoinReply(
                         room: summary(room), members: [user],
-                        historyFrom: max(first, next - min(limit ?? next - 1, next - 1)),
+                        historyFrom: max(first, next - min(start.limit ?? next - 1, next - 1)),
                         historyComplete: true)))
         case .chat(.leaveRoom(let room, let user)):
             guard links[client].rooms.contains(room) else {
@@ -220,8 +224,9 @@ private struct WorkloadHarness {
             }
             links[client].rooms.removeAll { $0 == room }
             return .chat(.left(room: room, user: user))
-        case .chat(.sendMessage(let room, let user, let content, let name)):
-            return send(room, user, content, name!, client)
+        case .chat(.send(let message)):
+            let draft = message.draft
+            return send(message.room, message.user, draft.content, draft.clientMessageID!, client)
         case .chat: preconditionFailure("these clients use only the legacy chat requests")
         case .openSession:
             nextSession += 1

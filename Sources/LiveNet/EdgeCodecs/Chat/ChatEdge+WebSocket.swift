@@ -38,9 +38,10 @@ extension ChatEdge {
         } handler: {
             let room = $0.room
             let user = $0.user
-            let start = $0.deliveryStart
-            if $0[Fields.updates] { return .chat(.joinWithUpdates(room: room, user: user, start)) }
-            return .chat(.joinRoom(room: room, user: user, since: start.since, limit: start.limit))
+            var start = $0.deliveryStart
+            let wantsUpdates = $0[Fields.updates]
+            if !wantsUpdates { start.revision = nil }
+            return .chat(.joinRoom(room: room, user: user, start, wantsUpdates: wantsUpdates))
         },
         MessageType("leave_room", member, change: room) { request, error, text, out in
             guard error == .roomNotFound else { return ChatJSON.failed(error, text, &out) }
@@ -126,8 +127,7 @@ extension ChatEdge {
         chat("listen", [Fields.sender, Fields.readPositions, Fields.inbox]) {
             let user = $0.user
             let positions = $0[Fields.readPositions]
-            if $0[Fields.inbox] { return .listenWithInbox(user: user, withPositions: positions) }
-            return positions ? .listenWithPositions(user: user) : .listen(user: user)
+            return .listen(user: user, withPositions: positions, withInbox: $0[Fields.inbox])
         },
         chat("unlisten", [Fields.sender], error: "listen") { .unlisten(user: $0.user) },
     ]
@@ -181,8 +181,7 @@ extension MessageRequest {
         for field in type.fields where query.invalidFields.contains(field.name) {
             reject(field, mustBe: rules[field.name] ?? "1 to \(TextRules.maximumName) bytes")
         }
-        guard query == RoomQuery(isGlobal: isGlobal) else { return .findRooms(query) }
-        return isGlobal ? .discoverRooms : .listRooms
+        return .findRooms(query)
     }
 
     fileprivate func roomCreation() -> ChatRequest {
@@ -196,11 +195,8 @@ extension MessageRequest {
             if !roles().isEmpty { rejectInPublicRoom(Fields.roles) }
             return .createRoom(name: name, creator: creator, description: text)
         }
-        let roles = roles()
-        return roles.isEmpty
-            ? .createPrivateRoom(name: name, creator: creator, description: text, users: users)
-            : .createRoomWithRoles(
-                name: name, creator: creator, description: text, users: users, roles: roles)
+        return .createRoom(
+            name: name, creator: creator, description: text, users: users, roles: roles())
     }
 
     private func rejectInPublicRoom(_ field: AnyField) {

@@ -49,10 +49,10 @@ struct RequestWriter {
 
     /// Appends a request that has `data`, without its two closing braces.
     mutating func append(_ request: ChatRequest) {
-        switch ChatAction(request) {
+        switch request {
         case .call, .signal(_, overHTTP: true):
             preconditionFailure("\(request) travels over XML-RPC or HTTP")
-        case .listRooms(let query):
+        case .findRooms(let query):
             begin(query.isGlobal ? "discover_rooms" : "list_rooms", nil, query.user)
             add(Fields.wantedName, query.name)
             add(Fields.roomCursor, query.after)

@@ -16,7 +16,7 @@ package struct RoomUse {
         user = (command?.requester ?? message.chatQuery?.requester)?.user
     }
 
-    package init?(_ action: ChatAction) {
+    package init?(_ action: ChatRequest) {
         switch action {
         case .joinRoom(let room, let name, _, _), .leaveRoom(let room, let name):
             self.init(room, name)
@@ -41,7 +41,7 @@ package struct RoomUse {
         case .join(let room, let name, _, _), .leave(let room, let name, _, _):
             self.init(room, name)
         case .deleteRoom(let deletion):
-            self.init(ChatAction.deleteRoom(room: deletion.room, user: deletion.user))
+            self.init(ChatRequest.deleteRoom(room: deletion.room, user: deletion.user))
         default: return nil
         }
     }

@@ -67,7 +67,7 @@ extension ClientRequest {
         case .openSession: .failed(error)
         case .service(let message, _), .watch(let message, _, _):
             .serviceFailed(service: message.service, key: message.key, error)
-        case .chat(let request): ChatAction(request).failure(error)
+        case .chat(let request): request.failure(error)
         case .images: .images(.failed(error))
         }
     }

@@ -4,7 +4,7 @@
 /// length-prefixed `PeerMessage`. Decoding is strict: anything other than exactly one event is an
 /// error. Strings are bounded only by the input, which the caller must limit.
 extension NodeEvent: Wire {
-    public static let formVersion: UInt8 = 6
+    public static let formVersion: UInt8 = 7
 
     /// Encodes a standalone event, prefixed with the format version.
     public func encoded() -> [UInt8] {

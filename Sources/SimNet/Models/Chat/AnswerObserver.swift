@@ -48,8 +48,8 @@ struct AnswerObserver: Sendable {
         guard !isClosed(id, step) else { return }
         switch request {
         // A signal is answered only if it fails, and the others have checkers of their own.
-        case .chat(.signal), .chat(.call): break
-        case .chat(.postSignal), .service, .watch, .openSession, .images:
+        case .chat(.signal(_, overHTTP: false)), .chat(.call): break
+        case .chat(.signal(_, overHTTP: true)), .service, .watch, .openSession, .images:
             clients.update(step.id, id) { $0.isMixed = true }
         case .chat(let request):
             clients.update(step.id, id) {

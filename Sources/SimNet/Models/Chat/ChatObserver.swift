@@ -107,11 +107,10 @@ struct ChatObserver: Sendable {
             }
         }
         switch request {
-        case .chat(.joinRoom(let room, let user, _, _)),
-            .chat(.joinWithUpdates(let room, let user, _)):
+        case .chat(.joinRoom(let room, let user, _, _)):
             subscribe(to: room, as: user)
         case .chat(.watchRoom(let room, let user, _)): subscribe(to: room, as: user)
-        case .chat(.signal(let signal)), .chat(.postSignal(let signal)):
+        case .chat(.signal(let signal, _)):
             if signals[signal.identity] == nil { signals[signal.identity] = step.model.index }
             clients.update(step.id, id) { $0.read = nil }
         case .service(let message, _):
@@ -126,8 +125,7 @@ struct ChatObserver: Sendable {
     private func checkMemberLimit(
         _ request: ClientRequest, from id: ConnectionID, _ effects: [NodeEffect], _ step: ChatStep
     ) throws(Violation) {
-        guard case .chat(let request) = request,
-            case .joinRoom(let room, let user, _, _) = request.basic,
+        guard case .chat(.joinRoom(let room, let user, _, _)) = request,
             step.isFull(room, for: user, at: step.before)
         else { return }
         for case .reply(id, let message) in effects where message.failure != nil { return }

@@ -20,12 +20,11 @@ extension ChatStep {
         var start = DeliveryStart()
         var revision = UInt64?.none
         var user: String?
-        if case .joinWithUpdates(_, let name, _) = request { user = name }
+        if case .joinRoom(_, let name, _, wantsUpdates: true) = request { user = name }
         if case .watchRoom(_, let name, _) = request { user = name ?? token?.user }
         switch request {
-        case .joinRoom(_, _, let since, let limit):
-            start = DeliveryStart(since: since, limit: limit)
-        case .joinWithUpdates(_, _, let requested), .watchRoom(_, _, let requested):
+        case .joinRoom(_, _, let requested, wantsUpdates: false): start = requested
+        case .joinRoom(_, _, let requested, wantsUpdates: true), .watchRoom(_, _, let requested):
             start = requested
             // A revision of another epoch is beyond all of this one.
             revision = min(requested.revision?.inFirstEpoch ?? .max, room.revision)

@@ -43,7 +43,8 @@ struct InboxObserver: Sendable {
         switch event {
         case .storage(.blocks): hasLoadedBlock = true
         case .disconnected(let id): listeners.removeAll { $0.connection == id }
-        case .request(let id, .chat(.listenWithInbox(let user, _))) where position(id, user) == nil:
+        case .request(let id, .chat(.listen(let user, _, withInbox: true)))
+        where position(id, user) == nil:
             listeners.append(Listener(connection: id, user: TextKey(user)))
         default: break
         }

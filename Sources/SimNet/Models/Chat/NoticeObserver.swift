@@ -67,12 +67,13 @@ struct NoticeObserver: Sendable {
 
     private mutating func record(_ request: ChatRequest, from id: ConnectionID, _ step: ChatStep) {
         switch request {
-        case .joinRoom(let room, _, _, _), .leaveRoom(let room, _), .unwatchRoom(let room):
+        case .joinRoom(let room, _, _, wantsUpdates: false), .leaveRoom(let room, _),
+            .unwatchRoom(let room):
             clients.update(step.id, id) {
                 $0.followed.removeAll { $0.room == room }
                 if !$0.left.contains(room) { $0.left.append(room) }
             }
-        case .joinWithUpdates(_, let user, _): record(user, of: id, step)
+        case .joinRoom(_, let user, _, wantsUpdates: true): record(user, of: id, step)
         case .watchRoom(_, let user, _): record(user, of: id, step)
         default: break
         }

@@ -34,12 +34,10 @@ struct PositionObserver: Sendable {
         }
         switch event {
         case .disconnected(let id): forget(id)
-        case .request(let id, .chat(.listen(let user))),
-            .request(let id, .chat(.listenWithInbox(let user, false))),
+        case .request(let id, .chat(.listen(let user, withPositions: false, _))),
             .request(let id, .chat(.unlisten(let user))):
             forget(id, as: user)
-        case .request(let id, .chat(.listenWithPositions(let user))),
-            .request(let id, .chat(.listenWithInbox(let user, true))):
+        case .request(let id, .chat(.listen(let user, withPositions: true, _))):
             let listener = Listener(connection: id, user: TextKey(user))
             if !listeners.asking.contains(listener) { listeners.asking.append(listener) }
             if !listeners.known.contains(listener) { listeners.known.append(listener) }

@@ -41,7 +41,7 @@ struct ReplyObserver: Sendable {
         clients.update(step.id, id) {
             switch request {
             case .getHistory, .watchRoom: $0.requests.append(request)
-            case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _):
+            case .joinRoom(_, let user, _, _):
                 $0.requests.append(request)
                 $0.users.insert(user)
             case .leaveRoom(let room, _):

@@ -104,7 +104,7 @@ package struct ModelChecker: Checker {
         case .disconnected(let connection): clientViews.update(id) { $0.remove(connection) }
         case .drain: clientViews.update(id) { $0.drainingSince = $0.drainingSince ?? now }
         case .request(_, .images): break
-        case .request(let connection, .chat(.postSignal(let signal))):
+        case .request(let connection, .chat(.signal(let signal, overHTTP: true))):
             willStep(
                 id, .request(connection, .service(ServiceMessage(signal), request: nil)), at: now)
         case .request(let connection, .chat):

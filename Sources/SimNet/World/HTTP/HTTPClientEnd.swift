@@ -172,7 +172,8 @@ struct HTTPClientEnd: Sendable {
         switch request {
         case .service(let message, _), .watch(let message, _, _):
             return .serviceFailed(service: message.service, key: message.key, error)
-        case .chat(.postSignal): return .serviceFailed(service: Chat.number, key: "", error)
+        case .chat(.signal(_, overHTTP: true)):
+            return .serviceFailed(service: Chat.number, key: "", error)
         case .openSession, .chat, .images: return .failed(error)
         }
     }

@@ -44,11 +44,9 @@ struct Operations: Sendable {
     mutating func request(_ client: Int, _ request: ClientRequest, host: Int, at now: Int64) {
         let kind: String
         switch request {
-        case .chat(.listRooms), .chat(.findRooms): kind = "list"
-        case .chat(.discoverRooms): kind = "discover"
-        case .chat(.createRoom), .chat(.createPrivateRoom), .chat(.createRoomWithRoles):
-            kind = "create"
-        case .chat(.joinRoom), .chat(.joinWithUpdates): kind = "join"
+        case .chat(.findRooms(let query)): kind = query.isGlobal ? "discover" : "list"
+        case .chat(.createRoom): kind = "create"
+        case .chat(.joinRoom): kind = "join"
         case .chat(.leaveRoom): kind = "leave"
         case .openSession: kind = "session"
         case .chat(.deleteRoom): kind = "delete"

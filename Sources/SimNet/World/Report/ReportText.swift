@@ -16,13 +16,15 @@ enum ReportText {
         case .chat(.listRooms): "list rooms"
         case .chat(.discoverRooms): "discover rooms"
         case .chat(.findRooms(let query)): query.name.map { "find room \($0)" } ?? "a page of rooms"
-        case .chat(.createRoom(let name, let creator, _)): "create \(name) as \(creator)"
-        case .chat(.joinRoom(let room, let user, let since, let limit)):
-            "join \(text(room)) as \(user)\(since.map { " since \($0)" } ?? "")"
-                + (limit.map { ", the newest \($0)" } ?? "")
+        case .chat(.createRoom(let new)) where new.users == nil:
+            "create \(new.name) as \(new.creator)"
+        case .chat(.joinRoom(let room, let user, let start, wantsUpdates: false)):
+            "join \(text(room)) as \(user)\(start.since.map { " since \($0)" } ?? "")"
+                + (start.limit.map { ", the newest \($0)" } ?? "")
         case .chat(.leaveRoom(let room, let user)): "leave \(text(room)) as \(user)"
-        case .chat(.sendMessage(let room, _, let content, let name)):
-            "send \(name ?? "unnamed") to \(text(room)): \(text(content))"
+        case .chat(.send(let message)):
+            "send \(message.draft.clientMessageID ?? "unnamed") to \(text(message.room)): "
+                + text(message.draft.content)
         case .chat(.deleteRoom(let room, let user)): "delete \(text(room)) as \(user)"
         case .chat(.call(let call, _)): Trace.readable("call \(call)")
         case .openSession: "open a session"

@@ -72,10 +72,10 @@ enum MicroCodecs {
         return [
             Micro.simple("JSON: parse send_message of \(requestJSON.count) B") {
                 guard
-                    case .success(.chat(.sendMessage(_, _, let content, _))) = ChatJSON.request(
+                    case .success(.chat(.send(let message))) = ChatJSON.request(
                         parsing: requestJSON, with: reader)
                 else { preconditionFailure("the request must be valid") }
-                return content.utf8.count
+                return message.draft.content.utf8.count
             },
             Micro.simple("JSON: encode send_message") {
                 bytes.removeAll(keepingCapacity: true)

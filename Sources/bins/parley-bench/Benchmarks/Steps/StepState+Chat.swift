@@ -36,11 +36,11 @@ extension StepState {
                 return [
                     .chat(
                         "create",
-                        .createPrivateRoom(
+                        .createRoom(
                             name: "new", creator: "ann", description: "", users: users)),
                     .chat(
                         "create with roles",
-                        .createRoomWithRoles(
+                        .createRoom(
                             name: "roles", creator: "ann", description: "", users: [],
                             roles: users.map { InitialRole(user: $0, role: .reader) })),
                     StepRow(name: "create with data") {
@@ -80,23 +80,21 @@ extension StepState {
                 "send", .sendMessage(room: room, user: "ann", content: "a", clientMessageID: nil)),
             .chat(
                 "send data",
-                .sendMessageWithData(
+                .sendMessage(
                     room: room, user: "ann", content: "a", clientMessageID: nil, data: [49])),
             .chat(
                 "send and mark",
-                .sendAndMarkRead(
-                    room: room, user: "ann", content: "a", clientMessageID: nil, data: nil)),
-            .chat(
-                "send a draft",
-                ChatRequest(sending: MessageDraft(content: "a", data: [49]), to: room, as: "ann")),
+                .sendMessage(
+                    room: room, user: "ann", content: "a", clientMessageID: nil, data: nil,
+                    marksRead: true)),
             .chat("watch", .watchRoom(room: room, user: "ann", DeliveryStart())),
             .chat("unwatch", .unwatchRoom(room: room)),
             .chat("signal", .signal(signal)),
-            .chat("post a signal", .postSignal(signal)),
+            .chat("post a signal", .signal(signal, overHTTP: true)),
             .ask("signal as a query", fails: true) { _ in ServiceMessage(signal) },
             .chat("listen", .listen(user: "ann")),
-            .chat("listen for positions", .listenWithPositions(user: "ann")),
-            .chat("listen for the inbox", .listenWithInbox(user: "ann", withPositions: false)),
+            .chat("listen for positions", .listen(user: "ann", withPositions: true)),
+            .chat("listen for the inbox", .listen(user: "ann", withInbox: true)),
             .chat("unlisten", .unlisten(user: "ann")),
             .ask("publish") { _ in publish(room) },
             .ask("publish and mark") { _ in
@@ -193,7 +191,8 @@ extension StepState {
             .chat("delete by WebSocket", .deleteMessage(room: room, user: nil, sequence: 1)),
             .chat("mark by WebSocket", .markRead(room: room, user: nil, sequence: 1)),
             .chat(
-                "catch up", .joinWithUpdates(room: room, user: "ann", DeliveryStart(revision: 0))),
+                "catch up",
+                .joinRoom(room: room, user: "ann", DeliveryStart(revision: 0), wantsUpdates: true)),
             StepRow(name: "many catch up") { node in
                 for _ in 0..<size / 1_000 {
                     node.step(
@@ -291,7 +290,7 @@ extension StepState {
     }
 
     private static func join(_ room: UniqueID, as user: String) -> ChatRequest {
-        .joinWithUpdates(room: room, user: user, DeliveryStart(limit: 0))
+        .joinRoom(room: room, user: user, DeliveryStart(limit: 0), wantsUpdates: true)
     }
 
     private static func command(_ room: UniqueID, _ action: RoomCommand.Action) -> ServiceMessage {

@@ -31,7 +31,7 @@ extension ChatSession {
             let limit = target.wasEntered ? nil : Self.initialHistoryLimit
             let revision = target.revision.map { History.origin(of: target.lastSeen) + $0 }
             let start = DeliveryStart(since: since, limit: limit, revision: revision)
-            send(.joinWithUpdates(room: room, user: user, start))
+            send(.joinRoom(room: room, user: user, start, wantsUpdates: true))
         } else {
             phase = .finding
             requestRooms()
@@ -52,7 +52,7 @@ extension ChatSession {
 
     private mutating func send(_ query: RoomQuery) {
         roomQuery = query
-        send(query == RoomQuery() ? .discoverRooms : .findRooms(query))
+        send(.findRooms(query))
     }
 
     mutating func onLeaveRoom() {

@@ -1,11 +1,11 @@
 // Determines which permissions a chat request needs. They depend on the caller and on the room as this
 // node currently knows it.
-extension ChatAction {
+extension ChatRequest {
     func requirements(_ rooms: Rooms, _ authorizer: RoomAuthorizer) -> ClientRequest.Requirements {
         typealias Requirements = ClientRequest.Requirements
         switch self {
         // The answer only includes the rooms that the caller may read.
-        case .listRooms(let query):
+        case .findRooms(let query):
             return Requirements(permissions: authorizer.permissions(toActAs: query.user))
         case .joinRoom(let room, let user, _, _):
             return Requirements(
