@@ -203,7 +203,7 @@ extension Live {
                         && (parameter.isEmpty || $0.target.contains("\(parameter)="))
                 }
             }
-            for line in text.split(separator: "\n") {
+            for line in text.split(separator: "\n").prefix(while: { $0 != "components:" }) {
                 if line.hasPrefix("  /") {
                     path = String(line.dropFirst(2).dropLast())
                 } else if let found = line.wholeMatch(of: #/ {4}([a-z]+):/#) {
