@@ -158,7 +158,7 @@ def test_a_stale_receipt_in_a_list_concerns_only_its_job(
     assert sorted(line.split()[1] for line in log) == sorted(it.split("-")[0] for it in stale)
 
 
-@pytest.mark.parametrize("status", [400, 403, 404, 405, 503])
+@pytest.mark.parametrize("status", [403, 404, 405])
 def test_a_refused_list_is_replaced_by_single_acknowledgments(
     program: Path, cluster: Cluster, gateway: Gateway, name: str, status: int
 ) -> None:
@@ -208,7 +208,6 @@ def test_a_handler_waits_for_room_if_the_field_says_so(
 ) -> None:
     refusals: dict[str, dict[str, object]] = {
         "/cache/s-new": {"limit": "unheard_of", "no_room": True},
-        "/cache/s-old": {"limit": "state"},
         "/cache/s-final": {"limit": "state", "no_room": False},
     }
 
@@ -226,9 +225,8 @@ def test_a_handler_waits_for_room_if_the_field_says_so(
     [
         {"token_expired_at": "2999-01-01T00:00:00.000+00:00"},
         {"token_valid_from": "2001-01-01T00:00:00.000+00:00"},
-        {"detail": "the token expired at 2999-01-01T00:00:00.000+00:00; here it is later"},
     ],
-    ids=["expired", "not yet valid", "older node"],
+    ids=["expired", "not yet valid"],
 )
 def test_a_wrong_clock_is_recognized_by_the_fields(
     program: Path, cluster: Cluster, fields: dict[str, str]
@@ -267,10 +265,9 @@ def test_an_undecodable_job_does_not_hold_up_others(program: Path, cluster: Clus
         run_scenario(program, "undecodableJobs", cluster, gateway=lambda: gateway.url)
 
 
-def test_calls_are_sent_singly_to_an_older_node(program: Path, cluster: Cluster) -> None:
-    refusal = page(404, '{"title": "No such resource"}', "application/problem+json")
+def test_calls_are_sent_singly_if_a_proxy_blocks_bulks(program: Path, cluster: Cluster) -> None:
     with Gateway(cluster.url(1)) as gateway:
-        gateway.intercept = lambda request: refusal if request.path == "/bulk" else None
+        gateway.intercept = lambda request: page(404) if request.path == "/bulk" else None
         run_scenario(program, "withoutBulks", cluster, gateway=lambda: gateway.url)
     assert any(request.path == "/bulk" for request in gateway.requests)
 
@@ -280,25 +277,6 @@ def test_a_job_that_was_overtaken_is_reported(
 ) -> None:
     gateway.intercept = overtake_first_job
     run_scenario(program, "overtakenJob", cluster, gateway=lambda: gateway.url)
-
-
-def test_a_watcher_moves_on_from_an_older_node(
-    program: Path, cluster: Cluster, gateway: Gateway
-) -> None:
-    error = b'{"type":"error","data":{"message":"Unknown message type: watch_room"}}'
-    frames = [bytes([0x81, len(error)]) + error]
-
-    def refuse_once(data: bytes) -> bytes:
-        return frames.pop() if frames and b"watch_room_success" in data else data
-
-    def downgrade() -> None:
-        gateway.rewrite = refuse_once
-        gateway.cut()
-
-    run_scenario(
-        program, "watcherAtOlderNode", cluster, gateway=lambda: gateway.url, downgrade=downgrade
-    )
-    assert not frames
 
 
 def test_an_inbox_survives_a_failed_load_and_an_outdated_page(

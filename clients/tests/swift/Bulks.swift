@@ -60,7 +60,7 @@ func sharedBatches() async throws {
     for batch in batches { expectEqual(try await batch.value.count, 1) }
 }
 
-/// The gateway answers `/bulk` with 404, as an older node does.
+/// The gateway blocks `/bulk`.
 func withoutBulks() async throws {
     let parley = Parley(control("gateway").string!)
     try await sendConcurrently(parley, to: "s-single")

@@ -124,17 +124,6 @@ func fullSocket() async throws {
     }
 }
 
-/// After `downgrade`, the gateway refuses one `watch_room` as an older node does.
-func watcherAtOlderNode() async throws {
-    let backend = Parley()
-    let id = try await backend.chat.createRoom("s-older", creator: "ann").id
-    let watcher = Parley(control("gateway").string!).room("s-older", user: "ben", watch: true)
-    try await watcher.join()
-    control("downgrade")
-    try await backend.chat.publish(id, user: "ann", "one")
-    expectEqual(try await watcher.describeNext(1), ["new one null"])
-}
-
 func moderation() async throws {
     let parley = Parley()
     let chat = parley.chat

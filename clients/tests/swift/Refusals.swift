@@ -7,14 +7,14 @@ func roomByField() async throws {
     try await parley.send("s-room", ["a": 1])
     let worker = Task {
         try await parley.work("s-room") { _ in
-            for key in ["s-new", "s-old", "s-final"] {
+            for key in ["s-new", "s-final"] {
                 ends.add((try? await parley.cache.set(key, 1, ttl: 1)) != nil)
             }
         }
     }
     try await until { try await parley.isEmpty("s-room") }
     worker.cancel()
-    expectEqual(ends.all, [true, true, false])
+    expectEqual(ends.all, [true, false])
 }
 
 func clockByField() async throws {

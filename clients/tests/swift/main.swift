@@ -15,7 +15,7 @@ let scenarios: [String: @Sendable () async throws -> Void] = [
     "bulks": bulks, "sharedBatches": sharedBatches, "withoutBulks": withoutBulks,
     "overtakenJob": overtakenJob,
     "lostEdit": lostEdit, "unusualData": unusualData, "fullSocket": fullSocket,
-    "watcherAtOlderNode": watcherAtOlderNode, "moderation": moderation, "roomChanges": roomChanges,
+    "moderation": moderation, "roomChanges": roomChanges,
     "liveInbox": liveInbox, "inboxLoads": inboxLoads,
     "inboxFailover": inboxFailover, "interrupted": interrupted, "sharedLoads": sharedLoads,
     "ackLists": ackLists, "oneHost": oneHost, "roomByField": roomByField,

@@ -35,21 +35,16 @@ extension Parley.Answer {
         return (json["title"].string ?? "", detail)
     }
 
-    /// What the request names does not exist. The excluded title means that an older node lacks
-    /// the route.
-    var isUnknown: Bool { status == 404 && problem.title != "No such resource" }
+    /// What the request names does not exist.
+    var isUnknown: Bool { status == 404 && !isForeign }
 
     /// Freeing memory or disk space lifts the limit that has refused the request.
-    var hasNoRoom: Bool {
-        let json = json
-        return json["no_room"].bool ?? OlderNodes.meansNoRoom(limit: json["limit"].string)
-    }
+    var hasNoRoom: Bool { json["no_room"] == true }
 
     var tokenTime: TokenTime? {
         let json = json
         return TokenTime(
-            expiredAt: json["token_expired_at"].string, validFrom: json["token_valid_from"].string,
-            detail: problem.detail)
+            expiredAt: json["token_expired_at"].string, validFrom: json["token_valid_from"].string)
     }
 
     /// The ID in the response that begins an upload.

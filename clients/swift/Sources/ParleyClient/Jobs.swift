@@ -181,4 +181,6 @@ extension Date {
         guard let date = try? style.parse(text) else { return nil }
         self = date
     }
+
+    var rfc3339: String { formatted(ISO8601FormatStyle(includingFractionalSeconds: true)) }
 }

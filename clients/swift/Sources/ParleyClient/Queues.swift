@@ -8,7 +8,7 @@ extension Parley {
         public let data: Value
         /// How many times the job has been delivered, including this time.
         public let deliveries: Int
-        /// The maximum number of deliveries. Nil with older nodes.
+        /// The maximum number of deliveries.
         public let attempts: Int?
         public let group: String?
         public let key: String?

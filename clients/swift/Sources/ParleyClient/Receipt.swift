@@ -1,8 +1,6 @@
 import Foundation
 
 /// Builds the requests about one delivery of a job.
-///
-/// Older nodes ignore the fields about results, progress and errors.
 struct Receipt: Sendable {
     /// What a handler has returned.
     enum Output: Equatable {

@@ -69,16 +69,12 @@ extension Parley {
             let options: [String: (any Encodable)?] = [
                 "cron": cron, "timezone": timezone, "every": every, "missed": missed?.rawValue,
                 "priority": priority, "attempts": attempts, "group": group, "keep": keep,
-                "time_limit": timeLimit, "backoff": backoff,
+                "time_limit": timeLimit, "backoff": backoff, "start_at": startAt?.rfc3339,
+                "end_at": endAt?.rfc3339, "paused": paused, "overlap": overlap?.rawValue,
             ]
             var fields = try options.compactMapValues { $0 }.mapValues { try JSON.encode($0) }
             fields["data"] = try data as? Data ?? JSON.encode(data)
-            // An older node would ignore these options in the body, but refuses them in the query.
-            let parameters: [String: Any?] = [
-                "id": id, "start_at": startAt, "end_at": endAt,
-                "paused": paused, "overlap": overlap?.rawValue,
-            ]
-            var request = try Request("queue.schedule", queue, parameters)
+            var request = try Request("queue.schedule", queue, ["id": id])
             try request.setBody(JSON.object(ofEncoded: fields))
             let answer = try await cluster.perform(request).checked()
             return try answer.required(Schedule(answer.json))

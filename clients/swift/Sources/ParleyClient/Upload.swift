@@ -5,7 +5,6 @@ struct Upload {
     private let parley: Parley
     private let total: Int
     private var request: Request
-    private let isForUser: Bool
     private var pace: Pace
     private let remains: UploadRemains
 
@@ -28,7 +27,6 @@ struct Upload {
         pace = Pace(timeout: parley.cluster.timeout, fixedSize: fixedSize)
         self.parley = parley
         self.total = total
-        isForUser = user != nil
     }
 
     /// Returns the image ID. With `readsAhead`, it reads a piece while the previous one is sent.
@@ -107,14 +105,7 @@ struct Upload {
         try answer.checked()
         let id = try answer.required(answer.imageID)
         await remains.onCreated(id)
-        // An older node makes the caller the owner, so erasing the user would miss the image.
-        guard isForUser, answer.headers["parley-owner"] == nil else {
-            return (id, answer.uploadOffset ?? 0)
-        }
-        _ = await spawn { [parley] in try await parley.deleteImage(id) }.result
-        throw ParleyError(
-            "This node is too old for uploads for a user: update the cluster.", status: 501,
-            node: answer.node)
+        return (id, answer.uploadOffset ?? 0)
     }
 
     /// All its requests are one call, so they create at most one image.

@@ -2,8 +2,6 @@ import Foundation
 
 /// A handler that is still running this long after it has lost its job is logged.
 private let hungSeconds = 5.0
-/// How long a worker asks for no provisional deliveries after a node did not know them.
-private let unsupportedSeconds = 60.0
 
 /// Receives up to `concurrency` jobs at a time, and settles each when its handler has ended.
 @Loop
@@ -26,7 +24,6 @@ final class Worker<Value: Decodable & Sendable> {
     /// Until then, each request receives one message, so that a message that makes a whole response
     /// undecodable does not use up the attempts of others.
     private var receivesOneUntil = -Double.infinity
-    private var plainUntil = -Double.infinity
     /// The next wait is plain, or workers on slow links would pass a job around forever.
     private var hasMissedConfirmation = false
     private var receiver: Task<Void, any Error>?
@@ -99,7 +96,7 @@ final class Worker<Value: Decodable & Sendable> {
             try Task.checkCancellation()
             // A request that does not wait shares a bulk with the acknowledgements.
             let waits = hasConnected && (wasEmpty || settlingCount == 0)
-            let isProvisional = waits && !hasMissedConfirmation && now() >= plainUntil
+            let isProvisional = waits && !hasMissedConfirmation
             if waits { hasMissedConfirmation = false }
             let parameters: [String: Any?] = [
                 "max": now() < receivesOneUntil ? 1 : min(100, freeCount),
@@ -111,15 +108,11 @@ final class Worker<Value: Decodable & Sendable> {
             var request = try Request("queue.receive", queue, parameters)
             // It can travel with the acknowledgments: jobs that arrive too late are given back.
             request.mayShare = true
-            request.isExpected = { $0.isNothingToTake }
+            request.isExpected = { $0.isUnknown }
             do {
                 let answer = try await cluster.perform(request)
                 hasConnected = true
-                if isProvisional, answer.status == 400 {
-                    plainUntil = now() + unsupportedSeconds
-                    continue
-                }
-                wasEmpty = answer.isNothingToTake
+                wasEmpty = answer.isUnknown
                 if wasEmpty { continue }
                 let before = jobCount
                 start(deliveriesOf: try answer.checked())
@@ -200,9 +193,8 @@ final class Worker<Value: Decodable & Sendable> {
             renewal: try receipt.extend())
         let context = JobContext(lease, receipt, ackToken: delivery.ackToken)
         defer { context.isReleased = true }
-        // `plain` is sent if the node refuses `full`: older nodes do not know `refund`, and a result
-        // may be nested too deeply.
-        var settlement: (full: Request, plain: Request)
+        // `plain` is sent if the node refuses the result or the report in `full`.
+        var settlement: (full: Request, plain: Request?)
         var isAcknowledgement = false
         do {
             try Task.checkCancellation()
@@ -225,14 +217,11 @@ final class Worker<Value: Decodable & Sendable> {
             if case .json = output { settlement.full.job = context }
             isAcknowledgement = true
         } catch let postpone as Postpone where postpone.isValid && !lease.isEnded {
-            let delay = postpone.delay
-            settlement = (
-                try receipt.nack(delay: delay, refund: true), try receipt.nack(delay: delay)
-            )
+            settlement = (try receipt.nack(delay: postpone.delay, refund: true), nil)
         } catch  where Task.isCancelled {
             cluster.log("Job \(delivery.id) of \(queue) is requeued: the worker is stopping.")
             // The job has not failed, so it keeps its attempts.
-            settlement = (try receipt.nack(delay: 0, refund: true), try receipt.nack(delay: 0))
+            settlement = (try receipt.nack(delay: 0, refund: true), nil)
         } catch {
             let cause = error is CancellationError && lease.isLost ? lease.lossError : error
             cluster.log("Job \(delivery.id) of \(queue) failed: \(cause)")
@@ -248,7 +237,7 @@ final class Worker<Value: Decodable & Sendable> {
     }
 
     private func settle(
-        _ settlement: (full: Request, plain: Request), _ lease: Lease, _ receipt: Receipt
+        _ settlement: (full: Request, plain: Request?), _ lease: Lease, _ receipt: Receipt
     ) async throws -> Parley.Answer {
         // A result may have to wait for room. Its job then needs its lease, and occupies a handler.
         let job = settlement.full.job
@@ -263,10 +252,13 @@ final class Worker<Value: Decodable & Sendable> {
         }
         // Even if the lease has expired by our clock, the cluster may still accept this.
         let settling = spawn { [cluster] in
-            var fallback = settlement.plain
+            var fallback: Request
             do {
                 let answer = try await lease.send(settlement.full, within: cluster.timeout)
-                guard [400, 413].contains(answer.status) else { return answer }
+                guard [400, 413].contains(answer.status), let plain = settlement.plain else {
+                    return answer
+                }
+                fallback = plain
             } catch let error as ParleyError where error.kind == .leaseLost {
                 cluster.log("\(lease.subject) stops waiting for room, and may run again.")
                 fallback = try receipt.nack(delay: 0, refund: true)
@@ -343,10 +335,6 @@ final class Worker<Value: Decodable & Sendable> {
         receiver?.cancel()
         throw error
     }
-}
-
-extension Parley.Answer {
-    fileprivate var isNothingToTake: Bool { status == 404 && problem.title == "Nothing to take" }
 }
 
 /// One message as the node delivers it. If it does not decode as `Value`, only this job fails.

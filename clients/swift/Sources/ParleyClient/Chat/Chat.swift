@@ -20,8 +20,6 @@ extension Parley {
             isPrivate: Bool = false, users: [String] = [], roles: [String: Role] = [:],
             data: JSON? = nil
         ) async throws -> RoomSummary {
-            // An older node ignores `roles`, and would make these users editors.
-            let users = users.filter { roles[$0] == nil }
             let fields: [String: JSON] = [
                 "room_name": .string(name), "creator_id": JSON(creator),
                 "description": JSON(description), "private": .bool(isPrivate),
@@ -29,14 +27,7 @@ extension Parley {
                 "roles": roles.isEmpty ? .null : .object(roles.mapValues { .string($0.rawValue) }),
                 "data": data ?? .null,
             ]
-            let answer = try await change("room.create", nil, body: fields)
-            let room = try answer.decodeChat(RoomSummary.self)
-            let ignored = answer.json["ignored"].array?.compactMap(\.string) ?? []
-            guard let field = ignored.first(where: ["roles", "data"].contains) else { return room }
-            try? await deleteRoom(room.id)
-            throw ParleyError(
-                "This node is too old for \(field) in a new room: update the cluster.", status: 501,
-                node: answer.node)
+            return try await change("room.create", nil, body: fields).decodeChat(RoomSummary.self)
         }
 
         /// Returns nil if there is no such room, or if the user may not read it.
@@ -69,12 +60,7 @@ extension Parley {
             let users = Array(users)
             let requests = try users.map { try Request("user.badge", $0, ["prefix": prefix]) }
             let counts: [Int] = try await cluster.read(all: requests) { answer in
-                if answer.status == 404, !answer.isUnknown {
-                    throw ParleyError(
-                        "This node is too old for user.badge: update the cluster.", status: 501,
-                        node: answer.node)
-                }
-                return try answer.checked().required(answer.json["badge_count"].int)
+                try answer.checked().required(answer.json["badge_count"].int)
             }
             return Dictionary(zip(users, counts)) { $1 }
         }

@@ -111,8 +111,7 @@ struct ChatEvent: Decodable {
             detail, kind: kind, status: status, node: node.address.url, reason: data.cause,
             restriction: data.restrictionDetails)
         error.concernsOneRoom = data.errorCode == "ADMIN_NODE_UNAVAILABLE"
-        error.tokenTime = TokenTime(
-            expiredAt: data.tokenExpiredAt, validFrom: data.tokenValidFrom, detail: detail)
+        error.tokenTime = TokenTime(expiredAt: data.tokenExpiredAt, validFrom: data.tokenValidFrom)
         return error
     }
 }

@@ -83,10 +83,8 @@ struct EventBuffer {
         epoch = newEpoch
         history = nil
         isSkipping = false
-        // An older node sends no revision. While a cluster has one, no message can be changed.
-        revision = answer.revision ?? revision ?? 0
+        revision = answer.revision ?? 0
         position = position ?? bufferedPosition
-        guard answer.revision != nil else { return }
         isPrivate = answer.private == true
         let update = Parley.RoomUpdate(answer)
         if room?.update.hasValues(of: update) == false { onRoomChanged(update) }

@@ -57,13 +57,7 @@ final class InboxReplica {
         let isDone = try await membership.changed.wait(until: deadline) {
             condition() || membership.failure != nil
         }
-        guard !isDone else { return }
-        var error = RetryState(membership.cluster, until: deadline).failure
-        // An older node accepts the subscription, but never asks for a load.
-        if membership.isJoined, loader == nil {
-            error.detail = "The node sends no inbox. It may be too old for live inboxes."
-        }
-        throw error
+        guard isDone else { throw RetryState(membership.cluster, until: deadline).failure }
     }
 
     // MARK: - The node's side

@@ -35,8 +35,6 @@ final class Membership {
     private var task: Task<Void, any Error>?
     /// The channel that has joined the room.
     private var link: ChatChannel?
-    /// False if its node is too old for `data` and signals.
-    private var hasUpdates = false
     private var hasJoined = false
     private var isRejoining = false
     /// Messages are sent one at a time, so that retries cannot reorder them.
@@ -100,7 +98,7 @@ final class Membership {
 
     func signal(_ name: String, data: JSON?) async throws {
         let link = try await joinedLink(RetryState(cluster, until: now() + cluster.timeout))
-        try requireUpdates(for: "signals", data: data)
+        try checkLimits(of: data)
         try link.post("signal", fields(["name": .string(name), "data": data ?? .null]))
     }
 
@@ -110,6 +108,7 @@ final class Membership {
         guard text.utf8.count <= 100_000 else {
             throw ParleyError("A message must not exceed 5,000 characters.")
         }
+        if data != nil { try checkLimits(of: data) }
         var retry = RetryState(cluster, until: now() + cluster.timeout)
         guard try await sending.acquire(until: retry.deadline) else { throw retry.failure }
         defer { sending.release() }
@@ -121,10 +120,6 @@ final class Membership {
         var mayRenewToken = cluster.token.isRenewable
         while true {
             let link = try await joinedLink(retry)
-            if data != nil {
-                guard hasUpdates || !retry.isInDoubt else { throw retry.failure }
-                try requireUpdates(for: "data", data: data)
-            }
             let answer = try await submit(message, id: id, over: link, until: retry.deadline)
             if let sequence = answer?.data.sequenceNumber { return sequence }
             var error = answer?.error(from: link.node)
@@ -159,8 +154,7 @@ final class Membership {
         end(ParleyError("\(label) is closed."))
     }
 
-    private func requireUpdates(for feature: String, data: JSON?) throws {
-        guard hasUpdates else { throw ParleyError("The node is too old for \(feature).") }
+    private func checkLimits(of data: JSON?) throws {
         // The node would close the shared connection, or not say which request it has refused.
         guard data?.depth ?? 0 <= 24, try JSON.encode(data).count <= 4096 else {
             throw ParleyError("data must not exceed 4 KiB and 24 levels.")
@@ -250,15 +244,8 @@ final class Membership {
         do {
             return try await link.request(
                 begin, joinFields, for: "\(begin)_success", until: deadline)
-        } catch var error as ParleyError where error.kind != .outcomeUnknown {
+        } catch let error as ParleyError where error.kind != .outcomeUnknown {
             link.farewell = nil
-            // During a rolling update, it may have failed over to a node that is not updated yet.
-            if hasJoined, error.detail.hasPrefix("Unknown message type") {
-                error.kind = .unavailable
-                error.concernsOneRoom = true
-            }
-            // A cluster refuses inboxes until it has adopted their version, but serves rooms.
-            if replica != nil, error.status == 503 { error.concernsOneRoom = true }
             throw error
         }
     }
@@ -274,10 +261,7 @@ final class Membership {
     /// Looks the room up before creating it: a token may allow joining but not creating.
     private func findRoom(_ link: ChatChannel, until deadline: Double) async throws -> String {
         let rooms = try await link.rooms(named: name, user: user, until: deadline)
-        // Older nodes list all rooms.
-        if let room = rooms.first(where: { $0.name.utf8.elementsEqual(name.utf8) }) {
-            return room.id
-        }
+        if let room = rooms.first { return room.id }
         let url = link.node.address.url
         guard mayCreate else {
             throw ParleyError("There is no room \(name).", status: 404, node: url)
@@ -306,7 +290,6 @@ final class Membership {
     private func onJoined(_ answer: ChatEvent) {
         hasJoined = true
         isRejoining = false
-        hasUpdates = answer.data.revision != nil
         members = answer.data.members ?? []
         setRestriction(answer.data)
         buffer.onConnected()

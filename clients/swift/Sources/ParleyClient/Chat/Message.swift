@@ -53,7 +53,7 @@ extension Parley {
             position = fields.readSequenceNumber.map {
                 ReadPosition(
                     roomID: fields.roomId ?? "", sequence: $0, unreadCount: fields.unreadCount ?? 0,
-                    badgeCount: fields.badgeCount ?? fields.unreadCount ?? 0)
+                    badgeCount: fields.badgeCount ?? 0)
             }
             username = fields.username ?? ""
             name = fields.name ?? ""
@@ -147,7 +147,7 @@ extension Parley {
         case left(username: String)
     }
 
-    /// An entry in the list of rooms. Older nodes send only the first five fields.
+    /// An entry in the list of rooms. Another cluster's room has only the first five fields.
     public struct RoomSummary: Decodable, Sendable, Equatable {
         enum CodingKeys: String, CodingKey {
             case id = "roomId"
@@ -160,7 +160,6 @@ extension Parley {
             case roleName = "role"
             case last = "lastMessage"
             case lastReadable = "lastReadableMessage"
-            case badge = "badgeCount"
             case isSubscribed = "subscribed"
             case restrictionName = "restriction"
             case restrictionStart = "restrictedAt"
@@ -169,6 +168,7 @@ extension Parley {
             case description
             case memberCount
             case unreadCount
+            case badgeCount
             case sortKey
             case restrictionReason
         }
@@ -192,13 +192,14 @@ extension Parley {
         /// The read position of the acting user, if there is one.
         public let readSequence: Int?
         public let unreadCount: Int?
+        /// The unread messages that can still be read.
+        public let badgeCount: Int?
         /// The moderator's reason for `restriction`.
         public let restrictionReason: String?
         private let isClosed: Bool?
         private let roleName: String?
         private let last: LastMessage?
         private let lastReadable: LastMessage?
-        private let badge: Int?
         private let isSubscribed: Bool?
         private let restrictionName: String?
         private let restrictionStart: String?
@@ -217,8 +218,6 @@ extension Parley {
         public var lastMessage: Message? { last?.message }
         /// Only in an inbox: the newest message that is not deleted.
         public var lastReadableMessage: Message? { (lastReadable ?? last)?.message }
-        /// The unread messages that can still be read. With older nodes, it equals `unreadCount`.
-        public var badgeCount: Int? { badge ?? unreadCount }
         /// The acting user subscribes to this public room.
         public var subscribed: Bool { isSubscribed == true }
         /// That of the acting user.

@@ -33,11 +33,6 @@ enum AckList {
         return list
     }
 
-    /// Nothing was done, because the node, the cluster's version or a proxy does not allow lists.
-    static func isRefused(_ answer: Parley.Answer) -> Bool {
-        answer.status == 503 || Bulk.isRefused(answer)
-    }
-
     /// The response that each acknowledgment would have got alone; nil if the body is malformed.
     static func responses(in answer: Parley.Answer, count: Int) -> [Parley.Answer]? {
         guard answer.status == 200 else { return Array(repeating: answer, count: count) }

@@ -159,7 +159,7 @@ final class Batcher {
         for (operation, answer) in zip(operations, answers) {
             if operation.count == 1 || !isServed {
                 for attempt in operation { finish(attempt, .success(answer)) }
-            } else if AckList.isRefused(answer) {
+            } else if Bulk.isRefused(answer) {
                 node.onAckListRefused()
                 sendAgain(operation)
             } else if let each = AckList.responses(in: answer, count: operation.count) {

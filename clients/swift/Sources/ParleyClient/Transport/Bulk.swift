@@ -49,10 +49,9 @@ enum Bulk {
         Parley.Operation.body(of: try requests.map(Parley.Operation.init))
     }
 
-    /// The node, or a proxy, has done nothing because it does not accept this bulk.
+    /// The node, or a proxy, has done nothing because it does not accept this bulk or list.
     static func isRefused(_ answer: Parley.Answer) -> Bool {
-        answer.status == 501
-            || (400..<500).contains(answer.status) && ![401, 408, 429].contains(answer.status)
+        (400..<500).contains(answer.status) && ![401, 408, 429].contains(answer.status)
     }
 
     /// The response to each operation; nil if the body is malformed. A failure of the whole

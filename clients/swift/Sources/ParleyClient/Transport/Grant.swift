@@ -143,10 +143,7 @@ extension Cluster {
             try await performCleanup(Request("lock.release", name, ["token": fence]))
         case .job(let queue, let text):
             let receipt = Receipt(queue: queue, text: text, leaseDuration: 0, cluster: self)
-            // Older nodes do not know `refund`.
-            if try await performCleanup(receipt.nack(delay: 0, refund: true)).status == 400 {
-                try await performCleanup(receipt.nack(delay: 0))
-            }
+            try await performCleanup(receipt.nack(delay: 0, refund: true))
         case .upload(let id):
             let state = try await performCleanup(Request("image.progress", id)).checked().headers
             guard state["upload-offset"] != state["upload-length"] else { return }

@@ -52,17 +52,17 @@ final class Node {
 
     var isBusy: Bool { !busy.isEmpty }
 
-    /// False for a minute after the node, or a proxy, has shown that it does not serve `/bulk`.
+    /// False for a minute after a proxy has blocked `/bulk`.
     var acceptsBulks: Bool { now() - bulkRefusedAt >= 60 }
 
-    /// False for a minute after it has refused a list of receipts.
+    /// False for a minute after a proxy has blocked a list of receipts.
     var acceptsAckLists: Bool { now() - ackListRefusedAt >= 60 }
 
     func onAckListRefused() { ackListRefusedAt = now() }
 
     /// True if the operations of the bulk that got this response must be sent singly.
     func refusesBulk(_ answer: Parley.Answer) -> Bool {
-        if [403, 404, 405, 501].contains(answer.status) { bulkRefusedAt = now() }
+        if [403, 404, 405].contains(answer.status) { bulkRefusedAt = now() }
         return Bulk.isRefused(answer)
     }
 

@@ -137,9 +137,7 @@ struct Request: Sendable {
 
     private mutating func set(_ key: String, to value: Any) throws {
         func normalized(_ name: String) -> String { name.lowercased().filter(\.isLetter) }
-        let time = (value as? Date)?.formatted(
-            Date.ISO8601FormatStyle(includingFractionalSeconds: true))
-        let text = time ?? (value as? Double).map(Self.text) ?? "\(value)"
+        let text = (value as? Date)?.rfc3339 ?? (value as? Double).map(Self.text) ?? "\(value)"
         if let header = route.headers.first(where: { normalized($0) == normalized(key) }) {
             let isVersion = header.hasPrefix("If-") && UInt64(text) != nil
             let field = isVersion ? "\"\(text)\"" : text

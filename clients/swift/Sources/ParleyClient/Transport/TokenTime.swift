@@ -6,13 +6,11 @@ enum TokenTime: Sendable {
     case validFrom(Date)
 
     /// Takes the fields of a refusal. Nil if it has another cause.
-    init?(expiredAt: String?, validFrom: String?, detail: String) {
+    init?(expiredAt: String?, validFrom: String?) {
         if let date = Date(rfc3339: expiredAt) {
             self = .expiredAt(date)
         } else if let date = Date(rfc3339: validFrom) {
             self = .validFrom(date)
-        } else if let time = OlderNodes.tokenTime(in: detail) {
-            self = time
         } else {
             return nil
         }
