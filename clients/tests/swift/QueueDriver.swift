@@ -93,7 +93,7 @@ extension Parley {
         }
         if let change = job.change {
             let event: JSON = [
-                json(change.event.rawValue), json(change.roomName), json(change.username),
+                json(change.kind.rawValue), json(change.roomName), json(change.username),
                 json(change.sequence),
             ]
             var line = [
@@ -178,7 +178,7 @@ private func describe(_ schedule: Parley.Schedule) -> JSON {
 
 private func describe(_ source: Parley.Source) -> JSON {
     [
-        json(source.rooms), json(source.allEvents.map(\.rawValue)), json(source.timeLimit),
+        json(source.rooms), json(source.events.map(\.rawValue)), json(source.timeLimit),
         json(source.jobs), json(source.skipped),
     ]
 }

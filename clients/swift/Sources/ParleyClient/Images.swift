@@ -36,9 +36,6 @@ extension Parley {
         }
     }
 
-    /// The default of `pieceSize`. The parameter is not optional, for compatibility.
-    @usableFromInline static let adaptivePieceSize = Int.min
-
     /// Uploads a file, and returns the image ID. After a failure it resumes at any node.
     ///
     /// The client's `timeout` restarts whenever the upload makes progress.
@@ -53,7 +50,7 @@ extension Parley {
     @discardableResult
     public func upload(
         _ path: String, name: String? = nil, room: String? = nil, user: String? = nil,
-        pieceSize: Int = Parley.adaptivePieceSize,
+        pieceSize: Int? = nil,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String {
         let url = URL(fileURLWithPath: path)
@@ -70,7 +67,7 @@ extension Parley {
     @discardableResult
     public func upload(
         _ file: FileHandle, name: String? = nil, room: String? = nil, user: String? = nil,
-        pieceSize: Int = Parley.adaptivePieceSize,
+        pieceSize: Int? = nil,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String {
         var source = file
@@ -103,7 +100,7 @@ extension Parley {
     public func upload<Chunks: AsyncSequence>(
         _ chunks: Chunks, length: Int? = nil, name: String? = nil, room: String? = nil,
         user: String? = nil,
-        pieceSize: Int = Parley.adaptivePieceSize,
+        pieceSize: Int? = nil,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String where Chunks.Element == Data {
         guard let length else {
@@ -130,7 +127,7 @@ extension Parley {
     @discardableResult
     public func upload(
         _ bytes: Data, name: String? = nil, room: String? = nil, user: String? = nil,
-        pieceSize: Int = Parley.adaptivePieceSize,
+        pieceSize: Int? = nil,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String {
         var upload = try Upload(

@@ -10,11 +10,9 @@ extension Parley {
         public let queue: String
         /// The prefix of the rooms' names.
         public let rooms: String
-        public let allEvents: [RoomChange.Event]
-        /// Those of `allEvents` that are a `Kind`.
-        public var events: [RoomChange.Kind] {
-            allEvents.compactMap { .init(rawValue: $0.rawValue) }
-        }
+        public let events: [RoomChange.Event]
+        /// The same as `events`.
+        public var allEvents: [RoomChange.Event] { events }
         public let priority: Int
         public let attempts: Int
         public let keep: Double?
@@ -59,22 +57,11 @@ extension Parley {
             case gap
         }
 
-        /// The events that a source gets by default. It never gains cases.
-        public enum Kind: String, Decodable, Sendable {
-            case message
-            case edited
-            case deleted
-            case users
-            case roomCreated = "room_created"
-            case roomDeleted = "room_deleted"
-            case gap
-        }
-
         enum CodingKeys: String, CodingKey {
             case source
             case username
             case revision
-            case event = "kind"
+            case kind
             case changedBy = "changed_by"
             case roomID = "room_id"
             case roomName = "room_name"
@@ -90,7 +77,7 @@ extension Parley {
             case reason
         }
 
-        public let event: Event
+        public let kind: Event
         /// The ID of the source.
         public let source: String
         /// Both are empty for an `image`, and for a gap that stands for such events.
@@ -117,9 +104,9 @@ extension Parley {
 
         public init(from decoder: any Decoder) throws {
             let fields = try decoder.container(keyedBy: CodingKeys.self)
-            event = try fields.decode(Event.self, forKey: .event)
+            kind = try fields.decode(Event.self, forKey: .kind)
             source = try fields.decode(String.self, forKey: .source)
-            let mayLackRoom = event == .image || event == .gap
+            let mayLackRoom = kind == .image || kind == .gap
             let room = try [CodingKeys.roomID, .roomName].map { key -> String? in
                 if mayLackRoom, try fields.decodeNil(forKey: key) { return nil }
                 return try fields.decode(String.self, forKey: key)
@@ -144,8 +131,8 @@ extension Parley {
             }
         }
 
-        /// Any other `event` is a `gap` here, whose handler assumes nothing about what has changed.
-        public var kind: Kind { Kind(rawValue: event.rawValue) ?? .gap }
+        /// The same as `kind`.
+        public var event: Event { kind }
         /// The room was deleted by this event, or during this gap.
         public var roomDeleted: Bool { kind == .roomDeleted || isDeletedInGap == true }
     }
@@ -174,19 +161,6 @@ extension Parley {
             try request.setBody(JSON.object(ofEncoded: fields))
             let answer = try await cluster.perform(request).checked()
             return try answer.required(Source(answer.json))
-        }
-
-        /// The same for a list of `Kind`.
-        @discardableResult @_disfavoredOverload
-        public func set(
-            _ queue: String, _ id: String, rooms: String, events: [RoomChange.Kind]? = nil,
-            priority: Int? = nil, attempts: Int? = nil, keep: Double? = nil,
-            timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil
-        ) async throws -> Source {
-            let events = events?.compactMap { RoomChange.Event(rawValue: $0.rawValue) }
-            return try await set(
-                queue, id, rooms: rooms, events: events, priority: priority, attempts: attempts,
-                keep: keep, timeLimit: timeLimit, backoff: backoff, limit: limit)
         }
 
         /// Returns nil if there is no such source.
@@ -223,7 +197,7 @@ extension Parley.Job {
         let chat = Parley.Chat(cluster: receipt.cluster)
         return Parley.Listing { [change] cursor in
             guard let change, !change.roomID.isEmpty else { return ([], nil) }
-            switch change.event {
+            switch change.kind {
             case .users, .roomCreated, .roomDeleted, .roomUpdated, .roomClosed, .roomReopened,
                 .attachment, .image, .restricted, .unrestricted:
                 return ([], nil)
@@ -262,7 +236,7 @@ extension Parley.Source {
         self.id = id
         self.queue = queue
         rooms = json["rooms"].string ?? ""
-        allEvents = (json["events"].array ?? []).compactMap { .init(rawValue: $0.string ?? "") }
+        events = (json["events"].array ?? []).compactMap { .init(rawValue: $0.string ?? "") }
         priority = json["priority"].int ?? 0
         attempts = json["attempts"].int ?? 0
         keep = json["keep"].double

@@ -11,10 +11,9 @@ struct Upload {
     private var cluster: Cluster { parley.cluster }
 
     init(
-        _ parley: Parley, total: Int, name: String?, room: String?, user: String?, pieceSize: Int
+        _ parley: Parley, total: Int, name: String?, room: String?, user: String?, pieceSize: Int?
     ) throws {
-        let fixedSize = pieceSize == Parley.adaptivePieceSize ? nil : pieceSize
-        guard fixedSize ?? 1 > 0 else { throw ParleyError("pieceSize must be greater than 0.") }
+        guard pieceSize ?? 1 > 0 else { throw ParleyError("pieceSize must be greater than 0.") }
         let name = name == "" ? nil : name
         let pairs = [("filename", name), ("parley-room", room), ("parley-user", user)].compactMap {
             key, value in value.map { "\(key) \(Data($0.utf8).base64EncodedString())" }
@@ -24,7 +23,7 @@ struct Upload {
             "image.begin", nil, ["Upload-Length": total, "Upload-Metadata": metadata])
         remains = UploadRemains(parley.cluster)
         request.late = remains.late
-        pace = Pace(timeout: parley.cluster.timeout, fixedSize: fixedSize)
+        pace = Pace(timeout: parley.cluster.timeout, fixedSize: pieceSize)
         self.parley = parley
         self.total = total
     }

@@ -333,7 +333,7 @@ extension Parley {
     /// The signals for one user. It connects on first use, and reconnects as a `Room` does.
     public struct Signals: AsyncSequence, Sendable {
         public struct AsyncIterator: AsyncIteratorProtocol {
-            let events: Room.Events.AsyncIterator
+            let events: StreamEvents
 
             /// Returns nil after `close`.
             public func next() async throws -> Signal? {
@@ -349,7 +349,7 @@ extension Parley {
         init(_ room: Room) { self.room = room }
 
         public func makeAsyncIterator() -> AsyncIterator {
-            AsyncIterator(events: room.events.makeAsyncIterator())
+            AsyncIterator(events: room.events)
         }
 
         /// The signals as `signal` events. `interruptions` adds `interrupted` and `resumed`.

@@ -136,17 +136,6 @@ extension Parley {
         case editor
     }
 
-    /// Something that happened in a room. It never gains cases; `StreamEvent` has the newer ones.
-    public enum RoomEvent: Sendable, Equatable {
-        case message(Message)
-        /// The message in its new state. It may be older than the first one that you received.
-        case edited(Message)
-        case deleted(Message)
-        case signal(Signal)
-        case joined(username: String)
-        case left(username: String)
-    }
-
     /// An entry in the list of rooms. Another cluster's room has only the first five fields.
     public struct RoomSummary: Decodable, Sendable, Equatable {
         enum CodingKeys: String, CodingKey {

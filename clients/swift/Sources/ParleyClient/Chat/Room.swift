@@ -10,7 +10,7 @@ extension Parley {
     public final class Room: AsyncSequence, Sendable {
         /// Yields the room's messages. A later iterator resumes where this one stopped.
         public struct AsyncIterator: AsyncIteratorProtocol {
-            let events: Events.AsyncIterator
+            let events: StreamEvents
 
             /// Returns nil after `close`.
             public func next() async throws -> Message? {
@@ -21,26 +21,6 @@ extension Parley {
             }
         }
 
-        /// Everything that happens in a room.
-        public struct Events: AsyncSequence, Sendable {
-            public struct AsyncIterator: AsyncIteratorProtocol {
-                let room: Room
-
-                /// Returns nil after `close`.
-                public func next() async throws -> RoomEvent? {
-                    defer { withExtendedLifetime(room) {} }
-                    while let event = try await room.membership.next() {
-                        if let event = RoomEvent(event) { return event }
-                    }
-                    return nil
-                }
-            }
-
-            let room: Room
-
-            public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(room: room) }
-        }
-
         let membership: Membership
 
         init(_ membership: Membership) { self.membership = membership }
@@ -48,12 +28,12 @@ extension Parley {
         deinit { spawn { [membership] in membership.close() } }
 
         public func makeAsyncIterator() -> AsyncIterator {
-            AsyncIterator(events: events.makeAsyncIterator())
+            AsyncIterator(events: events)
         }
 
         /// Iterate over this instead of the room to get edits, deletions, signals and presence too.
         /// Edits and deletions that were missed during an outage follow after it.
-        public var events: Events { Events(room: self) }
+        public var events: StreamEvents { events() }
 
         /// Like `events`, with further kinds.
         ///

@@ -1,9 +1,10 @@
 extension Parley {
-    /// A `RoomEvent`, or an event that an option has asked for.
+    /// Something that happened in a room, or to a stream of signals.
     ///
-    /// Unlike `RoomEvent`, it may gain cases, so end a `switch` over it with `default`.
+    /// It may gain cases, so end a `switch` over it with `default`.
     public enum StreamEvent: Sendable, Equatable {
         case message(Message)
+        /// The message in its new state. It may be older than the first one that you received.
         case edited(Message)
         case deleted(Message)
         case signal(Signal)
@@ -17,6 +18,8 @@ extension Parley {
         /// Nothing is lost from here on. Read again whatever you derive from such events.
         case resumed
     }
+
+    public typealias RoomEvent = StreamEvent
 
     /// The values of a room after it was updated, closed or reopened.
     public struct RoomUpdate: Sendable, Equatable {
@@ -72,20 +75,6 @@ extension Parley {
                 }
             }
             return nil
-        }
-    }
-}
-
-extension Parley.RoomEvent {
-    init?(_ event: Parley.StreamEvent) {
-        switch event {
-        case .message(let message): self = .message(message)
-        case .edited(let message): self = .edited(message)
-        case .deleted(let message): self = .deleted(message)
-        case .signal(let signal): self = .signal(signal)
-        case .joined(let username): self = .joined(username: username)
-        case .left(let username): self = .left(username: username)
-        default: return nil
         }
     }
 }
