@@ -245,6 +245,20 @@ def test_a_wrong_clock_is_recognized_by_the_fields(
     assert (responses, frames) == ([], [])
 
 
+def test_a_websocket_with_a_wrong_accept_header_is_not_used(
+    program: Path, cluster: Cluster, gateway: Gateway
+) -> None:
+    def handshakes() -> int:
+        return sum("upgrade" in request.headers for request in gateway.requests)
+
+    def alter_first(data: bytes) -> bytes:
+        return data.replace(b"-Accept: ", b"-Accept: x") if handshakes() == 1 else data
+
+    gateway.rewrite = alter_first
+    run_scenario(program, "wrongHandshake", cluster, gateway=lambda: gateway.url)
+    assert handshakes() > 1
+
+
 def test_a_file_is_uploaded_in_pieces(program: Path, cluster: Cluster, tmp_path: Path) -> None:
     file = tmp_path / "cat.png"
     file.write_bytes(os.urandom(5_000_000))
@@ -375,7 +389,7 @@ static const char *url;
 
 static void handshake(void) {
     char cause[PARLEY_CAUSE_SIZE];
-    parley_connect(url, NULL, NULL, NULL, 30000, 30000, cause);
+    parley_connect(url, NULL, NULL, 30000, 30000, cause);
     puts(cause);
 }
 

@@ -22,3 +22,8 @@ func clockByField() async throws {
     expectEqual(try await Parley(nodes, token: "a").cache.get("s-clock"), nil)
     _ = try await Parley(nodes, token: "a").rooms()
 }
+
+/// The gateway alters the proof in the first response to a handshake.
+func wrongHandshake() async throws {
+    _ = try await Parley(control("gateway").string!).rooms()
+}

@@ -21,7 +21,7 @@ let scenarios: [String: @Sendable () async throws -> Void] = [
     "ackLists": ackLists, "oneHost": oneHost, "roomByField": roomByField,
     "clockByField": clockByField, "lateRelease": lateRelease, "abandonedOnce": abandonedOnce,
     "lateJobs": lateJobs, "lateRenewal": lateRenewal, "refusedLock": refusedLock,
-    "lateRoom": lateRoom, "concurrentSets": concurrentSets,
+    "lateRoom": lateRoom, "concurrentSets": concurrentSets, "wrongHandshake": wrongHandshake,
 ]
 if CommandLine.arguments[1] == "driver" {
     try await drive(options: CommandLine.arguments[2])

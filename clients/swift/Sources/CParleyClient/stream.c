@@ -64,21 +64,8 @@ static int already_connected(void *unused, curl_socket_t socket, curlsocktype pu
     return CURL_SOCKOPT_ALREADY_CONNECTED;
 }
 
-static void trust(CURL *curl, const char *authority, const char *certificates) {
-    curl_easy_setopt(curl, CURLOPT_CAINFO, authority);
-    curl_easy_setopt(curl, CURLOPT_CAPATH, (char *)NULL);
-#if LIBCURL_VERSION_NUM >= 0x074D00
-    // This overrides the file, which older versions of libcurl read unmodified.
-    struct curl_blob blob = {(void *)certificates, strlen(certificates), CURL_BLOB_COPY};
-    curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, &blob);
-#else
-    (void)certificates;
-#endif
-}
-
 void *parley_connect(const char *url, const char *ip, const char *authority,
-                     const char *certificates, int handshake_milliseconds, long milliseconds,
-                     char *cause) {
+                     int handshake_milliseconds, long milliseconds, char *cause) {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, initialize);
     cause[0] = 0;
@@ -95,7 +82,10 @@ void *parley_connect(const char *url, const char *ip, const char *authority,
         curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_socket);
         curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, &handshake);
         curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, already_connected);
-        if (certificates) trust(curl, authority, certificates);
+        if (authority) {
+            curl_easy_setopt(curl, CURLOPT_CAINFO, authority);
+            curl_easy_setopt(curl, CURLOPT_CAPATH, (char *)NULL);
+        }
         struct curl_slist *route = NULL;
         if (ip) {
             // SNI and certificate verification still use the URL's host.
@@ -111,7 +101,10 @@ void *parley_connect(const char *url, const char *ip, const char *authority,
         curl_slist_free_all(route);
     }
     if (code == CURLE_OK) return curl;
-    if (!cause[0] || handshake.error) {
+    if (code == CURLE_SSL_CACERT_BADFILE && authority) {
+        snprintf(cause, PARLEY_CAUSE_SIZE,
+                 "the CA file %s is unreadable or damaged; save it as PEM, in UTF-8", authority);
+    } else if (!cause[0] || handshake.error) {
         snprintf(cause, PARLEY_CAUSE_SIZE, "%s",
                  handshake.error ? strerror(handshake.error) : curl_easy_strerror(code));
     }

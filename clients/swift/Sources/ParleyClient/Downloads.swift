@@ -19,6 +19,7 @@ extension Parley {
         public let length: Int
 
         fileprivate init(_ answer: Answer, length: Int) {
+            // Foundation parses this header only in FoundationNetworking, which is not linked.
             // `filename*` comes last, and wins (RFC 6266, 4.3). A node puts no % or quote in `filename`.
             let pattern = #/filename(?:="([^"]*)"|\*=UTF-8''([\w%.~\-]+))$/#
             let found = answer.headers["content-disposition"]?.firstMatch(of: pattern)

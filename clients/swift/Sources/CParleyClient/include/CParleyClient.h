@@ -12,11 +12,10 @@ void parley_resolve(const char *host, char *addresses, size_t size);
 
 // Connects, with TLS if the URL starts with https, without sending a request. Blocks. On failure,
 // returns NULL and fills `cause`. `ip` is the address to connect to; NULL resolves the URL's host.
-// `certificates` is the PEM text of the CA file `authority`; both are NULL for the system's CAs.
+// `authority` is the path of a CA file, or NULL for the system's CAs.
 // The TCP handshake may take `handshake_milliseconds` of the `milliseconds`.
 void *parley_connect(const char *url, const char *ip, const char *authority,
-                     const char *certificates, int handshake_milliseconds, long milliseconds,
-                     char *cause);
+                     int handshake_milliseconds, long milliseconds, char *cause);
 int parley_socket(void *stream);
 void parley_close(void *stream);
 

@@ -15,8 +15,11 @@ struct ConnectionError: Error {
 
 /// A byte stream to a node. libcurl only connects and handles TLS.
 ///
-/// `URLSession` is unsuitable: on Linux it has no WebSocket, and it silently resends a POST when a
-/// reused connection closes without a response.
+/// The HTTP of libcurl is unsuitable, and so is `URLSession`, which uses it on Linux:
+/// - It sends a POST again if a reused connection closes without a response. The caller would not
+///   learn that an attempt is in doubt, and a request without a key could take effect twice.
+/// - It cannot stop sending and still read the response, which a canceled wait needs.
+/// - Debian 12 builds it without WebSocket.
 @Loop
 final class Connection {
     private final class Stream: @unchecked Sendable {
@@ -66,18 +69,9 @@ final class Connection {
     private nonisolated static func connect(
         _ address: Address, ip: String?, caFile: String?, handshakeTimeout: Double
     ) -> Result<Stream, ConnectionError> {
-        var certificates: String?
-        if address.isEncrypted, let caFile {
-            do { certificates = try CredentialParser.certificates(inFile: caFile) } catch {
-                return .failure(ConnectionError((error as? ParleyError)?.detail ?? "\(error)"))
-            }
-        }
         var cause = [UInt8](repeating: 0, count: PARLEY_CAUSE_SIZE)
         let handshake = Int32((handshakeTimeout * 1_000).rounded(.up))
-        guard
-            let handle = parley_connect(
-                address.url, ip, caFile, certificates, handshake, 5_000, &cause)
-        else {
+        guard let handle = parley_connect(address.url, ip, caFile, handshake, 5_000, &cause) else {
             return .failure(
                 ConnectionError(String(decoding: cause.prefix { $0 != 0 }, as: UTF8.self)))
         }

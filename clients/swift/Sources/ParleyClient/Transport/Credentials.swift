@@ -48,7 +48,7 @@ private final class TokenFile: Sendable {
     }
 }
 
-/// Reads pasted tokens and certificates, which may be indented, quoted or include a header name.
+/// Reads tokens, which may be indented, quoted or include a header name.
 enum CredentialParser {
     private static let maxFileBytes = 4 << 20
 
@@ -59,11 +59,16 @@ enum CredentialParser {
             throw ParleyError("\(origin) cannot be read: \(String(cString: strerror(errno)))")
         }
         let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+        let bytes: Data
         do {
-            return String(decoding: try file.read(upToCount: maxFileBytes) ?? Data(), as: UTF8.self)
+            bytes = try file.read(upToCount: maxFileBytes) ?? Data()
         } catch {
             throw ParleyError("\(origin) cannot be read: \(error.localizedDescription)")
         }
+        guard let text = String(validating: bytes, as: UTF8.self) else {
+            throw ParleyError("\(origin) cannot be read: save it as UTF-8.")
+        }
+        return text
     }
 
     /// The bare token; empty if there is none. Errors never show it.
@@ -81,33 +86,7 @@ enum CredentialParser {
                 + "inside its token.")
     }
 
-    /// The certificates of a file as plain PEM (RFC 7468). Blocks.
-    static func certificates(inFile path: String) throws -> String {
-        let origin = "The CA file \(path)"
-        // In a JSON or shell string, line breaks are escaped.
-        var text = try text(ofFile: path, origin: origin)
-        for escape in ["\\n", "\\r"] { text = text.replacingOccurrences(of: escape, with: "\n") }
-        let parts = text.components(separatedBy: "-----")
-        var pem = ""
-        for (line, body) in zip(parts, parts.dropFirst())
-        where line.hasPrefix("BEGIN ") && line.hasSuffix(" CERTIFICATE") {
-            guard let bytes = Data(base64Encoded: String(body.filter(isBase64))) else {
-                throw ParleyError("\(origin) has a certificate that is not valid Base64.")
-            }
-            let lines = bytes.base64EncodedString(options: [
-                .lineLength64Characters, .endLineWithLineFeed,
-            ]).trimmingCharacters(in: .newlines)
-            pem += "-----\(line)-----\n\(lines)\n-----END\(line.dropFirst("BEGIN".count))-----\n"
-        }
-        guard !pem.isEmpty else { throw ParleyError("\(origin) has no PEM certificate.") }
-        return pem
-    }
-
     private static let padding = CharacterSet.whitespacesAndNewlines.union(["\u{FEFF}"])
-
-    private static func isBase64(_ character: Character) -> Bool {
-        character.isASCII && (character.isLetter || character.isNumber || "+/=".contains(character))
-    }
 
     private static func unquoted(_ text: String) -> String {
         let text = text.trimmingCharacters(in: padding)

@@ -158,14 +158,14 @@ struct Request: Sendable {
             ?? String(format: "%.3f", number > 0 ? max(0.001, number) : number)
     }
 
+    private static let unreserved = CharacterSet(
+        charactersIn: "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~")
+
     /// Also escapes the dot segments "." and ".." (RFC 3986, 5.2.4).
     private static func escaped(_ text: String) -> String {
-        let unreserved = text == "." || text == ".." ? "" : "-._~"
-        return text.utf8.map { byte in
-            let character = Character(Unicode.Scalar(byte))
-            let isPlain = character.isLetter || character.isNumber || unreserved.contains(character)
-            return byte < 0x80 && isPlain ? String(character) : String(format: "%%%02X", byte)
-        }.joined()
+        let allowed = text == "." || text == ".." ? CharacterSet() : unreserved
+        // It fails only for invalid Unicode, which a `String` cannot hold.
+        return text.addingPercentEncoding(withAllowedCharacters: allowed)!
     }
 }
 

@@ -1,6 +1,8 @@
 import Foundation
 
 /// The client side of a WebSocket (RFC 6455): text messages, no extensions.
+///
+/// `Connection` says why libcurl and `URLSession` cannot do this.
 @Loop
 final class WebSocket {
     private enum Opcode: UInt8 {
@@ -17,6 +19,8 @@ final class WebSocket {
     private static let pongTimeout = 2.0
     private static let writeTimeout = 8.0
     private static let maxMessageSize = 16 << 20
+    /// Section 1.3.
+    private static let acceptSuffix = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
 
     let connection: Connection
     private var outbox: [[UInt8]] = []
@@ -31,11 +35,13 @@ final class WebSocket {
         let request = try Connection.request("GET", "/", to: address, headers: headers)
         try await connection.write(request, until: deadline)
         let head = try await connection.readHead(from: address.url, until: deadline)
-        // Foundation has no SHA-1 to check Sec-WebSocket-Accept. That check protects other servers
-        // from web pages; a server that is not a node fails at the first message.
         guard head.status == 101 else {
             throw ConnectionError(
                 "it refused the WebSocket handshake with \(head.status)", status: head.status)
+        }
+        let proof = sha1(Array((key + Self.acceptSuffix).utf8))
+        guard head.headers["sec-websocket-accept"] == Data(proof).base64EncodedString() else {
+            throw ConnectionError("its WebSocket handshake has a wrong Sec-WebSocket-Accept")
         }
     }
 
