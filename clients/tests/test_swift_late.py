@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from test_late_requests import hold_back, keys, lock, queue
+from test_late_requests import answer_as_1_3, hold_back, keys, lock, queue
 from test_swift import run_scenario
 
 from cluster import Cluster
@@ -66,6 +66,12 @@ def test_a_late_creation_does_not_bring_back_a_room(
     run("lateRoom")
     gateway.deliver(held[0])
     assert cluster.call("GET", f"/rooms?name={name}")["rooms"] == []
+
+
+def test_an_older_node_gets_many_jobs_only_once(run: Run, gateway: Gateway) -> None:
+    gateway.shows_positions, gateway.intercept = True, answer_as_1_3
+    run("manyAtOlderNode")
+    assert [each.path for each in gateway.requests if each.method == "POST"] == ["/bulk"]
 
 
 def test_a_428_for_a_bulk_concerns_only_the_calls_that_need_a_position(

@@ -58,7 +58,16 @@ func calls() async throws {
     check(String(decoding: description, as: UTF8.self).contains("operationId"))
     expectEqual(try await parley.call("queue.probe", "s-calls").status, 200)
     await expectError(.other, "no operation") { try await parley.call("lock.pick", "a") }
+    await expectError(.other, "mean lock.acquire?") { try await parley.call("lock.aquire", "a") }
     await expectError(.other, "needs a name") { try await parley.call("lock.get") }
+    let misspelled = try parley.operation(
+        "cache.set", "s-typo", body: ["data": 1], parameters: ["tll": 60])
+    await expectError(.other, "mean ttl?") { try await parley.batch([misspelled]) }
+    await expectError(.other, "mean ttl?") {
+        try await parley.call("cache.set", "s-typo", body: ["data": 1], parameters: ["tll": 60])
+    }
+    expectEqual(try await parley.cache.get("s-typo"), nil)
+    try await parley.call("cache.set", "s-typo", body: ["data": 1], parameters: ["expiresIn": 60])
     await expectError(.other, "colour") {
         try await parley.call("lock.list", parameters: ["colour": 1])
     }

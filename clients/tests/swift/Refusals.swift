@@ -27,3 +27,10 @@ func clockByField() async throws {
 func wrongHandshake() async throws {
     _ = try await Parley(control("gateway").string!).rooms()
 }
+
+/// The gateway refuses each operation of a bulk as a node of release 1.3.0 does.
+func manyAtOlderNode() async throws {
+    await expectError(.other, "update the nodes first") {
+        try await Parley(control("gateway").string!).sendMany("s-older", [["n": 1], ["n": 2]])
+    }
+}

@@ -22,6 +22,7 @@ let scenarios: [String: @Sendable () async throws -> Void] = [
     "clockByField": clockByField, "lateRelease": lateRelease, "abandonedOnce": abandonedOnce,
     "lateJobs": lateJobs, "lateRenewal": lateRenewal, "refusedLock": refusedLock,
     "lateRoom": lateRoom, "concurrentSets": concurrentSets, "wrongHandshake": wrongHandshake,
+    "manyAtOlderNode": manyAtOlderNode,
 ]
 if CommandLine.arguments[1] == "driver" {
     try await drive(options: CommandLine.arguments[2])

@@ -30,6 +30,7 @@ enum AckList {
         try list.setBody(["receipts": acks.compactMap(\.plainAck?.receipt)])
         let position = acks.map { $0.key?.position ?? 0 }.min() ?? 0
         list.headers[CallKey.header] = CallKey.text(slot, slot.nextNumber(), position)
+        if position == 0 { list.requireClusterVersion() }
         return list
     }
 

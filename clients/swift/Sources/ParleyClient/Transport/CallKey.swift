@@ -1,3 +1,5 @@
+import Foundation
+
 /// Carries one call at a time, each with a higher number.
 ///
 /// The cluster remembers only a slot's latest number and its answer, and never executes a lower one.
@@ -102,6 +104,20 @@ extension Request {
         } else {
             request.headers[CallKey.header] = key.text()
         }
+        if key.position == 0 { request.requireClusterVersion() }
         return request
+    }
+
+    /// An older node refuses the `cluster_version` of a request without a position. It has then
+    /// executed no attempt. Any other answer is returned unchanged.
+    @Loop
+    func explainingOlderNode(_ answer: Parley.Answer) -> Parley.Answer {
+        guard key?.position == 0, answer.status == 400, !answer.isForeign,
+            answer.json["newest_version"] == .null
+        else { return answer }
+        let detail = "The node \(answer.node) is too old for this library: update the nodes first."
+        let problem: JSON = ["title": "Outdated node", "detail": .string(detail), "definite": true]
+        return Parley.Answer(
+            status: 501, headers: [:], node: answer.node, bytes: Data(problem.description.utf8))
     }
 }

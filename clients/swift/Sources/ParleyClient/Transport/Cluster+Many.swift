@@ -95,7 +95,8 @@ extension Cluster {
             return none
         }
         let whole = try await perform(Bulk.request(requests))
-        let answers = Bulk.isRefused(whole) ? nil : Bulk.responses(in: whole, count: requests.count)
+        let parts = Bulk.isRefused(whole) ? nil : Bulk.responses(in: whole, count: requests.count)
+        let answers = parts.map { zip(requests, $0).map { $0.explainingOlderNode($1) } }
         for index in requests.indices where !requests[index].isRead {
             requests[index].isInDoubt =
                 whole.isRetryInDoubt || answers?[index].mayBeDone ?? !Bulk.isRefused(whole)

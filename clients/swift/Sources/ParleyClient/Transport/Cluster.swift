@@ -178,7 +178,7 @@ final class Cluster {
                 until: retry.deadline)
             // The operations of a bulk have one position.
             guard let offered = answer.offeredPosition, let key = request.keys.first else {
-                return answer
+                return request.explainingOlderNode(answer)
             }
             position.update(to: offered)
             guard offered > key.position else {

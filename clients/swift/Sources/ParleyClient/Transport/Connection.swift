@@ -15,11 +15,11 @@ struct ConnectionError: Error {
 
 /// A byte stream to a node. libcurl only connects and handles TLS.
 ///
-/// The HTTP of libcurl is unsuitable, and so is `URLSession`, which uses it on Linux:
-/// - It sends a POST again if a reused connection closes without a response. The caller would not
-///   learn that an attempt is in doubt, and a request without a key could take effect twice.
-/// - It cannot stop sending and still read the response, which a canceled wait needs.
-/// - Debian 12 builds it without WebSocket.
+/// HTTP and WebSocket are done here, for these reasons:
+/// - libcurl sends a POST again if a reused connection closes without a response. The caller would
+///   not learn that an attempt is in doubt, and a request without a key could take effect twice.
+/// - A canceled wait must stop sending and still read the response. `URLSession` hides its socket.
+/// - The libcurl of Debian 12 has no WebSocket, so `URLSession` has none there either.
 @Loop
 final class Connection {
     private final class Stream: @unchecked Sendable {

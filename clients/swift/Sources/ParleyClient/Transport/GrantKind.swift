@@ -13,6 +13,7 @@ enum GrantKind: Sendable {
     /// Nil if nothing can be granted. A caller with its own key can ask for its grants again, so
     /// those stay.
     init?(method: String, target: String, parameters: [String: JSON], body: () -> JSON?) {
+        // `URLComponents` would escape the % in a caller's path such as "/lock/é%20a" again.
         let parts = target.split(separator: "?", maxSplits: 1)
         let path = (parts.first ?? "").split(separator: "/").map(String.init)
         let name = path.count > 1 ? path[1].removingPercentEncoding ?? path[1] : ""

@@ -49,7 +49,7 @@ struct Request: Sendable {
 
     /// The route table says where each parameter goes. Nil parameters are omitted.
     init(_ id: String, _ name: String? = nil, _ parameters: [String: Any?] = [:]) throws {
-        guard let route = Route.all[id] else { throw ParleyError("There is no operation \(id).") }
+        guard let route = Route.all[id] else { throw Self.unknownOperation(id) }
         self.route = route
         isRead = route.retry == .unchanged
         isRetryable = route.retry != .never
@@ -129,6 +129,11 @@ struct Request: Sendable {
         grantKind = nil
     }
 
+    /// For a key without a position. Only a position proves that the cluster has the version.
+    mutating func requireClusterVersion() {
+        query.append("cluster_version=\(Route.clusterVersion)")
+    }
+
     /// Makes a write conditional on the value's version; 0 means absent.
     mutating func expect(version: Int?) throws {
         guard let version else { return }
@@ -147,9 +152,16 @@ struct Request: Sendable {
         } else if ["wait", "timeout"].contains(key), let seconds = Double(text), seconds > 0 {
             wait = seconds
         } else {
-            // The node accepts synonyms, and reports unknown parameters.
+            // The node knows the synonyms. It refuses any other name, and suggests the nearest.
             query.append(Self.escaped(key) + "=" + Self.escaped(text))
         }
+    }
+
+    private static func unknownOperation(_ id: String) -> ParleyError {
+        let distances = Route.all.keys.map { ($0.difference(from: id).count, $0) }
+        let nearest = distances.filter { $0.0 <= id.count / 2 }.min { $0 < $1 }
+        let hint = nearest.map { " Did you mean \($0.1)?" } ?? ""
+        return ParleyError("There is no operation \(id).\(hint)")
     }
 
     /// Formats without an exponent, and integers without a point. A short time must not become 0.
