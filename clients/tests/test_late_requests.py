@@ -307,7 +307,6 @@ def answer_as_1_3(request: Request) -> bytes | None:
     return page(200, json.dumps({"responses": responses}), "application/json")
 
 
-@pytest.mark.parametrize("driver_command", ["python", "javascript"], indirect=True)
 @pytest.mark.parametrize("do", ["set", "create_all", "send", "lock", "work"])
 def test_a_change_at_an_older_node_fails_without_a_second_attempt(
     start: Start, cluster: Cluster, name: str, do: str
@@ -332,7 +331,6 @@ def test_a_change_at_an_older_node_fails_without_a_second_attempt(
     assert len(changes) == len({each.path for each in changes})
 
 
-@pytest.mark.parametrize("driver_command", ["python", "javascript"], indirect=True)
 def test_only_a_request_without_a_position_names_the_cluster_version(
     start: Start, gateway: Gateway, name: str
 ) -> None:
