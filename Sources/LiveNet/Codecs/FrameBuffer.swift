@@ -28,15 +28,6 @@ struct FrameBuffer {
         return filled
     }
 
-    /// Adds a whole frame.
-    mutating func append(_ payload: [UInt8]) {
-        bytes.removeLast(bytes.count - end)
-        appendBigEndian(UInt32(payload.count), to: &bytes)
-        bytes += payload
-        complete = bytes.count
-        end = bytes.count
-    }
-
     /// Finds the frames that `fill` has completed. Rejects an oversized one without waiting for its
     /// payload.
     mutating func split(maximumFrame: Int) throws(SecureChannelError) {
@@ -69,4 +60,9 @@ struct FrameBuffer {
         let first = offset + Self.headerLength
         return first..<first + Int(bytes.load32(at: offset).byteSwapped)
     }
+}
+
+/// Appends four bytes, most significant first.
+package func appendBigEndian(_ number: UInt32, to bytes: inout [UInt8]) {
+    withUnsafeBytes(of: number.bigEndian) { bytes.append(contentsOf: $0) }
 }

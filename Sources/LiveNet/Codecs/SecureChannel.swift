@@ -18,14 +18,13 @@ public enum SecureChannelError: Error, Equatable, Sendable, CustomStringConverti
     case version(UInt8)
     /// The peer has the same role: a connection to self, or a reflection attack.
     case sameRole
+    /// The peer's hello does not offer TLS.
+    case olderRelease
     /// The peer has a different key, or a hello was modified in transit.
     case wrongKey
     /// A frame after the handshake was modified, replayed or reordered.
     case forged
     case tooLarge(Int)
-    case tooShort
-    /// The keys have reached their usage limit; reconnect.
-    case exhausted
 
     public var description: String { description(keyName: "CLUSTER_KEY") }
 
@@ -35,11 +34,11 @@ public enum SecureChannelError: Error, Equatable, Sendable, CustomStringConverti
         case .notParley: "the other side does not speak Parley's peer protocol"
         case .version(let version): "the other side speaks version \(version) of the channel"
         case .sameRole: "the other side is not the opposite end of this connection"
+        case .olderRelease:
+            "the other side offers no TLS, so it is an older release: stop all nodes and update them together"
         case .wrongKey: "the other side has another \(keyName) (or the handshake was changed)"
         case .forged: "a frame does not authenticate"
         case .tooLarge(let count): "a frame of \(count) bytes is over the limit"
-        case .tooShort: "a frame is too short"
-        case .exhausted: "the connection's keys are used up"
         }
     }
 }
@@ -48,26 +47,17 @@ public enum SecureChannelError: Error, Equatable, Sendable, CustomStringConverti
 ///
 /// ## Overview
 /// Each side sends a plaintext hello: length (4 bytes, big-endian), `PRLY`, version, role, node id
-/// (4 bytes, big-endian), 32 random bytes, payload. The payload is a space-separated list of words.
-/// Earlier versions send none and ignore the peer's.
+/// (4 bytes, big-endian), 32 random bytes, payload. The payload is a space-separated list of words,
+/// one of which must be `tls`.
 ///
-/// If both sides offer `tls`, TLS 1.3 follows, with the initiator as the client (`PeerTLS`). Its
-/// pre-shared key is derived by HKDF-SHA256 from the cluster key and both hellos, so each
-/// connection has its own key, and a modified hello fails the handshake. Inside TLS, a frame is its
-/// length (4 bytes, big-endian) and the payload.
-///
-/// Otherwise the legacy handshake follows, which has no forward secrecy. Each side derives one key
-/// per direction from the cluster key by HKDF-SHA256: the salt is the initiator's random bytes
-/// followed by the acceptor's, and the info is a label that names the direction. Each side's first
-/// sealed frame, its proof, holds the SHA-256 of both hellos, the initiator's first, so a downgrade
-/// that strips `tls` is detected. After that, each frame carries one payload (`SealedFrames`).
+/// TLS 1.3 follows, with the initiator as the client (`PeerTLS`). Its pre-shared key is derived by
+/// HKDF-SHA256 from the cluster key and both hellos, so each connection has its own key, and a
+/// modified hello fails the handshake. Inside TLS, a frame is its length (4 bytes, big-endian) and
+/// the payload.
 ///
 /// ## States
-/// - `awaitingHello`: our hello was sent. Can transition to `awaitingTLS`, `awaitingProof` or
-///   `failed`.
+/// - `awaitingHello`: our hello was sent. Can transition to `awaitingTLS` or `failed`.
 /// - `awaitingTLS`: the TLS handshake is in progress. Can transition to `established` or `failed`.
-/// - `awaitingProof`: keys are derived and our proof was sent; the peer's has not arrived. Can
-///   transition to `established` or `failed`.
 /// - `established`: frames flow both ways. Transitions to `failed` on the first bad frame.
 /// - `failed`: terminal; every call throws the first error again.
 public final class SecureChannel {
@@ -78,56 +68,44 @@ public final class SecureChannel {
     public static let version: UInt8 = 1
     /// The maximum hello payload in bytes. It is small because the sender is not authenticated yet.
     public static let maximumHelloPayload = 4096
-    /// The payload of a hello that offers TLS.
-    public static let tls: [UInt8] = Array("tls".utf8)
     /// The bytes that follow the length of a hello.
     public static let magic: [UInt8] = Array("PRLY".utf8)
     /// Magic, version, role, node id and random bytes, excluding the length prefix.
     static let helloFixedLength = 4 + 1 + 1 + 4 + 32
+    private static let headerLength = 4
+    /// The word with which a hello offers TLS.
+    private static let tls = Array("tls".utf8)
 
     private enum State {
         case awaitingHello
         case awaitingTLS(PeerTLS, node: NodeID, payload: [UInt8])
-        case awaitingProof(FramePair, transcript: [UInt8], node: NodeID, payload: [UInt8])
-        case established(Session)
+        case established(PeerTLS)
         case failed(SecureChannelError)
-    }
-
-    private enum Session {
-        case tls(PeerTLS)
-        case frames(FramePair)
-    }
-
-    private struct FramePair {
-        let sealing: SealedFrames
-        let opening: SealedFrames
     }
 
     public let role: SecureChannelRole
     private let key: EncryptionKey
     private let hello: [UInt8]
-    private let random: [UInt8]
     private let maximumFrame: Int
     private var state = State.awaitingHello
-    /// The received part of a hello or a sealed frame; never longer than one frame.
+    /// The received part of the peer's hello.
     private var partial: [UInt8] = []
     private var received = FrameBuffer()
     /// Set from the end of the handshake until `receive` returns.
     private var newPeer: Peer?
 
-    /// `random` must be 32 unpredictable bytes that were never used before. `payload` goes into the
-    /// hello, for example `tls`. `maximumFrame` limits the payload of a frame in both directions,
-    /// in bytes.
+    /// `random` must be 32 unpredictable bytes that were never used before. `words` follow `tls`
+    /// in the hello. `maximumFrame` limits the payload of a frame in both directions, in bytes.
     public init(
         role: SecureChannelRole, key: EncryptionKey, node: NodeID, random: [UInt8],
-        payload: [UInt8], maximumFrame: Int = 1 << 20
+        words: [[UInt8]], maximumFrame: Int = 1 << 20
     ) {
+        let payload = Array(([Self.tls] + words).joined(separator: [UInt8(ascii: " ")]))
         precondition(random.count == 32, "32 random bytes are needed")
         precondition(payload.count <= Self.maximumHelloPayload, "the hello payload is too long")
         precondition(maximumFrame >= 32 && maximumFrame <= 1 << 30)
         self.role = role
         self.key = key
-        self.random = random
         self.maximumFrame = maximumFrame
         var hello: [UInt8] = []
         appendBigEndian(UInt32(Self.helloFixedLength + payload.count), to: &hello)
@@ -137,11 +115,6 @@ public final class SecureChannel {
         hello += random
         hello += payload
         self.hello = hello
-    }
-
-    /// True if the established channel uses TLS. Nodes of earlier versions do not support it.
-    public var usesTLS: Bool {
-        if case .established(.tls) = state { true } else { false }
     }
 
     /// True when frames can be sealed.
@@ -176,44 +149,38 @@ public final class SecureChannel {
     /// would otherwise copy the buffer.
     public func nextFrame() -> ByteReader? { received.next() }
 
-    /// Seals one frame; the channel must be established. Over TLS, short frames are buffered until
-    /// `flush`, because one shared record is cheaper than a record for each.
+    /// Seals one frame; the channel must be established. Short frames are buffered until `flush`,
+    /// because one shared record is cheaper than a record for each.
     public func seal(
         _ payload: [UInt8], followedBy tail: [UInt8] = [], into out: inout [UInt8]
     ) throws(SecureChannelError) {
         let count = payload.count + tail.count
         switch state {
-        case .awaitingHello, .awaitingTLS, .awaitingProof:
+        case .awaitingHello, .awaitingTLS:
             preconditionFailure("a frame was sealed before the channel was established")
         case .failed(let error):
             throw error
-        case .established(let session):
+        case .established(let tls):
             guard count <= maximumFrame else { throw .tooLarge(count) }
-            switch session {
-            case .tls(let tls):
-                if out.isEmpty, count >= PeerTLS.recordLength {
-                    // Records add about 0.14 %. Growing step by step would copy them again.
-                    out.reserveCapacity(count + count >> 8 + PeerTLS.recordLength)
-                }
-                withUnsafeBytes(of: UInt32(count).bigEndian) { tls.write($0, into: &out) }
-                payload.withUnsafeBytes { tls.write($0, into: &out) }
-                if !tail.isEmpty { tail.withUnsafeBytes { tls.write($0, into: &out) } }
-            case .frames(let frames):
-                guard !frames.sealing.isExhausted else { throw .exhausted }
-                (payload + tail).withUnsafeBytes { frames.sealing.seal($0, into: &out) }
+            if out.isEmpty, count >= PeerTLS.recordLength {
+                // Records add about 0.14 %. Growing step by step would copy them again.
+                out.reserveCapacity(count + count >> 8 + PeerTLS.recordLength)
             }
+            withUnsafeBytes(of: UInt32(count).bigEndian) { tls.write($0, into: &out) }
+            payload.withUnsafeBytes { tls.write($0, into: &out) }
+            if !tail.isEmpty { tail.withUnsafeBytes { tls.write($0, into: &out) } }
         }
     }
 
     /// True if there are buffered frames to `flush`.
     public var needsFlush: Bool {
-        if case .established(.tls(let tls)) = state { return tls.needsFlush }
+        if case .established(let tls) = state { return tls.needsFlush }
         return false
     }
 
     /// Appends the frames that `seal` has buffered.
     public func flush(into out: inout [UInt8]) {
-        if case .established(.tls(let tls)) = state { tls.flush(into: &out) }
+        if case .established(let tls) = state { tls.flush(into: &out) }
     }
 
     private func process(
@@ -221,16 +188,16 @@ public final class SecureChannel {
     ) throws(SecureChannelError) {
         var rest = bytes
         if case .awaitingHello = state {
-            guard let hello = try completeFrame(&rest) else { return }
-            try onHello(hello, into: &out)
+            guard let hello = try completeHello(&rest) else { return }
+            try onHello(hello)
         }
         if case .awaitingTLS(let tls, let node, let payload) = state {
             guard let isComplete = tls.handshake(&rest, into: &out) else { throw .wrongKey }
             guard isComplete else { return }
-            state = .established(.tls(tls))
+            state = .established(tls)
             newPeer = (node, payload)
         }
-        guard case .established(.tls(let tls)) = state else { return try split(rest) }
+        guard case .established(let tls) = state else { return }
         // OpenSSL consumes one record at a time and returns all of it, so it keeps nothing back.
         while !rest.isEmpty {
             let count = received.fill(atMost: PeerTLS.recordLength) {
@@ -242,35 +209,19 @@ public final class SecureChannel {
         }
     }
 
-    /// Splits the bytes after the hello into sealed frames, and buffers an incomplete last one.
-    private func split(_ bytes: UnsafeRawBufferPointer) throws(SecureChannelError) {
-        var rest = bytes
-        if !partial.isEmpty {
-            guard let frame = try completeFrame(&rest) else { return }
-            try frame.withUnsafeBytes { raw in
-                Result { () throws(SecureChannelError) in try onFrame(raw) }
-            }.get()
-        }
-        // Complete frames are processed in place.
-        while rest.count >= SealedFrames.headerLength {
-            let length = try frameLength(Self.bigEndian(rest))
-            guard rest.count >= length else { break }
-            try onFrame(UnsafeRawBufferPointer(rebasing: rest[..<length]))
-            rest = UnsafeRawBufferPointer(rebasing: rest[length...])
-        }
-        buffer(rest.count, from: &rest)
-    }
-
-    /// Adds bytes to the buffered frame. Returns it if it is now complete, otherwise nil.
-    private func completeFrame(
+    /// Adds bytes to the buffered hello. Returns it if it is now complete, otherwise nil.
+    private func completeHello(
         _ rest: inout UnsafeRawBufferPointer
     ) throws(SecureChannelError) -> [UInt8]? {
-        buffer(max(0, SealedFrames.headerLength - partial.count), from: &rest)
-        guard partial.count >= SealedFrames.headerLength else { return nil }
-        // Reject an oversized frame without waiting for its body.
-        let length = try frameLength(partial.withUnsafeBytes { Self.bigEndian($0) })
-        buffer(length - partial.count, from: &rest)
-        guard partial.count == length else { return nil }
+        buffer(max(0, Self.headerLength - partial.count), from: &rest)
+        guard partial.count >= Self.headerLength else { return nil }
+        // Another protocol's first bytes read as a huge length.
+        let body = Int(partial.withUnsafeBytes { Self.bigEndian($0) })
+        guard (0...Self.maximumHelloPayload).contains(body - Self.helloFixedLength) else {
+            throw .notParley
+        }
+        buffer(Self.headerLength + body - partial.count, from: &rest)
+        guard partial.count == Self.headerLength + body else { return nil }
         defer { partial = [] }
         return partial
     }
@@ -281,82 +232,24 @@ public final class SecureChannel {
         rest = UnsafeRawBufferPointer(rebasing: rest[taken...])
     }
 
-    /// The frame's length including its header, validated for the current state.
-    private func frameLength(_ body: UInt32) throws(SecureChannelError) -> Int {
-        let body = Int(body)
-        switch state {
-        case .awaitingHello:
-            // Another protocol's first bytes read as a huge length.
-            let maxLength = Self.helloFixedLength + Self.maximumHelloPayload
-            guard body >= Self.helloFixedLength, body <= maxLength else { throw .notParley }
-        case .awaitingTLS:
-            preconditionFailure("TLS has no frames before its handshake is complete")
-        case .awaitingProof:
-            guard body == 32 + SealedFrames.tagLength else { throw .wrongKey }
-        case .established:
-            let count = body - SealedFrames.tagLength
-            guard count >= 0 else { throw .tooShort }
-            guard count <= maximumFrame else { throw .tooLarge(count) }
-        case .failed(let error):
-            throw error
-        }
-        return body + SealedFrames.headerLength
-    }
-
-    private func onFrame(_ frame: UnsafeRawBufferPointer) throws(SecureChannelError) {
-        switch state {
-        case .awaitingHello, .awaitingTLS, .established(.tls):
-            preconditionFailure("the hello and TLS have no sealed frames")
-        case .awaitingProof(let frames, let transcript, let node, let payload):
-            // The transcript holds public values, so comparing it in constant time gains nothing.
-            guard frames.opening.open(frame) == transcript else { throw .wrongKey }
-            state = .established(.frames(frames))
-            newPeer = (node, payload)
-        case .established(.frames(let frames)):
-            guard let payload = frames.opening.open(frame) else { throw .forged }
-            received.append(payload)
-        case .failed(let error):
-            throw error
-        }
-    }
-
-    private func onHello(
-        _ theirs: [UInt8], into out: inout [UInt8]
-    ) throws(SecureChannelError) {
-        // `frameLength` has checked that the fixed part is present.
+    private func onHello(_ theirs: [UInt8]) throws(SecureChannelError) {
+        // `completeHello` has checked that the fixed part is present.
         guard Array(theirs[4..<8]) == Self.magic else { throw .notParley }
         guard theirs[8] == Self.version else { throw .version(theirs[8]) }
         guard let theirRole = SecureChannelRole(rawValue: theirs[9]) else { throw .notParley }
         guard theirRole == role.other else { throw .sameRole }
         let node = NodeID(theirs[10..<14].withUnsafeBytes { Self.bigEndian($0) })
-        let theirRandom = Array(theirs[14..<46])
         let payload = Array(theirs[46...])
+        guard payload.split(separator: UInt8(ascii: " ")).contains(Self.tls[...]) else {
+            throw .olderRelease
+        }
 
         let initiated = role == .initiator
         let transcript = initiated ? sha256(hello, theirs) : sha256(theirs, hello)
-        if Self.offersTLS(hello[46...]) && Self.offersTLS(payload[...]) {
-            let tlsKey = hkdfSHA256(
-                key: key.bytes, salt: transcript, info: Array("parley peer tls".utf8), length: 32)
-            let tls = PeerTLS(isClient: initiated, key: tlsKey)
-            state = .awaitingTLS(tls, node: node, payload: payload)
-            return
-        }
-        let salt = initiated ? random + theirRandom : theirRandom + random
-        let frames = FramePair(
-            sealing: SealedFrames(key: directionKey(from: role, salt: salt), seals: true),
-            opening: SealedFrames(key: directionKey(from: role.other, salt: salt), seals: false))
-        transcript.withUnsafeBytes { frames.sealing.seal($0, into: &out) }
-        state = .awaitingProof(frames, transcript: transcript, node: node, payload: payload)
-    }
-
-    private static func offersTLS(_ payload: ArraySlice<UInt8>) -> Bool {
-        payload.split(separator: UInt8(ascii: " ")).contains(tls[...])
-    }
-
-    private func directionKey(from sender: SecureChannelRole, salt: [UInt8]) -> [UInt8] {
-        let label =
-            "parley peer channel 1 from " + (sender == .initiator ? "initiator" : "acceptor")
-        return hkdfSHA256(key: key.bytes, salt: salt, info: Array(label.utf8), length: 32)
+        let tlsKey = hkdfSHA256(
+            key: key.bytes, salt: transcript, info: Array("parley peer tls".utf8), length: 32)
+        let tls = PeerTLS(isClient: initiated, key: tlsKey)
+        state = .awaitingTLS(tls, node: node, payload: payload)
     }
 
     /// Reads the first four bytes as a big-endian integer.

@@ -10,7 +10,6 @@ final class PeerLink: StreamHandler {
     let expected: NodeID?
     /// The authenticated peer; nil until it has proved that it has the key.
     private(set) var peer: NodeID?
-    var usesTLS: Bool { channel.usesTLS }
     /// The remote address and port.
     let address: String
     var host: String { Endpoint(address)?.host ?? address }
@@ -53,15 +52,11 @@ final class PeerLink: StreamHandler {
         address = stream.peerAddress ?? "unknown"
         openedAt = links.loop.now
         lastReceivedAt = openedAt
-        var words = [SecureChannel.tls]
-        if links.settings.hints != nil {
-            words += [AddressHints.offer, links.duplicates.localWord]
-        }
+        let words =
+            links.settings.hints == nil ? [] : [AddressHints.offer, links.duplicates.localWord]
         channel = SecureChannel(
             role: role, key: links.settings.key, node: links.settings.node,
-            random: randomBytes(32),
-            payload: Array(words.joined(separator: [UInt8(ascii: " ")])),
-            maximumFrame: PeerLinks.maximumMessageBytes)
+            random: randomBytes(32), words: words, maximumFrame: PeerLinks.maximumMessageBytes)
     }
 
     /// Starts the handshake. `leftover` holds bytes that were already read from the stream.

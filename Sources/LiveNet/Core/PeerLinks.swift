@@ -272,12 +272,7 @@ package final class PeerLinks {
             $0.failures = 0
             $0.isReported = false
         }
-        log.info(
-            "link up",
-            [
-                "peer": "\(peer)", "tls": .text(link.usesTLS ? "yes" : "no"),
-                "host": .text(link.host),
-            ])
+        log.info("link up", ["peer": "\(peer)", "host": .text(link.host)])
         owner.linkUp(peer)
         let frame = [AddressHints.marker] + hints.text.utf8
         for link in established.values where link.carriesHints { link.send(frame) }

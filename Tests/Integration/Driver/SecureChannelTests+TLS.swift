@@ -4,7 +4,7 @@ import Testing
 
 @testable import LiveCodecs
 
-/// Channels where both ends offer TLS, or where one end is an older build that does not.
+/// The handshake and the frames after the hellos.
 extension SecureChannelTests {
     /// Exchanges bytes between two ends, `size` at a time, until neither has more to send. `change`
     /// may modify the hellos: index 0 goes to `a`, index 1 to `b`.
@@ -37,9 +37,8 @@ extension SecureChannelTests {
     private func encryptedPair(
         maximumFrame: Int = 4096
     ) throws -> (SecureChannel, SecureChannel) {
-        let a = channel(.initiator, payload: SecureChannel.tls, maximumFrame: maximumFrame)
-        let b = channel(
-            .acceptor, node: 2, random: 2, payload: SecureChannel.tls, maximumFrame: maximumFrame)
+        let a = channel(.initiator, maximumFrame: maximumFrame)
+        let b = channel(.acceptor, node: 2, random: 2, maximumFrame: maximumFrame)
         #expect(exchangeBytes(a, b).errors == [nil, nil])
         return (a, b)
     }
@@ -52,19 +51,19 @@ extension SecureChannelTests {
         return record
     }
 
-    @Test("two ends that offer TLS use it, in any segmentation")
+    @Test("two ends with the same key exchange hellos and frames, in any segmentation")
     func tls() throws {
         let payloads = [0, 1, 3, 0, 16_381, 30_000].map {
             [UInt8](repeating: UInt8(truncatingIfNeeded: $0), count: $0)
         }
         for size in [1, 61, 1000, 1_000_000] {
-            let offer = Array("later tls".utf8)
-            let a = channel(.initiator, payload: SecureChannel.tls, maximumFrame: 30_000)
-            let b = channel(.acceptor, node: 2, random: 2, payload: offer, maximumFrame: 30_000)
+            let offer = Array("tls later".utf8)
+            let a = channel(.initiator, maximumFrame: 30_000)
+            let b = channel(.acceptor, node: 2, random: 2, words: ["later"], maximumFrame: 30_000)
             let (events, errors) = exchangeBytes(a, b, size: size)
             #expect(errors == [nil, nil])
             #expect(events[0] == [.established(node: NodeID(2), payload: offer)])
-            #expect(events[1] == [.established(node: NodeID(1), payload: SecureChannel.tls)])
+            #expect(events[1] == [.established(node: NodeID(1), payload: Array("tls".utf8))])
             for (sender, receiver) in [(a, b), (b, a)] {
                 var wire: [UInt8] = []
                 for payload in payloads { try sender.seal(payload, into: &wire) }
@@ -85,9 +84,8 @@ extension SecureChannelTests {
 
     @Test("frames survive the moves, the growth and the release of the receive buffer")
     func receiveBuffer() throws {
-        let a = channel(.initiator, payload: SecureChannel.tls, maximumFrame: 1 << 20)
-        let b = channel(
-            .acceptor, node: 2, random: 2, payload: SecureChannel.tls, maximumFrame: 1 << 20)
+        let a = channel(.initiator, maximumFrame: 1 << 20)
+        let b = channel(.acceptor, node: 2, random: 2, maximumFrame: 1 << 20)
         #expect(exchangeBytes(a, b).errors == [nil, nil])
         // The second header spans two records.
         let payloads = [16_378, 9_000, 20_000, 5, 300_000, 0, 7].map { length in
@@ -122,30 +120,47 @@ extension SecureChannelTests {
         #expect(wire.count == (16 << 10) + 5 + 1 + 16)
     }
 
-    @Test("an end that offers TLS falls back to the older framing if its peer does not")
-    func olderMember() throws {
-        for offers in [[SecureChannel.tls, []], [[], SecureChannel.tls]] {
-            let a = channel(.initiator, payload: offers[0])
-            let b = channel(.acceptor, node: 2, random: 2, payload: offers[1])
-            let (events, errors) = exchangeBytes(a, b)
-            #expect(errors == [nil, nil])
-            #expect(events[0] == [.established(node: NodeID(2), payload: offers[1])])
-            #expect(events[1] == [.established(node: NodeID(1), payload: offers[0])])
-            for (sender, receiver) in [(a, b), (b, a)] {
-                let frame = try record(sender, [1, 2, 3])
-                #expect(frame.count == 4 + 3 + 16)
-                var answer: [UInt8] = []
-                #expect(try receiver.receive(frame, into: &answer) == [.frame([1, 2, 3])])
+    @Test("a peer that offers no TLS is refused as an older release")
+    func olderRelease() throws {
+        for role in [SecureChannelRole.initiator, .acceptor] {
+            for payload in ["", "tlsx other"] {
+                var hello: [UInt8] = []
+                channel(role.other, random: 2).start(into: &hello)
+                hello.replaceSubrange(46..., with: payload.utf8)
+                hello[3] = UInt8(hello.count - 4)
+                #expect(error(channel(role), hello) == .olderRelease)
             }
         }
+        #expect("\(SecureChannelError.olderRelease)".contains("older release"))
+    }
+
+    @Test("a recorded handshake cannot be replayed to a new end")
+    func replayedHandshake() throws {
+        let a = channel(.initiator)
+        var recorded: [UInt8] = []
+        var toA: [UInt8] = []
+        a.start(into: &recorded)
+        channel(.acceptor, random: 2).start(into: &toA)
+        _ = try a.receive(toA, into: &recorded)
+        #expect(error(channel(.acceptor, random: 2), recorded) == nil)
+        #expect(error(channel(.acceptor, random: 3), recorded) == .wrongKey)
+    }
+
+    @Test("the payload is not readable on the wire, and equal frames encrypt differently")
+    func hides() throws {
+        let (a, _) = try encryptedPair()
+        let secret = [UInt8](repeating: 0x41, count: 64)
+        let first = try record(a, secret)
+        #expect(try first != record(a, secret))
+        #expect(first.firstRange(of: secret.prefix(8)) == nil)
     }
 
     @Test("a man in the middle cannot strip the TLS offer or change anything else in a hello")
     func noDowngrade() {
         let ends = {
             [
-                channel(.initiator, payload: SecureChannel.tls),
-                channel(.acceptor, node: 2, random: 2, payload: SecureChannel.tls),
+                channel(.initiator),
+                channel(.acceptor, node: 2, random: 2),
             ]
         }
         // Strip the offer from the hello to the first end, to the second, or to both.
@@ -158,7 +173,7 @@ extension SecureChannelTests {
                 }
             }
             #expect(events == [[], []])
-            #expect(errors.contains(.wrongKey))
+            #expect(errors.contains(.olderRelease))
         }
         // Flip a bit in each byte of the node ID, the random bytes and the offer.
         for side in [0, 1] {
@@ -166,28 +181,31 @@ extension SecureChannelTests {
                 let pair = ends()
                 let (events, errors) = exchangeBytes(pair[0], pair[1]) { $0[side][position] ^= 1 }
                 #expect(events == [[], []])
-                #expect(errors.contains(.wrongKey), "byte \(position) to \(side)")
+                let expected: SecureChannelError = position < 46 ? .wrongKey : .olderRelease
+                #expect(errors.contains(expected), "byte \(position) to \(side)")
             }
         }
     }
 
     @Test("both ends detect a key mismatch over TLS")
     func wrongKeyOverTLS() {
-        let a = channel(.initiator, payload: SecureChannel.tls)
-        let b = channel(.acceptor, key: Self.otherKey, random: 2, payload: SecureChannel.tls)
+        let a = channel(.initiator)
+        let b = channel(.acceptor, key: Self.otherKey, random: 2)
         let (events, errors) = exchangeBytes(a, b)
         #expect(events == [[], []])
         #expect(errors == [.wrongKey, .wrongKey])
+        // Every later call throws the same error.
         #expect(error(a, []) == .wrongKey)
+        #expect(throws: SecureChannelError.wrongKey) { try record(a, [1]) }
     }
 
     @Test("a server that presents a certificate instead of the shared key is refused")
     func certificate() throws {
-        let client = channel(.initiator, payload: SecureChannel.tls)
+        let client = channel(.initiator)
         let server = TLSSession(try TestCertificate().server())
         var toClient: [UInt8] = []
         var toServer: [UInt8] = []
-        channel(.acceptor, random: 2, payload: SecureChannel.tls).start(into: &toClient)
+        channel(.acceptor, random: 2).start(into: &toClient)
         #expect(try client.receive(toClient, into: &toServer) == [])
         #expect(try toServer.withUnsafeBytes { try server.open($0) } == [])
         #expect(error(client, server.output) == .wrongKey)
@@ -203,9 +221,9 @@ extension SecureChannelTests {
         ]
         for text in texts {
             for role in [SecureChannelRole.initiator, .acceptor] {
-                let end = channel(role, payload: SecureChannel.tls)
+                let end = channel(role)
                 var hello: [UInt8] = []
-                channel(role.other, random: 2, payload: SecureChannel.tls).start(into: &hello)
+                channel(role.other, random: 2).start(into: &hello)
                 #expect(error(end, hello) == nil)
                 #expect(error(end, text) == .wrongKey)
             }
@@ -238,8 +256,8 @@ extension SecureChannelTests {
 
     @Test("frames over the size limit are refused over TLS")
     func lengthsOverTLS() throws {
-        let a = channel(.initiator, payload: SecureChannel.tls, maximumFrame: 65)
-        let b = channel(.acceptor, random: 2, payload: SecureChannel.tls, maximumFrame: 64)
+        let a = channel(.initiator, maximumFrame: 65)
+        let b = channel(.acceptor, random: 2, maximumFrame: 64)
         #expect(exchangeBytes(a, b).errors == [nil, nil])
         #expect(throws: SecureChannelError.tooLarge(66)) {
             try record(a, [UInt8](repeating: 0, count: 66))

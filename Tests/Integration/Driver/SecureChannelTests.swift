@@ -10,28 +10,11 @@ struct SecureChannelTests {
 
     func channel(
         _ role: SecureChannelRole, key: EncryptionKey = key, node: UInt32 = 1, random: UInt8 = 1,
-        payload: [UInt8] = [], maximumFrame: Int = 4096
+        words: [String] = [], maximumFrame: Int = 4096
     ) -> SecureChannel {
         SecureChannel(
             role: role, key: key, node: NodeID(node), random: [UInt8](repeating: random, count: 32),
-            payload: payload, maximumFrame: maximumFrame)
-    }
-
-    /// Two ends after their handshake.
-    private func pair(maximumFrame: Int = 4096) throws -> (SecureChannel, SecureChannel) {
-        let a = channel(.initiator, node: 1, random: 1, maximumFrame: maximumFrame)
-        let b = channel(.acceptor, node: 2, random: 2, maximumFrame: maximumFrame)
-        var toA: [UInt8] = []
-        var toB: [UInt8] = []
-        a.start(into: &toB)
-        b.start(into: &toA)
-        var answerA: [UInt8] = []
-        var answerB: [UInt8] = []
-        #expect(try a.receive(toA, into: &answerA) == [])
-        #expect(try b.receive(toB, into: &answerB) == [])
-        #expect(try a.receive(answerB, into: &toB) == [.established(node: NodeID(2), payload: [])])
-        #expect(try b.receive(answerA, into: &toA) == [.established(node: NodeID(1), payload: [])])
-        return (a, b)
+            words: words.map { Array($0.utf8) }, maximumFrame: maximumFrame)
     }
 
     func error(_ channel: SecureChannel, _ bytes: [UInt8]) -> SecureChannelError? {
@@ -44,112 +27,23 @@ struct SecureChannelTests {
         }
     }
 
-    @Test("two ends with the same key exchange hellos and frames, in any segmentation")
-    func delivers() throws {
-        for size in [1, 2, 3, 5, 7, 48, 61, 1000, 100_000] {
-            let a = channel(.initiator, node: 7, random: 1, payload: [1, 2, 3])
-            let b = channel(.acceptor, node: 9, random: 2, payload: [4])
-            var wire: [[UInt8]] = [[], []]  // to a, to b
-            a.start(into: &wire[1])
-            b.start(into: &wire[0])
-            var events: [[SecureChannelEvent]] = [[], []]
-            func drain() throws {
-                while !(wire[0].isEmpty && wire[1].isEmpty) {
-                    for (side, end) in [a, b].enumerated() {
-                        let part = Array(wire[side].prefix(size))
-                        wire[side].removeFirst(part.count)
-                        events[side] += try end.receive(part, into: &wire[1 - side])
-                    }
-                }
-            }
-            try drain()
-            #expect(a.isEstablished && b.isEstablished)
-            let payloads: [[UInt8]] = [[], [0], [UInt8](repeating: 5, count: 4096), [1, 2, 3]]
-            for payload in payloads {
-                try a.seal(payload, into: &wire[1])
-                try b.seal(payload.reversed(), into: &wire[0])
-            }
-            try drain()
-            #expect(
-                events[0] == [.established(node: NodeID(9), payload: [4])]
-                    + payloads.map { .frame($0.reversed()) })
-            #expect(
-                events[1] == [.established(node: NodeID(7), payload: [1, 2, 3])]
-                    + payloads.map { .frame($0) })
-        }
-    }
-
-    @Test("the payload is not readable on the wire, and equal frames encrypt differently")
-    func hides() throws {
-        let (a, _) = try pair()
-        var first: [UInt8] = []
-        var second: [UInt8] = []
-        let secret = [UInt8](repeating: 0x41, count: 64)
-        try a.seal(secret, into: &first)
-        try a.seal(secret, into: &second)
-        #expect(first.count == 4 + 64 + 16)
-        #expect(first[4...] != second[4...])
-        #expect(first.firstRange(of: secret.prefix(8)) == nil)
-    }
-
-    @Test("both ends detect a wrong key at the first sealed frame")
-    func wrongKey() throws {
-        let a = channel(.initiator, random: 1)
-        let b = channel(.acceptor, key: Self.otherKey, random: 2)
-        var toA: [UInt8] = []
-        var toB: [UInt8] = []
-        a.start(into: &toB)
-        b.start(into: &toA)
-        var proofA: [UInt8] = []
-        var proofB: [UInt8] = []
-        #expect(try a.receive(toA, into: &proofA) == [])
-        #expect(try b.receive(toB, into: &proofB) == [])
-        #expect(error(a, proofB) == .wrongKey)
-        #expect(error(b, proofA) == .wrongKey)
-        // Every later call throws the same error.
-        #expect(error(a, []) == .wrongKey)
-        #expect(throws: SecureChannelError.wrongKey) {
-            var out: [UInt8] = []
-            try a.seal([1], into: &out)
-        }
-    }
-
-    @Test("any modified byte in a hello is detected before its payload is trusted")
-    func tamperedHello() throws {
+    @Test("a hello has the form that release 1.3.0 reads, and offers TLS")
+    func hello() {
         var hello: [UInt8] = []
-        channel(.initiator, node: 3, payload: [9, 9]).start(into: &hello)
-        for position in hello.indices {
-            for change in [UInt8(1), 0x80] {
-                let a = channel(.initiator, node: 3, payload: [9, 9])
-                let b = channel(.acceptor, node: 4, random: 2)
-                var toA: [UInt8] = []
-                b.start(into: &toA)
-                var toB: [UInt8] = []
-                var changed = hello
-                changed[position] ^= change
-                var answer: [UInt8] = []
-                var proof: [UInt8] = []
-                _ = try a.receive(toA, into: &proof)
-                var found: SecureChannelError?
-                do {
-                    var events = try b.receive(changed, into: &answer)
-                    events += try b.receive(proof, into: &toB)
-                    #expect(events == [])
-                    // An increased length makes the channel consume the proof as part of the hello
-                    // and keep waiting.
-                    #expect((position == 2 || position == 3) && !b.isEstablished)
-                } catch {
-                    found = error
-                }
-                switch position {
-                case 0..<2: #expect(found == .notParley)
-                case 2, 3: break
-                case 4..<8: #expect(found == .notParley)
-                case 8: #expect(found == .version(1 ^ change))
-                case 9: #expect(found == .notParley)
-                default: #expect(found == .wrongKey, "byte \(position)")
-                }
-            }
+        channel(.acceptor, node: 3, random: 9, words: ["more"]).start(into: &hello)
+        let head: [UInt8] = [0, 0, 0, 50, 0x50, 0x52, 0x4C, 0x59, 1, 2, 0, 0, 0, 3]
+        #expect(hello == head + [UInt8](repeating: 9, count: 32) + Array("tls more".utf8))
+    }
+
+    @Test("a hello of another protocol or version is refused with the reason")
+    func foreignHello() {
+        var hello: [UInt8] = []
+        channel(.initiator).start(into: &hello)
+        for position in [0, 1] + Array(4..<10) {
+            var changed = hello
+            changed[position] ^= 0x80
+            let expected: SecureChannelError = position == 8 ? .version(0x81) : .notParley
+            #expect(error(channel(.acceptor), changed) == expected, "byte \(position)")
         }
     }
 
@@ -161,64 +55,8 @@ struct SecureChannelTests {
         #expect(error(a, hello) == .sameRole)
     }
 
-    @Test("a recorded handshake cannot be replayed to a new end")
-    func replayedHandshake() throws {
-        let a = channel(.initiator, random: 1)
-        let b = channel(.acceptor, random: 2)
-        var recorded: [UInt8] = []
-        a.start(into: &recorded)
-        var toA: [UInt8] = []
-        b.start(into: &toA)
-        _ = try a.receive(toA, into: &recorded)
-        #expect(error(channel(.acceptor, random: 2), recorded) == nil)
-        #expect(error(channel(.acceptor, random: 3), recorded) == .wrongKey)
-    }
-
-    @Test("modified, replayed, dropped and reordered frames are rejected")
-    func forgedFrames() throws {
-        func frames() throws -> (SecureChannel, [[UInt8]]) {
-            let (a, b) = try pair()
-            let frames = try (0..<3).map { number in
-                var frame: [UInt8] = []
-                try a.seal([UInt8](repeating: UInt8(number), count: 8), into: &frame)
-                return frame
-            }
-            return (b, frames)
-        }
-        for position in 4..<28 {
-            var (b, sealed) = try frames()
-            sealed[0][position] ^= 1
-            #expect(error(b, sealed[0]) == .forged)
-            b = try frames().0
-        }
-        var (b, sealed) = try frames()
-        #expect(error(b, sealed[0] + sealed[0]) == .forged)
-        (b, sealed) = try frames()
-        #expect(error(b, sealed[1]) == .forged)
-        (b, sealed) = try frames()
-        #expect(error(b, sealed[0] + sealed[2]) == .forged)
-        // The length is authenticated too, so shortening it is detected.
-        (b, sealed) = try frames()
-        sealed[0][3] -= 1
-        #expect(error(b, sealed[0]) == .forged)
-        // A frame cannot be reflected to its sender.
-        let (c, d) = try pair()
-        var reflected: [UInt8] = []
-        try c.seal([1], into: &reflected)
-        #expect(error(c, reflected) == .forged)
-        #expect(d.isEstablished)
-    }
-
-    @Test("a frame's length is checked before its bytes arrive")
-    func lengths() throws {
-        let (a, b) = try pair(maximumFrame: 64)
-        var frame: [UInt8] = []
-        #expect(throws: SecureChannelError.tooLarge(65)) {
-            try a.seal([UInt8](repeating: 0, count: 65), into: &frame)
-        }
-        #expect(frame == [])
-        #expect(error(b, [0, 0, 0, 81]) == .tooLarge(65))
-        #expect(error(try pair().1, [0, 0, 0, 15]) == .tooShort)
+    @Test("a hello's length is checked before its bytes arrive")
+    func lengths() {
         #expect(error(channel(.acceptor), Array("GET / HTTP/1.1\r\n".utf8)) == .notParley)
         #expect(error(channel(.acceptor), [0, 0, 0, 41]) == .notParley)
         #expect(error(channel(.acceptor), [0, 0, 0x10, 0x2B]) == .notParley)
