@@ -158,10 +158,10 @@ enum NodeRoutes {
             $0.timeZones.fingerprints
         }
         $0.member("cluster_id", "The ID of the cluster, once it is founded.") {
-            $0.node.cluster.map { String($0.rawValue, radix: 16).zeroPadded(to: 16) }
+            $0.node.cluster.map { String(hex: $0.rawValue, width: 16) }
         }
         $0.member("state_digest", "Equal on all nodes that have the same `applied_index`.") {
-            String($0.node.state.rollingDigest, radix: 16).zeroPadded(to: 16)
+            String(hex: $0.node.state.rollingDigest, width: 16)
         }
         $0.member("ready", "It is ready to serve.") { $0.node.isReady }
         $0.member("access", "Its setting `ACCESS`.") { "\($0.settings.access)" }

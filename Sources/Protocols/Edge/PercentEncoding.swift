@@ -14,6 +14,6 @@ package func percentEncoded(_ text: String, by escape: Unicode.Scalar) -> String
     return text.utf8.map { byte in
         isPlain(byte)
             ? String(UnicodeScalar(byte))
-            : "\(escape)" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
+            : "\(escape)" + String(hex: UInt64(byte), width: 2).uppercased()
     }.joined()
 }

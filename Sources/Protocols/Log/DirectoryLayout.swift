@@ -64,10 +64,7 @@ public enum DataFile: Equatable, Sendable {
         return number(inHex: name.dropFirst(5)).flatMap { $0 < 1 << 31 ? UInt32($0) : nil }
     }
 
-    private static func hex(_ number: UInt64) -> String {
-        let digits = String(number, radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
-    }
+    private static func hex(_ number: UInt64) -> String { String(hex: number, width: 16) }
 
     /// Accepts exactly 16 lowercase digits, so that each number has only one name.
     private static func number(inHex text: Substring) -> UInt64? {

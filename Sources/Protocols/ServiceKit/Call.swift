@@ -27,11 +27,7 @@ extension Call: CustomStringConvertible {
     /// The header field of an attempt.
     public static let attemptField = "Parley-Attempt"
 
-    public var description: String {
-        let digits = String(slot, radix: 16)
-        return String(repeating: "0", count: 16 - digits.utf8.count)
-            + "\(digits)/\(number)/\(position)"
-    }
+    public var description: String { String(hex: slot, width: 16) + "/\(number)/\(position)" }
 
     public var key: String { Self.keyPrefix + description }
 

@@ -226,7 +226,4 @@ func decimal(_ interval: Interval) -> String {
 }
 
 /// Formats a value as 16 hexadecimal digits.
-func hex(_ value: UInt64) -> String {
-    let digits = String(value, radix: 16)
-    return String(repeating: "0", count: 16 - digits.count) + digits
-}
+func hex(_ value: UInt64) -> String { String(hex: value, width: 16) }

@@ -135,7 +135,7 @@ package struct ScriptSafeString: JSONValue {
             switch byte {
             case UInt8(ascii: "\""), UInt8(ascii: "\\"): json += [UInt8(ascii: "\\"), byte]
             case 0..<0x20, UInt8(ascii: "<"):
-                json += "\\u00\(byte >> 4)\(String(byte & 15, radix: 16))".utf8
+                json += "\\u\(String(hex: UInt64(byte), width: 4))".utf8
             default: json.append(byte)
             }
         }

@@ -229,7 +229,7 @@ package struct ReadableText {
     }
 
     private static func hex(_ bytes: some Sequence<UInt8>) -> String {
-        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        bytes.map { String(hex: UInt64($0), width: 2) }.joined()
     }
 
     /// Exact, because two times in a violation may differ by a nanosecond.
