@@ -60,8 +60,7 @@ for number in 1 2 3; do
 done
 addresses=""
 for number in 1 2 3; do
-    # Machines created by an earlier version lack this file.
-    address=$(at "node$number" "cat /etc/demo-address 2>/dev/null || echo 192.168.56.$((100 + number))" </dev/null | tr -d '\r\n')
+    address=$(at "node$number" "cat /etc/demo-address" </dev/null | tr -d '\r\n')
     addresses+="${addresses:+,}$address:808$number"
 done
 cat <<END

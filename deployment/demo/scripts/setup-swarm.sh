@@ -14,10 +14,7 @@ cd "$(dirname "$0")/.."
 
 if command -v vagrant >/dev/null; then
     at() { vagrant ssh --no-tty "$1" -c "$2" </dev/null; }
-    # Machines created by an earlier version lack this file.
-    address_of() {
-        at "node$1" "cat /etc/demo-address 2>/dev/null || echo 192.168.56.$((100 + $1))" | tr -d '\r\n'
-    }
+    address_of() { at "node$1" "cat /etc/demo-address" | tr -d '\r\n'; }
     for number in 1 2 3; do
         address=$(address_of "$number")
         case $number$(at "node$number" "docker info --format '{{.Swarm.LocalNodeState}}'") in
