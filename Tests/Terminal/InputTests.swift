@@ -16,18 +16,16 @@ struct InputTests {
         return lines.map { $0.text ?? "! \($0.error ?? "")" }
     }
 
-    @Test("lines are the same for any encoding and line ending", arguments: [1, 2, 3, 7, 100])
+    @Test(
+        "lines are the same for any line ending, and after a byte order mark",
+        arguments: [1, 2, 3, 7, 100])
     func savedLines(parts: Int) {
         let text = "één\n\n/var 日本 👋🏽\n  x"
         let expected = ["één", "", "/var 日本 👋🏽", "  x"]
-        func little(_ text: String) -> [UInt8] {
-            text.utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
-        }
         let windows = text.replacing("\n", with: "\r\n")
         for bytes in [
             Array(text.utf8), Array((text + "\n").utf8), Array("\u{FEFF}\(windows)".utf8),
-            Array(text.replacing("\n", with: "\r").utf8), little("\u{FEFF}\(windows)"),
-            "\u{FEFF}\(text)".utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] },
+            Array(text.replacing("\n", with: "\r").utf8),
         ] {
             #expect(lines(bytes, parts: parts) == expected)
         }
@@ -42,12 +40,17 @@ struct InputTests {
             lines(bytes, parts: 4) == [
                 "a", "! line 2 is not UTF-8: save the text as UTF-8", "b",
                 "! line 4 is longer than 100 bytes",
-                "! line 5 has a NUL byte: this is binary data, or UTF-16 without a byte order mark",
+                "! line 5 has a NUL byte, as UTF-16 does: save the text as UTF-8",
                 "d",
             ])
+    }
+
+    @Test("no line of UTF-16 is accepted", arguments: ["\u{FEFF}a\nb", "a\nb", "你好\n上上\n"])
+    func utf16(text: String) {
+        let bytes = text.utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
         #expect(
-            lines([0xFF, 0xFE, 0x41, 0, 0x42], parts: 2).last?.contains("the middle of a character")
-                == true)
+            Set(lines(bytes, parts: 100))
+                == ["! the input has NUL bytes, as UTF-16 does: save the text as UTF-8"])
     }
 
     @Test("addresses are accepted in the forms that people paste")

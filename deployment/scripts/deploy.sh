@@ -118,9 +118,12 @@ read_settings() {
         fi
     done
     [[ -n $found ]] || die "there is no $file. Make it: cp $deployment/.env.example $deployment/.env.prod"
-    text=$(plain_settings "$found") || die "$found cannot be read: save it as UTF-8"
+    text=$(plain_settings "$found") || exit
     line=$(grep -nvE '^(#|$|[A-Za-z_][A-Za-z0-9_]*=)' <<<"$text" | head -n 1) || true
     [[ -z $line ]] || die "$found, line ${line%%:*}: expected NAME=value"
+    # U+00A0, and U+2000 to U+203F. The nodes would refuse them only after the stack has been changed.
+    line=$(LC_ALL=C grep -nE $'^[^#]*(\xc2\xa0|\xe2\x80)' <<<"$text" | head -n 1) || true
+    [[ -z $line ]] || die "$found, line ${line%%:*}: replace the curly quote or invisible character"
     (($(grep -cE "^CLUSTER_KEY=[\"']?[^\"'[:space:]#]" <<<"$text") < 2)) ||
         die "$found has more than one CLUSTER_KEY, and the last would count: leave one"
     set -a
@@ -133,8 +136,6 @@ read_settings() {
     done
     if [[ -z ${CLUSTER_KEY:-} ]]; then
         CLUSTER_KEY=$(openssl rand -hex 32)
-        # The appended key must have the same encoding as the rest of the file.
-        if ! iconv -f UTF-8 "$found" >/dev/null 2>&1; then printf '%s\n' "$text" >"$found"; fi
         sed -i -E '/^(\xef\xbb\xbf)?CLUSTER_KEY=[[:space:]]*$/d' "$found"
         printf '\n# Made by deploy.sh. Who has it can read and write everything.\nCLUSTER_KEY=%s\n' \
             "$CLUSTER_KEY" >>"$found"

@@ -31,17 +31,16 @@ unknown() { die "there is no option $1; --help says what there is"; }
 
 # --- Settings --------------------------------------------------------------------------------
 
-# Normalizes a file of NAME=value lines for bash. Accepts CR LF, a byte order mark, UTF-16, `export`, spaces around =
-# or in a value, and typographic quotation marks.
+# Normalizes a file of NAME=value lines for bash. Accepts CR LF, a byte order mark, `export`, and spaces around = or in
+# a value. Fails unless the file is UTF-8 without NUL bytes.
 plain_settings() {
-    local name='[A-Za-z_][A-Za-z0-9_]*' kind=cat
-    case $(head -c 3 "$1" | od -An -tx1) in
-        *"ff fe"* | *"fe ff"*) kind="iconv -f UTF-16 -t UTF-8" ;;
-        *"ef bb bf"*) kind="tail -c +4" ;;
-    esac
+    local name='[A-Za-z_][A-Za-z0-9_]*'
+    # shellcheck disable=SC2094
+    tr -d '\0' <"$1" | iconv -f UTF-8 -t UTF-8 2>/dev/null | cmp -s - "$1" ||
+        die "$1 is not text in UTF-8: save it as UTF-8"
     # Quote values that have no quotes or expansions of their own, so that a space or & in them is harmless.
-    $kind "$1" | sed 's/\r$//' | tr '\r' '\n' | LC_ALL=C sed -E \
-        -e 's/\xc2\xa0/ /g; s/\xe2\x80(\x9c|\x9d|\x9e)/"/g; s/^[[:space:]]+//; s/[[:space:]]+$//' \
+    sed 's/\r$//' "$1" | tr '\r' '\n' | LC_ALL=C sed -E \
+        -e '1s/^\xef\xbb\xbf//; s/^[[:space:]]+//; s/[[:space:]]+$//' \
         -e "s/^(export[[:space:]]+)?($name)[[:space:]]*=/\\2=/" \
         -e "s/^($name=)[[:space:]]+([^#[:space:]])/\\1\\2/" \
         -e "s/^($name=)([^\"'\$\`\\\\#]+)\$/\\1'\\2'/"
@@ -132,11 +131,12 @@ why_not() {
 # Runs `parley`, or another program, in the node image. `parley` signs its own token with the key in .env.prod, and
 # sends it only to the nodes in PARLEY_HTTP_NODES.
 in_image() {
-    local file=$deployment/.env.prod
+    local file=$deployment/.env.prod text
     (
         if [[ -z ${CLUSTER_KEY:-} && -r $file ]]; then
+            text=$(plain_settings "$file") || exit
             # shellcheck source=/dev/null
-            source /dev/stdin <<<"$(plain_settings "$file")"
+            source /dev/stdin <<<"$text"
         fi
         export CLUSTER_KEY=${CLUSTER_KEY:-}
         exec docker run --rm --network host --env CLUSTER_KEY --env PARLEY_ACCESS \

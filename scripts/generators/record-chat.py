@@ -235,7 +235,7 @@ def main() -> None:
     nodes = []
     try:
         nodes = start_nodes(work)
-        urls = " ".join(f"--url ws://127.0.0.1:{BASE + 10 * n + 1}" for n in (1, 2, 3))
+        urls = " ".join(f"--node ws://127.0.0.1:{BASE + 10 * n + 1}" for n in (1, 2, 3))
         for name, _, columns, lines, _ in TERMINALS:
             command = (
                 f"env PARLEY_HTTP_NODES={http()} PATH={PROGRAMS}:$PATH PS1='$ ' "

@@ -14,15 +14,18 @@ package struct JSONScanner {
 
     package let text: [UInt8]
     /// The offset of the next byte.
-    private(set) var offset: Int
+    package private(set) var offset: Int
+    /// If true, errors give a column instead of quoting the text.
+    private let isSecret: Bool
     /// The ranges of the numbers that are too large for the parser, in order.
     private(set) var hugeNumbers: [Range<Int>] = []
 
     /// The reader rejects documents that are nested deeper, also apart from the bulk around them.
     private static let maxDepth = 66
 
-    package init(_ text: [UInt8], at offset: Int = 0) {
+    package init(_ text: [UInt8], at offset: Int = 0, isSecret: Bool = false) {
         self.text = text
+        self.isSecret = isSecret
         self.offset = offset
     }
 
@@ -306,6 +309,10 @@ package struct JSONScanner {
 
     /// The token at an offset, truncated, for an error message.
     private func excerpt(at offset: Int) -> String {
+        if isSecret {
+            let lineBreak = text.prefix(offset).lastIndex(of: 0x0A) ?? -1
+            return "the text in column \(offset - lineBreak)"
+        }
         var end = offset + 1
         let isString = offset < text.count && text[offset] == UInt8(ascii: "\"")
         while end < text.count, end - offset < 40, text[end] >= 0x20,

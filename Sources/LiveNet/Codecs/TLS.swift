@@ -179,8 +179,11 @@ private struct PEMFile {
 
     init(_ content: [UInt8], _ part: TLSError.Part) throws(TLSError) {
         self.part = part
-        bytes = PastedText.pem(content)
-        guard content.first == 0x30, !has("-----BEGIN") else { return }
+        bytes = content
+        guard content.first == 0x30, !has("-----BEGIN") else {
+            do { _ = try PEMBlock.all(in: content) } catch { throw TLSError(part, error.rawValue) }
+            return
+        }
         // DER starts with a sequence; in PKCS #12, its first element is the version, 3.
         if content.dropFirst(4).starts(with: [2, 1, 3]) {
             throw TLSError(

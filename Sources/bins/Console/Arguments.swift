@@ -70,7 +70,7 @@ public struct Arguments {
         return Array(remaining)
     }
 
-    /// Consumes an option's value, which must be valid UTF-8.
+    /// Consumes an option's value.
     public mutating func value(of option: String) throws(UsageError) -> String {
         // With an empty variable, `--user $NAME --read-only` must not lose its restriction.
         if inlineValue == nil, let next = remaining.first, isOption(next) {
@@ -81,7 +81,7 @@ public struct Arguments {
         let value = inlineValue?.value ?? remaining.popFirst()
         inlineValue = nil
         guard let value else { throw UsageError("\(option) requires a value") }
-        return try SystemString.validated(value)
+        return value
     }
 
     /// Consumes an option's value as an integer in `range`.

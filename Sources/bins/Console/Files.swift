@@ -30,7 +30,7 @@ public enum Files {
         }
     }
 
-    /// Reads a text file in any encoding that `TextFile` accepts.
+    /// Reads a text file in UTF-8.
     public static func text(of path: String) throws(UsageError) -> String {
         guard let bytes = contents(of: path) else {
             throw UsageError("\(path) cannot be read: \(String(cString: strerror(errno)))")

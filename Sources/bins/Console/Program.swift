@@ -22,8 +22,8 @@ public struct Program: Sendable {
         let run: @Sendable (inout Arguments) throws -> Int32
 
         /// - Parameters:
-        ///   - takesRawArguments: Some arguments are file names or belong to another program. `run`
-        ///     must then handle `--help` and invalid UTF-8 (see `SystemString`) itself.
+        ///   - takesRawArguments: Some arguments belong to another program. `run` must then handle
+        ///     `--help` and call `CommandLine.requireUTF8` itself.
         ///   - run: Receives the arguments after the command's name and returns the exit code.
         public init(
             _ name: String, _ usage: String, takesRawArguments: Bool = false,
@@ -77,9 +77,7 @@ public struct Program: Sendable {
             return 0
         }
         do {
-            if !command.takesRawArguments {
-                for argument in arguments.remaining { _ = try SystemString.validated(argument) }
-            }
+            if !command.takesRawArguments { try CommandLine.requireUTF8() }
             return try command.run(&arguments)
         } catch let error as UsageError {
             guard !error.isHelpRequest else {

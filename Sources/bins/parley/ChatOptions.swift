@@ -24,7 +24,6 @@ struct ChatOptions {
           --node ADDR      a node, such as 127.0.0.1:8081. List all nodes, with commas or by
                            repeating the option. Default: PARLEY_NODES, or the three nodes of
                            parley up (127.0.0.1:8081 to 8083), or those of the other commands
-          --url URL        same as --node
           --user NAME      your name. Default: PARLEY_USER, or a form with your login name
           --room NAME      join this room immediately
           --create         create the room if it does not exist (default)
@@ -72,7 +71,7 @@ struct ChatOptions {
             case "--no-create": chat.createsRoom = false
             case "--plain": isPlain = true
             case "--commands": allowsCommands = true
-            case "--url", "--node": try addNodes(arguments.value(of: option), of: option)
+            case "--node": try addNodes(arguments.value(of: option), of: option)
             case "--user": try setUser(arguments.value(of: option), of: option)
             case "--room": chat.room = try validatedName(arguments.value(of: option), of: option)
             case "--timeout": timeout = try arguments.duration(of: option)
@@ -118,7 +117,10 @@ struct ChatOptions {
 
     private func validatedName(_ name: String, of option: String) throws(UsageError) -> String {
         guard !name.isEmpty else { throw UsageError("\(option) is empty") }
-        guard SystemString.isValidUTF8(name) else { throw UsageError("\(option) is not UTF-8") }
+        // This replaces the invalid bytes of a variable.
+        guard !name.unicodeScalars.contains("\u{FFFD}") else {
+            throw UsageError("\(option) is not UTF-8")
+        }
         guard name.utf8.count <= TextRules.maximumName else {
             throw UsageError("\(option) is longer than \(TextRules.maximumName) bytes")
         }

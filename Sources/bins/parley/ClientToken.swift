@@ -92,7 +92,7 @@ struct ClientToken {
     }
 
     private init(_ text: String, from source: String) throws(UsageError) {
-        do { self.text = try PastedText.token(text) } catch {
+        do { self.text = try BearerToken.read(text) } catch {
             throw UsageError("\(source) \(error)")
         }
         self.source = source

@@ -22,8 +22,17 @@ enum ClusterLocator {
     // MARK: Settings
 
     /// The settings of the nodes on this machine; empty if the file is missing or unreadable.
-    static let serverVariables =
-        (try? EnvironmentFile(path: "/etc/parley/parley.env").variables) ?? [:]
+    ///
+    /// An invalid file ends the program, because it may be what requires TLS.
+    static let serverVariables: [String: String] = {
+        let path = "/etc/parley/parley.env"
+        guard access(path, R_OK) == 0 else { return [:] }
+        do { return try EnvironmentFile(path: path).variables } catch {
+            Output.error("parley: \(path): \(error)")
+            fflush(nil)
+            _exit(2)
+        }
+    }()
 
     /// An environment variable. An empty one counts as unset.
     static func variable(_ name: String) -> String? {

@@ -41,7 +41,7 @@ let parley = Program(
         .init("schedule", ScheduleCommand.usage, run: ScheduleCommand.run),
         .init("source", SourceCommand.usage, run: SourceCommand.run),
         .init("cache", CacheCommand.usage, run: CacheCommand.run),
-        .init("images", ImagesCommand.usage, takesRawArguments: true, run: ImagesCommand.run),
+        .init("images", ImagesCommand.usage, run: ImagesCommand.run),
         .init("status", StatusCommand.usage, run: StatusCommand.run),
         .init("cluster", SetupCommand.usage + "\n\n" + ClusterCommand.usage) {
             try SetupCommand.run(&$0) ?? ClusterCommand.run(&$0)
@@ -58,7 +58,7 @@ let parley = Program(
 
 private func chat(_ arguments: inout Arguments) throws(UsageError) -> Int32 {
     var options = try ChatOptions(
-        &arguments, environment: { getenv($0).map { SystemString.string($0) } },
+        &arguments, environment: { getenv($0).map { String(cString: $0) } },
         isTerminal: isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1,
         isInputTerminal: isatty(STDIN_FILENO) == 1)
     options.chat.utcOffset = localUTCOffset

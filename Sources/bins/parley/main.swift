@@ -1,7 +1,7 @@
 import Console
 import Glibc
 
-let code = parley.run(SystemString.arguments.dropFirst())
+let code = parley.run(CommandLine.arguments.dropFirst())
 // A thread may still be waiting for a hung node, and `exit` would tear down state that it uses.
 fflush(nil)
 _exit(code)

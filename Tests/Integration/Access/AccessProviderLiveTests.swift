@@ -213,7 +213,7 @@ extension Live {
                     openssl req -x509 -newkey ed25519 -nodes -subj /CN=$name -keyout $name.key -out $name.crt \
                         -addext subjectAltName=IP:127.0.0.1
                 done
-                sed -i 's/^/  /' wrong.crt; sed 's/^/  /' right.crt >pasted.crt
+                sed 's/^/  /' right.crt >indented.crt
                 """, in: directory)
             let port = FreePorts.take(1)[0]
             let command =
@@ -230,7 +230,8 @@ extension Live {
             }
             let secure = #""keys_from": "https://127.0.0.1:\#(port)/jwks""#
             #expect(
-                try show(secure + #", "ca_file": "pasted.crt""#).hasPrefix("\(issuer)/ann, until"))
+                try show(secure + #", "ca_file": "right.crt""#).hasPrefix("\(issuer)/ann, until"))
+            #expect(try show(secure + #", "ca_file": "indented.crt""#).contains("is damaged"))
             #expect(try show(secure + #", "ca_file": "wrong.crt""#).contains("certificate"))
             #expect(try show(secure).contains("certificate"))
             let provider = try MockProvider(jwkSet(key))

@@ -136,7 +136,7 @@ struct IdentityProviderTests {
             """, in: directory)
         let cases: [(String, IssuerKeyError)] = [
             ("secret", .secret), ("certificate", .certificate), ("short", .unsupported),
-            ("curve", .unsupported), ("cut", .damaged), ("other", .missing), ("empty", .empty),
+            ("curve", .unsupported), ("cut", .damagedPEM), ("other", .missing), ("empty", .empty),
             ("symmetric", .secretJWK), ("point", .invalidJWK), ("discovery", .discovery),
         ]
         for (name, error) in cases {
@@ -374,6 +374,7 @@ struct IdentityProviderTests {
             (#""rules": [{"when": {}, "read": "*"}]"#, "must name claims"),
             (#""rules": [{"when": {"a": []}, "read": "*"}]"#, "needs a value"),
             (#""rules": [{"when": {"email": "*@x.org"}, "read": "*"}]"#, "only allowed at the end"),
+            (#""rules": [{"when": {"a": 5.0}, "read": "*"}]"#, "write 5.0 as an integer"),
             (#""rules": [{"when": {"a": "b"}}]"#, "allows nothing"),
             (
                 #""rules": [{"read": "*"}, {"write": "locks:a"}]"#,
@@ -387,45 +388,57 @@ struct IdentityProviderTests {
         #expect(refusal.hasPrefix("ACCESS_ISSUERS=") && refusal.contains(cause), "\(refusal)")
     }
 
-    // MARK: Pasted files
+    // MARK: Copied files
 
-    @Test("pasted keys and certificates are accepted despite quoting and whitespace")
-    func pastedPEM() throws {
+    @Test("PEM may have a byte order mark, CR LF and text around it, but no block is skipped")
+    func copiedPEM() throws {
         try runScript(
             "openssl req -x509 -newkey ed25519 -nodes -subj /CN=a -keyout secret -out certificate",
             in: directory)
         let key = try SigningKey("a")
-        let forms: [(String) -> String] = [
-            { "ca.crt: |\n    " + $0.replacing("\n", with: "\n    ") },
-            { "\"" + $0.replacing("\n", with: "\\n") + "\"" }, { $0.replacing("\n", with: " ") },
-            { "\u{FEFF}'" + $0.replacing("\n", with: "\u{200B}\r\n\r\n\u{A0}") + "'" },
+        func text(_ name: String) -> String {
+            String(decoding: contents(of: "\(directory.path)/\(name)"), as: UTF8.self)
+        }
+        let (certificate, secret) = (text("certificate"), text("secret"))
+        let accepted: [(String) -> String] = [
+            { "\u{FEFF}" + $0.replacing("\n", with: "\r\n") }, { "Zoë's:\n\n\($0)\nThe end" },
         ]
-        for form in forms {
-            func pasted(_ name: String) -> [UInt8] {
-                let bytes = contents(of: "\(directory.path)/\(name)")
-                return Array(form(String(decoding: bytes, as: UTF8.self)).utf8)
-            }
+        for form in accepted {
             #expect(
                 try keys(in: form(key.pem)).access(in: key.token(Self.claims), at: .now).user
                     == "ann")
-            _ = try TLSContext.server(certificate: pasted("certificate"), key: pasted("secret"))
-            _ = try TLSContext.client(authorities: pasted("certificate"))
+            _ = try TLSContext.server(
+                certificate: Array(form(certificate).utf8), key: Array(form(secret).utf8))
         }
+        // OpenSSL alone would read the first block, and take the second for a comment.
+        let refused: [(String) -> String] = [
+            { $0 + "  " + $0.replacing("\n", with: "\n  ") },
+            { $0 + "\"" + $0.replacing("\n", with: "\\n") + "\"" },
+            { $0 + $0.replacing("\n", with: " ") },
+        ]
+        for form in refused {
+            #expect(throws: IssuerKeyError.damagedPEM) { try KeySet(Array(form(key.pem).utf8)) }
+            let error = #expect(throws: TLSError.self) {
+                try TLSContext.client(authorities: Array(form(certificate).utf8))
+            }
+            #expect(error?.description.contains("without indentation or quotes") == true)
+        }
+        #expect(throws: IssuerKeyError.notUTF8) { try KeySet(key.pem.utf8.flatMap { [$0, 0] }) }
     }
 
     @Test("a pasted token is cleaned up, or refused with a reason")
     func pastedTokens() throws {
-        #expect(try PastedText.token("Bearer a~/+b==\n", isJWT: false) == "a~/+b==")
+        #expect(try BearerToken.read("Bearer a~/+b==\n", isJWT: false) == "a~/+b==")
         for text in [
             "  a.b-c.d_e\r\n", "\"Bearer a.b-c.d_e\"", "Authorization: bearer 'a.b-c.d_e'",
-            "\u{201C}a.b-\n  c.d_e\u{200B}\u{201D}",
-        ] { #expect(try PastedText.token(text) == "a.b-c.d_e") }
+            "a.b-\n  c.d_e",
+        ] { #expect(try BearerToken.read(text) == "a.b-c.d_e") }
         for (text, reason) in [
             ("Bearer \n", "empty"), (#"{"access_token": "a.b.c"}"#, "JSON"),
-            ("a.b\u{2026}", "ellipsis"),
+            ("a.b\u{2026}", "U+2026"), ("\u{201C}a.b.c\u{201D}", "U+201C"),
             ("a.b.c\nd.e.f", "several words"), ("TOKEN=a.b.c", "'='"),
         ] {
-            let error = #expect(throws: PastedText.InvalidToken.self) { try PastedText.token(text) }
+            let error = #expect(throws: BearerToken.Invalid.self) { try BearerToken.read(text) }
             #expect(error?.description.contains(reason) == true, "\(text)")
         }
     }

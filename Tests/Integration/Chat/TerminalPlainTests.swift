@@ -26,7 +26,7 @@ extension Live {
             let cluster = try Cluster(1)
             let node = "ws://127.0.0.1:\(cluster.nodes[0].ports.webSocket)"
             let first = try chat(
-                "--url \(node) --user ann --room tea", input: "one\n//two\n\nthree")
+                "--node \(node) --user ann --room tea", input: "one\n//two\n\nthree")
             #expect(first.end == .exited(0))
             #expect(first.lines == ["[1] ann: one", "[2] ann: //two", "[3] ann: three"])
             #expect(first.notes == "* joined tea on \(node), 1 in the room\n")
@@ -103,7 +103,7 @@ extension Live {
             let help = try chat("--help")
             #expect(help.end == .exited(0))
             for word in [
-                "--node", "--url", "--user", "--room", "--create", "--no-create", "--plain",
+                "--node", "--user", "--room", "--create", "--no-create", "--plain",
                 "--timeout", "PARLEY_NODES", "PARLEY_USER", "Exit codes",
             ] {
                 #expect(help.lines.contains { $0.contains(word) }, "\(word)")

@@ -147,6 +147,7 @@ struct TLSTests {
             (good, prefix + "locked.key", "TLS_KEY", "has a passphrase"),
             (good, prefix + "old.key", "TLS_KEY", "has a passphrase"),
             (good, prefix + "other.key", "TLS_KEY", "not the key of the certificate"),
+            (good, prefix + "unicode.key", "TLS_KEY", "save it as PEM in UTF-8"),
             (good, good, "TLS_KEY", "holds no key"),
         ]
         for (certificate, key, variable, reason) in cases {
@@ -155,7 +156,7 @@ struct TLSTests {
             #expect(!line.contains("\n"))
         }
         #expect(refusal(prefix + "all.pem", prefix + "all.pem") == "", "the chain may come first")
-        #expect(refusal(prefix + "windows.crt", prefix + "unicode.key") == "")
+        #expect(refusal(prefix + "windows.crt", key) == "")
     }
 }
 

@@ -24,19 +24,6 @@ struct ArgumentParsing {
         _ = list.next()
         #expect(try list.list(of: "--members") == ["node1", "node2", "node3"])
     }
-
-    @Test("arguments round-trip byte for byte, even if they are not UTF-8")
-    func bytes() {
-        for bytes in [
-            Array("café 👋🏽".utf8), [0x4D, 0xFC, 0x6C], [0xFF, 0xFE, 0x80], [0xF4, 0x8F, 0xBE, 0x80],
-            [0xE2, 0x82], [0xED, 0xA0, 0x80, 0x41], [],
-        ] as [[UInt8]] {
-            #expect(SystemString.bytes(of: SystemString.string(bytes)) == bytes)
-        }
-        #expect(SystemString.displayString(SystemString.string([0x4D, 0xFC, 0x6C])) == #"M\xFCl"#)
-        #expect(
-            SystemString.isValidUTF8("👋🏽") && !SystemString.isValidUTF8(SystemString.string([0xFC])))
-    }
 }
 
 extension Live {
@@ -118,7 +105,7 @@ extension Live {
             #expect(
                 output == [
                     " e9 0a", "--ttl=9s --help ", "--json -h", "parley: the command is missing",
-                    #"parley: '\xE9' is not UTF-8"#,
+                    "parley: '\u{FFFD}' is not UTF-8: use a name or text in UTF-8",
                     "usage: parley lock run NAME [options] [--] COMMAND [ARGUMENT ...]", "1",
                     "True",
                 ])
@@ -160,8 +147,10 @@ extension Live {
                 parley images send-image '[ab]b.gif' --json | names
                 printf 'send-image "it'"'"'s 1.gif"\nsend-image it'"'"'s 1.gif\nquit\n' |
                     parley images --json | names
-                parley images send-image $'caf\xe9.gif' 2>&1
-                parley images send-image $'caf\xe9.gif' --name café.gif --json | names
+                parley images send-image $'caf\xe9.gif' 2>&1 | grep -c 'is not UTF-8'
+                parley images send-image 'caf*' 2>&1 | grep -c 'is not UTF-8'
+                printf 'send-image caf\xe9.gif\n' | parley images 2>&1
+                parley images send-image - --name café.gif --json <$'caf\xe9.gif' | names
                 printf 'send-image "ab.gif\n' | parley images 2>&1; echo $?
                 parley images list ab.gif 2>&1; echo $?
                 """#, on: try Cluster(1))
@@ -169,7 +158,7 @@ extension Live {
                 output == [
                     #""name":"a[b].gif""#, #""name":"ab.gif""#, #""name":"it's 1.gif""#,
                     #""name":"it's 1.gif""#,
-                    #"parley: caf\xE9.gif: the name is not UTF-8: choose another one with --name"#,
+                    "1", "1", "parley: line 1 is not UTF-8: save the text as UTF-8",
                     #""name":"café.gif""#, #"parley: unterminated quote: send-image "ab.gif"#, "2",
                     "Usage: list, without 'ab.gif'", "2",
                 ])

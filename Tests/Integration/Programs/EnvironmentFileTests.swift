@@ -46,95 +46,90 @@ private struct Systemd: @unchecked Sendable {
 
 @Suite("environment files")
 struct EnvironmentFileTests {
-    private func read(_ text: String, version: Int = 252) throws -> EnvironmentFile {
-        try EnvironmentFile(Array(text.utf8), systemdVersion: version)
+    private func read(_ text: String) throws(SettingError) -> EnvironmentFile {
+        try EnvironmentFile(Array(text.utf8))
     }
 
     @Test(
-        "random files are read exactly as systemd reads them", .long,
+        "a random file is refused, or read exactly as systemd reads it", .long,
         .enabled(if: Systemd.installed != nil))
     func likeSystemd() throws {
         let directory = TemporaryDirectory()
         let path = directory.path + "/file"
         let pieces = [
-            "\nA=", "\nB=", "\nC_1 = ", "\n#", "\n", "\n", "\r", "\\", "\\", "\"", "'", " ", "\t",
-            "=",
-            "#", ";", "$", "`", "x", "1", "export ", "\u{A0}", "\u{FEFF}", "\u{1}", "\u{C}", "é",
+            "\nA=", "\nB=", "\nC_1 = ", "\n#", "\n", "\r", "\\", "\"", "'", "\nA='", "'\n", " ",
+            "\nB=\"", "\"\n", "\t", "=", "#", ";", "$", "`", "x", "1", "export ", "\u{A0}",
+            "\u{FEFF}", "\u{1}", "\u{C}", "é", "\u{301}",
         ]
-        var state: UInt64 = 1
-        for round in 0..<3_000 {
-            let text = (0..<14).map { _ in
-                state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-                return pieces[Int(state >> 33) % pieces.count]
-            }.joined()
-            let broken: [[UInt8]] = [[0], [0xE9], [0xEF, 0xBF, 0xBE]]
-            try write(
-                Array(text.utf8) + (round % 100 == 0 ? broken[round / 100 % 3] : []), to: path)
-            let parsed = (try? EnvironmentFile(path: path))?.variables.map {
-                Array("\($0)=\($1)".utf8)
-            }
+        let starts = ["A=", "A=", "#", "\u{FEFF}", "\u{FEFF}#", ""]
+        var prng = Prng(seed: 1)
+        var accepted = 0
+        for _ in 0..<6_000 {
+            var text = starts[Int(prng.next() % UInt64(starts.count))]
+            for _ in 0..<6 { text += pieces[Int(prng.next() % UInt64(pieces.count))] }
+            guard let file = try? read(text) else { continue }
+            accepted += 1
+            try write(Array(text.utf8), to: path)
+            let parsed = file.variables.map { Array("\($0)=\($1)".utf8) }
             try #require(
-                parsed?.sorted { $0.lexicographicallyPrecedes($1) }
-                    == Systemd.installed?.read(path),
-                "\(round): \(text.debugDescription)")
+                parsed.sorted { $0.lexicographicallyPrecedes($1) } == Systemd.installed?.read(path),
+                "\(text.debugDescription)")
         }
-    }
-
-    @Test("a backslash continues a comment before version 254, and all versions get the warning")
-    func comments() throws {
-        let text = "PORT=1\n# see C:\\\n; and D:\\\nACCESS=closed\n"
-        for (version, access) in [(253, nil), (254, "closed")] {
-            let file = try read(text, version: version)
-            #expect(file.variables["ACCESS"] == access)
-            #expect(
-                file.warnings.count == 1 && file.warnings[0].contains("ignores line 4 (ACCESS)"))
-        }
+        #expect(accepted > 500)
     }
 
     @Test(
-        "a misleading line gets one warning",
+        "a line that systemd might read differently is refused, without its value",
         arguments: [
-            ("export ACCESS=closed", "line 1: remove export before ACCESS"),
-            ("\u{FEFF}ACCESS=closed", "byte order mark"),
-            ("\r\nACCESS\u{200B}=closed", "line 2: a name cannot contain U+200B"),
+            ("export ACCESS=closed", "line 1: systemd ignores a line with export"),
+            ("\u{FEFF}ACCESS=closed", "line 1: systemd ignores a setting after a byte order mark"),
+            ("\r\nACCESS\u{200B}=closed", "line 2: expected NAME=value, but the name has"),
             ("\u{A0}ACCESS=closed", "U+00A0"), ("\u{410}CCESS=closed", "U+0410"),
-            ("ACCESS: closed", "not of the form NAME=value"),
-            ("access=closed", "did you mean ACCESS?"),
-            ("LOG_LEVL=info", "did you mean LOG_LEVEL?"),
-            ("ACCESS=closed\nACCESS=open", "line 1 has no effect: line 2"),
-            ("DATA_DIR=/a\\\nACCESS=closed", "line 2 does not set ACCESS"),
-            ("DATA_DIR='/a\nACCESS=closed'", "line 2 does not set ACCESS"),
-            ("DATA_DIR=\"/a", "never closed"),
-            ("PEERS=1=a:1,\\\n#2=b:1", "line 2 is not a comment"),
-            ("DATA_DIR=/a # data", "includes the #"), ("DATA_DIR=\"/a\" # data", "includes the #"),
-            ("DATA_DIR=/a ACCESS=closed", "assignment to ACCESS"),
-            ("DATA_DIR=$HOME/a", "does not expand"),
-            ("REDIS_PASSWORD=sec\\ret", "loses a backslash"),
-            ("PEERS=1=a:1,\\ \n", "loses a backslash"),
-            ("PEERS=1=a:1,\\\r\n", "loses a backslash"), ("REDIS_PASSWORD=sec\u{AD}ret", "U+00AD"),
-            ("# closed\u{2028}ACCESS=closed", "U+2028 is not a line break"),
+            ("ACCESS: closed", "line 1: expected NAME=value"), ("1A=b", "expected NAME=value"),
+            ("# see C:\\\nACCESS=closed", "line 2: systemd before version 254 ignores it"),
+            ("DATA_DIR=/a\\\nACCESS=closed", "line 1: the value of DATA_DIR has a backslash"),
+            ("REDIS_PASSWORD=sec\\ret", "backslash"), ("REDIS_PASSWORD=\"sec\\ret\"", "backslash"),
+            ("DATA_DIR='/a\nACCESS=closed'", "line 1: the quotes must enclose"),
+            ("DATA_DIR=\"/a\" # data", "the quotes must enclose"), ("A='", "quotes"),
+        ])
+    func refusals(text: String, cause: String) {
+        let error = #expect(throws: SettingError.self) { try read(text) }
+        #expect(error?.description.contains(cause) == true, "\(error as Any)")
+        #expect(error?.description.contains("sec") == false)
+    }
+
+    @Test(
+        "a likely mistake gets one warning",
+        arguments: [
+            ("access=closed", "did you mean ACCESS?"), ("LOG_LEVL=info", "did you mean LOG_LEVEL?"),
+            ("ACCESS=closed\nACCESS=open", "line 2: it overrides an earlier ACCESS"),
+            ("DATA_DIR=/a # data", "includes the #"), ("DATA_DIR=$HOME/a", "does not expand"),
         ])
     func warnings(text: String, cause: String) throws {
         let warnings = try read(text).warnings
         #expect(warnings.count == 1 && warnings[0].contains(cause), "\(warnings)")
-        #expect(!warnings.joined().contains("sec"))
     }
 
     @Test("a well-formed file gets no warning")
     func plain() throws {
         let file = try read(
             """
-            \u{FEFF}# a=b
+            \u{FEFF}# Ours
             #PEERS=1=a:1,\\
             #  2=b:1
-            PEERS="node1=a:1,
-              node2=b:1"
+            PEERS=[{"id": 1, "address": "a:1"}]
               ACCESS = closed\r
             REDIS_PASSWORD='a #b $c \\d'
+            BACKUP_KEEP="--keep-within 30d"
             DATA_DIR=/srv/zoë#1
             """)
         #expect(file.warnings == [])
-        #expect(file.variables["REDIS_PASSWORD"] == "a #b $c \\d" && file.variables.count == 4)
+        #expect(
+            file.variables == [
+                "PEERS": #"[{"id": 1, "address": "a:1"}]"#, "ACCESS": "closed",
+                "REDIS_PASSWORD": "a #b $c \\d", "BACKUP_KEEP": "--keep-within 30d",
+                "DATA_DIR": "/srv/zoë#1",
+            ])
         #expect(
             try EnvironmentFile(path: package + "/deployment/systemd/parley.env").warnings == [])
     }

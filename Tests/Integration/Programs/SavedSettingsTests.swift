@@ -5,7 +5,7 @@ import Testing
 
 @testable import IntegrationSupport
 
-/// Variants of `text` in the encodings and line endings of editors, Windows and spreadsheets.
+/// Variants of `text` in UTF-8, with the marks and line endings that editors add.
 private func encodings(_ text: String) -> [(encoding: String, bytes: [UInt8])] {
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
     let windows = lines.joined(separator: "\r\n")
@@ -15,17 +15,15 @@ private func encodings(_ text: String) -> [(encoding: String, bytes: [UInt8])] {
         ("CR LF", Array(windows.utf8)),
         ("CR", Array(lines.joined(separator: "\r").utf8)),
         ("BOM and CR LF", byteOrderMark + Array(windows.utf8)),
-        (
-            "UTF-16LE",
-            [0xFF, 0xFE] + windows.utf16.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] }
-        ),
-        (
-            "UTF-16BE",
-            [0xFE, 0xFF] + text.utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 255)] }
-        ),
-        ("no-break spaces", Array(text.replacing("    ", with: "\u{A0}\u{A0}").utf8)),
         ("empty lines around", Array(("\n\n" + text + "\n\n\n").utf8)),
     ]
+}
+
+/// `text` in UTF-16 with and without a byte order mark, and in Latin-1.
+private func otherEncodings(_ text: String) -> [[UInt8]] {
+    let little = text.utf16.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] }
+    let ascii: [UInt8] = Array(text.utf8).filter { $0 < 0x80 }.flatMap { [$0, UInt8(0)] }
+    return [[0xFF, 0xFE] + little, ascii, text.unicodeScalars.map { UInt8($0.value) }]
 }
 
 @Suite("encodings and spellings of settings")
@@ -50,7 +48,7 @@ struct SavedSettingsTests {
         return path
     }
 
-    @Test("a configuration file parses the same in every encoding")
+    @Test("a configuration file parses the same however it is saved, if it is UTF-8")
     func configuration() throws {
         let text = """
             {
@@ -62,7 +60,8 @@ struct SavedSettingsTests {
                 "DATA_DIR": "/srv/zoë",
                 "log-level": "Debug", # until Monday
                 "_note": "ours",
-                "comment": "theirs",
+                "comment": "\\"// /* #,]", /* theirs,
+                too */
                 "insecure": true,
             }
             """
@@ -73,6 +72,9 @@ struct SavedSettingsTests {
             #expect(settings.logLevel == .debug, "\(encoding)")
             #expect(settings.ignoredKeys == ["comment"], "\(encoding)")
         }
+        for bytes in otherEncodings(text) {
+            #expect(refusal(["CONFIG_FILE": try file(bytes)]).contains("save the text as UTF-8"))
+        }
     }
 
     @Test(
@@ -82,37 +84,38 @@ struct SavedSettingsTests {
         let cases = [
             (#"{"pers": "1=127.0.0.1:7001"}"#, #"no setting "pers"; the nearest is "peers""#),
             (#"{"port": 1, "PORT": 2}"#, #""PORT" is there twice, also as "port""#),
-            ("{\n\"port\": 1\n\"bind\": 2}", "line 3: a comma is missing"),
-            ("{\n\"port\" 1}", "line 2: a colon is missing"),
-            ("{\n\"data_dir\": /srv}", "line 2: /srv needs quotation marks"),
-            ("{\"port\": 1", "} is missing"),
-            ("{\"data_dir\": \"C:\\data\"}", "write \\\\ for a backslash"),
-            ("{\"peers\": {\"id\": 1}}", "needs an id and an address"),
+            ("{\n\"port\": 1\n\"bind\": 2}", "line 3: a comma or a bracket is missing"),
+            ("{/*\n*/\"port\" 1}", "line 2: there is no colon after the text in column 3"),
+            ("{\n\"data_dir\": /srv}", "line 2: the text in column 13 is not a JSON value"),
+            ("{\"port\": 1", "it ends before its last bracket"),
+            (#"{"redis_password": "sec\qret"}"#, "a backslash in a string must be doubled"),
+            (#"{"data_dir": "\ud800"}"#, #"invalid \u escape"#),
+            ("{\u{201C}port\u{201D}: 1}", "U+201C"), ("{\u{A0}\"port\": 1}", "U+00A0"),
+            ("{'port': 1}", "double quotes"), (#"{"port": None}"#, "not a JSON value"),
+            (#"{"port": 1} /* open"#, "unexpected data after the value"),
+            (#"{"peers": {"node1": "a:1"}}"#, "must be a list"),
+            (#"{"peers": [{"id": 1, "host": "a", "port": 1}]}"#, "needs an id and an address"),
         ]
         for (text, reason) in cases {
             let line = refusal(["CONFIG_FILE": try file(Array(text.utf8))])
             #expect(line.hasPrefix("CONFIG_FILE=") && line.contains(reason), "\(text): \(line)")
+            #expect(!line.contains("qret"))
         }
         let latin = refusal(["CONFIG_FILE": try file(Array("{\n\"data_dir\": \"".utf8) + [0xEB])])
         #expect(latin.contains("line 2 is not UTF-8"), "\(latin)")
     }
 
-    @Test("an environment file parses the same in every encoding that systemd accepts")
+    @Test("an environment file parses the same however it is saved, if it is UTF-8")
     func variables() throws {
         let text = """
             # Our cluster
-            PEERS="1=127.0.0.1:7001,
-                2=127.0.0.1:7002"
+            PEERS="1=127.0.0.1:7001, 2=127.0.0.1:7002"
             CLUSTER_KEY = '\(Self.key)'
             DATA_DIR=/srv/zoë
             PORT=8000
             """
         for (encoding, bytes) in encodings(text) {
             let path = try file(bytes)
-            guard !encoding.hasPrefix("UTF-16") else {
-                #expect(throws: SettingError.self) { try EnvironmentFile(path: path) }
-                continue
-            }
             let file = try EnvironmentFile(path: path)
             #expect(file.variables.count == 4, "\(encoding): \(file.variables)")
             let settings = try read(file.variables)
@@ -120,9 +123,15 @@ struct SavedSettingsTests {
             #expect(settings.keySource == .cluster && settings.http?.port == 8000, "\(encoding)")
             #expect(settings.dataDirectory == "/srv/zoë", "\(encoding)")
         }
+        for bytes in otherEncodings(text) {
+            let error = #expect(throws: SettingError.self) {
+                try EnvironmentFile(path: file(bytes))
+            }
+            #expect(error?.description.contains("save the text as UTF-8") == true)
+        }
     }
 
-    @Test("deploy.sh passes the keys from its settings file to the nodes, in every encoding")
+    @Test("deploy.sh passes the keys from its settings file to the nodes, if it is UTF-8")
     func deploy() throws {
         // This fake docker lets the script run until it creates the secret.
         let docker = """
@@ -154,6 +163,14 @@ struct SavedSettingsTests {
                     == #"{"cluster_key": "\#(Self.key)", "encryption_key": ""}"#,
                 "\(encoding): \(output)")
         }
+        let refused =
+            otherEncodings(text).map { ($0, "save it as UTF-8") }
+            + [(Array("ACCESS=\u{201C}closed\u{201D}".utf8), "line 1: replace the curly quote")]
+        for (bytes, reason) in refused {
+            let script = package + "/deployment/scripts/deploy.sh"
+            let (end, output) = try runToEnd(script, ["-e", try file(bytes)], environment)
+            #expect(end == .exited(1) && output.contains(reason), "\(output)")
+        }
         let short = try file(Array("CLUSTER_KEY=abc\n".utf8))
         let (end, output) = try runToEnd(
             package + "/deployment/scripts/deploy.sh", ["-e", short], environment)
@@ -171,16 +188,12 @@ struct SavedSettingsTests {
             ("PEERS", "node3 = 127.0.0.1:7003 node2 = 127.0.0.1:7002 node1 = 127.0.0.1:7001"),
             (
                 "PEERS",
-                #"[{"id":2,"address":"127.0.0.1:7002"},{"id":1,"address":"127.0.0.1:7001"},{"id":3,"host":"127.0.0.1","port":7003}]"#
-            ),
-            (
-                "PEERS",
-                #"{"node2": "127.0.0.1:7002", "1": "127.0.0.1:7001", "3": "127.0.0.1:7003"}"#
+                #"[{"id":2,"address":"127.0.0.1:7002"},{"id":1,"address":"127.0.0.1:7001"},{"id":3,"address":"127.0.0.1:7003"}]"#
             ),
             ("ALL_NODES", "http://127.0.0.1:7001/ http://127.0.0.1:7002/ http://127.0.0.1:7003/"),
             (
                 "ALL_NODES",
-                "['http://127.0.0.1:7001', 'http://127.0.0.1:7002', 'http://127.0.0.1:7003']"
+                #"["http://127.0.0.1:7001", "http://127.0.0.1:7002", "http://127.0.0.1:7003"]"#
             ),
             ("ALL_NODES", "127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003"),
             (
@@ -203,15 +216,20 @@ struct SavedSettingsTests {
         #expect(others.federation.peers.map(\.name.text) == ["east", "west"])
     }
 
-    @Test("quotes, whitespace and byte order marks around a value are ignored")
+    @Test("quotes and whitespace around a value are ignored, and their lookalikes are refused")
     func values() throws {
-        for text in ["d", "d\r", " 'd' ", "\u{FEFF}d", "\u{A0}d\u{A0}", "\u{201C}d\u{201D}"] {
+        for text in ["d", "d\r", " 'd' ", "\u{A0}d\u{A0}"] {
             #expect(try read(["DATA_DIR": text]).dataDirectory == "d", "\(text.debugDescription)")
         }
-        // An earlier version may have created a directory with a CR in its name.
-        let old = directory.path + "/old\r"
-        mkdir(old, 0o755)
-        #expect(try read(["DATA_DIR": old]).dataDirectory == old)
+        for (text, cause) in [
+            ("\u{FEFF}d", "U+FEFF"), ("\u{201C}d\u{201D}", "U+201C"), ("d\u{200B}", "U+200B"),
+            ("zo\u{FFFD}", "not UTF-8"),
+        ] {
+            let json = try file(Array(#"{"data_dir": "\#(text)"}"#.utf8))
+            for line in [refusal(["DATA_DIR": text]), refusal(["CONFIG_FILE": json])] {
+                #expect(line.hasPrefix("DATA_DIR") && line.contains(cause), "\(line)")
+            }
+        }
         for text in ["512M", "512m", "512 MB", "512MiB"] {
             #expect(try read(["STATE_LIMIT": text]).limits.stateBytes == 512 << 20, "\(text)")
         }

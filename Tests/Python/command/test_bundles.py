@@ -98,7 +98,7 @@ def test_the_ca_key_of_an_interrupted_run_is_used_and_a_damaged_one_is_named() -
     verify(1, "-verify_ip 10.0.0.1")
     assert files()["ca.key"] == Path("first.key").read_text()
     (DIRECTORY / "tls/ca.key").write_text(files()["ca.key"][:100])
-    assert "ca.key holds no private key" in run("parley cluster renew", code=1)
+    assert "ca.key is damaged" in run("parley cluster renew", code=1)
 
 
 @pytest.mark.parametrize(

@@ -135,10 +135,20 @@ def test_a_wrong_or_damaged_bundle_is_refused(network: Servers) -> None:
     ]:
         assert cause in network.run(install(1, bundle), code=1)
     text = (network.directory / "parley-cluster/node1.bundle").read_text()
-    for encoding in ["utf-8-sig", "utf-16"]:
-        (network.directory / "saved").write_text(text, encoding, newline="\r\n")
-        network.run(install(1, "saved"))
+    (network.directory / "saved").write_text(text, "utf-8-sig", newline="\r\n")
+    network.run(install(1, "saved"))
+    (network.directory / "saved").write_text(text, "utf-16")
+    assert "save the text as UTF-8" in network.run(install(1, "saved"), code=2)
     assert state(network) == before
+
+
+def test_a_command_names_a_line_that_systemd_reads_differently(network: Servers) -> None:
+    network.run(on(1, "sed -i '1i export TLS_REQUIRED=1' /etc/parley/parley.env"))
+    try:
+        refusal = network.run(on(1, "parley status"), code=2)
+    finally:
+        network.run(on(1, "sed -i 1d /etc/parley/parley.env"))
+    assert "/etc/parley/parley.env: line 1: systemd ignores a line with export" in refusal
 
 
 def test_renewed_certificates_are_served_without_a_restart(network: Servers) -> None:

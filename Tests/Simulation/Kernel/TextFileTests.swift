@@ -5,19 +5,13 @@ import Testing
 struct TextFileTests {
     private let text = "name: Müller\n\nrooms = 3\n"
 
-    /// The text in the encodings and line endings that editors, Windows and spreadsheets produce.
+    /// The text with the marks and line endings that editors add.
     private var files: [(how: String, bytes: [UInt8])] {
         let windows = text.utf8.flatMap { $0 == 0x0A ? [0x0D, 0x0A] : [$0] }
-        let units = Array(text.utf16)
         return [
             ("UTF-8", Array(text.utf8)), ("BOM", [0xEF, 0xBB, 0xBF] + Array(text.utf8)),
             ("CR LF", windows), ("BOM and CR LF", [0xEF, 0xBB, 0xBF] + windows),
             ("CR", text.utf8.map { $0 == 0x0A ? 0x0D : $0 }),
-            ("UTF-16", [0xFF, 0xFE] + units.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }),
-            (
-                "UTF-16, big-endian",
-                [0xFE, 0xFF] + units.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] }
-            ),
         ]
     }
 
@@ -31,17 +25,11 @@ struct TextFileTests {
         let cases: [([UInt8], TextFile.Fault)] = [
             (Array("a\r\nM".utf8) + [0xFC] + Array("ller".utf8), .notUTF8(line: 2)),
             (Array("a\nb\n".utf8) + [0, 1], .binary(line: 3)),
-            ([0xFF, 0xFE, 0x41], .brokenUTF16), ([0xFF, 0xFE, 0x00, 0xD8], .brokenUTF16),
+            // UTF-16, with and without a byte order mark.
+            ([0xFF, 0xFE, 0x41, 0], .binary(line: 1)), ([0x41, 0, 0x0A, 0], .binary(line: 1)),
         ]
         for (bytes, fault) in cases {
             #expect(throws: fault) { try TextFile.read(bytes) }
         }
-    }
-
-    @Test("lines are split at LF, CR LF or CR, and are not trimmed")
-    func lines() {
-        let parts = TextFile.lines(of: Array("a \r\n\r\rb\n\n c".utf8))
-        #expect(parts.map { String(decoding: $0, as: UTF8.self) } == ["a ", "", "", "b", "", " c"])
-        #expect(TextFile.lines(of: []).count == 1)
     }
 }

@@ -58,8 +58,8 @@ extension Issuer {
             return "'\(text)' has white space at an end"
         }
         return scalars.first {
-            PastedText.isInvisible($0) || $0.properties.isWhitespace && $0 != " "
+            $0.isInvisible || $0.properties.isWhitespace && $0 != " "
         }
-        .map { "'\(text)' has the invisible character \(PastedText.name(of: $0))" }
+        .map { "'\(text)' has the invisible character \($0.displayName)" }
     }
 }

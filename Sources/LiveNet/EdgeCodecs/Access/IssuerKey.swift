@@ -16,6 +16,9 @@ public enum IssuerKeyError: String, Error, Equatable, Sendable, CustomStringConv
     case unsupported =
         "must be an Ed25519 key (EdDSA), a P-256 key (ES256), a P-384 key (ES384) or an RSA key of 2048 bits or more (RS256)"
     case damaged = "holds a damaged key"
+    case damagedPEM =
+        "holds a damaged key: a PEM block must be complete, with its line breaks, and without indentation or quotes"
+    case notUTF8 = "is not text in UTF-8: save the keys as JSON or PEM in UTF-8"
     /// The document is complete, but a key in it is not.
     case invalidJWK = "holds a JWK whose parameters are not a key"
     /// It starts like JSON but does not parse.
@@ -31,7 +34,9 @@ public enum IssuerKeyError: String, Error, Equatable, Sendable, CustomStringConv
     public var withdrawsKeys: Bool {
         switch self {
         case .empty, .unsupported, .secretJWK, .invalidJWK, .tooMany: true
-        case .missing, .certificate, .secret, .damaged, .notJSON, .discovery: false
+        case .missing, .certificate, .secret, .damaged, .damagedPEM, .notUTF8, .notJSON,
+            .discovery:
+            false
         }
     }
 
@@ -56,20 +61,20 @@ final class IssuerKey: Equatable, @unchecked Sendable {
     private let raw: OpaquePointer
 
     /// Reads one block of a PEM file.
-    convenience init(pem: PastedText.PEMBlock) throws(IssuerKeyError) {
+    convenience init(pem: PEMBlock) throws(IssuerKeyError) {
         guard pem.label.hasSuffix("PUBLIC KEY") else {
             throw pem.label.hasSuffix("PRIVATE KEY")
                 ? .secret : pem.label.hasSuffix("CERTIFICATE") ? .certificate : .missing
         }
-        let key = withBIO(Array(pem.text.utf8)) { source in
+        let key = withBIO(pem.bytes) { source in
             PEM_read_bio_PUBKEY(source, nil, { _, _, _, _ in -1 }, nil)
         }
         try self.init(owning: key, id: nil)
     }
 
     /// Takes the key from a certificate. Its signer and dates are not checked: the source is trusted.
-    convenience init(certificate pem: PastedText.PEMBlock, id: String) throws(IssuerKeyError) {
-        let certificate = withBIO(Array(pem.text.utf8)) { source in
+    convenience init(certificate pem: String, id: String) throws(IssuerKeyError) {
+        let certificate = withBIO(Array(pem.utf8)) { source in
             PEM_read_bio_X509(source, nil, { _, _, _, _ in -1 }, nil)
         }
         defer { X509_free(certificate) }

@@ -1,4 +1,5 @@
 import LiveCodecs
+import Protocols
 
 /// The public keys in a PEM file, a JWK set, a single JWK (RFC 7517), or a JSON object that maps
 /// key IDs to certificates, as Firebase publishes it.
@@ -15,7 +16,8 @@ public struct KeySet: Equatable, Sendable {
 
     /// Reads the content of a file or a response. Throws if it has no usable key.
     public init(_ bytes: [UInt8]) throws(IssuerKeyError) {
-        let text = PastedText.decoded(bytes)
+        guard let text = try? TextFile.read(bytes) else { throw .notUTF8 }
+        let isJSON = text.first { !$0.isWhitespace } == "{"
         var firstError: IssuerKeyError?
         func add(_ name: String, _ read: () throws(IssuerKeyError) -> IssuerKey) {
             do { keys.append(try read()) } catch {
@@ -29,11 +31,14 @@ public struct KeySet: Equatable, Sendable {
                 try IssuerKey(certificate: pem, id: id)
             }
         }
-        let blocks = certificates.isEmpty ? PastedText.pemBlocks(text) : []
+        guard let blocks = isJSON ? [] : try? PEMBlock.all(in: Array(text.utf8)) else {
+            throw .damagedPEM
+        }
+        guard isJSON || !blocks.isEmpty else { throw .missing }
         for (index, block) in blocks.enumerated() {
             add("PEM block \(index + 1)") { () throws(IssuerKeyError) in try IssuerKey(pem: block) }
         }
-        if blocks.isEmpty, certificates.isEmpty {
+        if isJSON, certificates.isEmpty {
             // Providers publish their encryption keys in the same set.
             for (index, jwk) in try Self.jwks(in: text).enumerated() where Self.isForSignatures(jwk)
             {
@@ -50,17 +55,17 @@ public struct KeySet: Equatable, Sendable {
     }
 
     /// The members of a JSON object that has only certificates; empty for anything else.
-    private static func certificates(in text: String) throws(IssuerKeyError) -> [(
-        String, PastedText.PEMBlock
-    )] {
+    private static func certificates(
+        in text: String
+    ) throws(IssuerKeyError) -> [(id: String, pem: String)] {
         let json = Array(text.utf8)
         guard (try? JSONReader().parse(json)) != nil else { return [] }
         let document = JSONObject(json)
-        var certificates: [(String, PastedText.PEMBlock)] = []
+        var certificates: [(id: String, pem: String)] = []
         for id in document.names {
-            guard let pem = PastedText.pemBlocks(document.string(id) ?? "").first,
-                pem.label == "CERTIFICATE"
-            else { return [] }
+            guard let pem = document.string(id), pem.contains("-----BEGIN CERTIFICATE-----") else {
+                return []
+            }
             guard certificates.count < maximumCount else { throw .tooMany }
             certificates.append((id, pem))
         }
@@ -68,7 +73,6 @@ public struct KeySet: Equatable, Sendable {
     }
 
     private static func jwks(in text: String) throws(IssuerKeyError) -> [JSONObject] {
-        guard text.first(where: { !$0.isWhitespace }) == "{" else { throw .missing }
         let json = Array(text.utf8)
         do { try JSONReader().parse(json) } catch { throw .notJSON }
         let document = JSONObject(json)

@@ -74,7 +74,7 @@ public enum RevocationEdge: ServiceEdge {
         let last = name.utf8.contains(UInt8(ascii: "/")) ? nil : name.unicodeScalars.last
         let ends = [name.unicodeScalars.first, last].compactMap { $0 }
         let reason: String
-        if ends.contains(where: { $0.properties.isWhitespace || PastedText.isInvisible($0) }) {
+        if ends.contains(where: { $0.properties.isWhitespace || $0.isInvisible }) {
             reason = "it begins or ends with a space or an invisible character"
         } else if name == "*" {
             reason = "there are no wildcards. An issuer's name alone stands for all its users"

@@ -126,11 +126,15 @@ enum KeySource: Equatable, Sendable {
         return download.body
     }
 
-    /// The certificates in a CA file, in the form that OpenSSL reads.
+    /// The content of a CA file.
     static func readCAFile(_ path: String) throws(SettingError) -> [UInt8] {
         do throws(SettingError) {
-            let pem = PastedText.pem(try readBytes(path))
-            guard String(decoding: pem, as: UTF8.self).contains("CERTIFICATE-----") else {
+            let pem = try readBytes(path)
+            let blocks: [PEMBlock]
+            do throws(PEMBlock.Fault) { blocks = try PEMBlock.all(in: pem) } catch {
+                throw SettingError(error.rawValue)
+            }
+            guard blocks.contains(where: { $0.label.hasSuffix("CERTIFICATE") }) else {
                 throw SettingError("holds no certificate in PEM")
             }
             return pem
@@ -138,7 +142,7 @@ enum KeySource: Equatable, Sendable {
     }
 
     static func readToken(_ path: String) throws(SettingError) -> String {
-        do { return try PastedText.token(try readText(path), isJWT: false) } catch {
+        do { return try BearerToken.read(try readText(path), isJWT: false) } catch {
             throw SettingError("has the token_file \(path), which \(error)")
         }
     }

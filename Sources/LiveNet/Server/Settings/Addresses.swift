@@ -1,4 +1,3 @@
-import LiveCodecs
 import LiveCore
 import Protocols
 
@@ -132,38 +131,22 @@ enum PeerList {
         return items
     }
 
-    /// Converts a JSON member list to `name=address,...`; nil if it has another shape.
-    static func text(of json: LenientJSON) -> String? {
-        switch json {
-        case .text(let text): return text
-        case .list(let values):
-            let texts = values.map { text(of: $0) }
-            return texts.contains(nil) ? nil : texts.compactMap { $0 }.joined(separator: ",")
-        case .object(let fields):
-            func field(_ names: String...) -> String? {
-                // Prefer the earlier names, regardless of the order in the object.
-                for name in names {
-                    let found = fields.first { Spelling.folded($0.0) == name }?.1
-                    if case .text(let text)? = found { return text }
-                    if case .number(let text)? = found { return text }
+    /// Converts a JSON list to `name=address,...`. Nil unless each element is a string, or an object
+    /// with `id` and `address`.
+    static func text(of json: SettingsJSON) -> String? {
+        guard case .list(let members) = json else { return nil }
+        let entries = members.compactMap { member -> String? in
+            guard case .object(let fields) = member else { return member.string }
+            func field(_ name: String) -> String? {
+                switch fields.first(where: { $0.key.lowercased() == name })?.value {
+                case .text(let text)?, .number(let text)?: text
+                default: nil
                 }
-                return nil
             }
-            if var address = field("address", "addr", "url", "host") {
-                if let port = field("port"), Entry(address) == nil { address += ":\(port)" }
-                return field("id", "nodeid", "name", "node").map { "\($0)=\(address)" }
-            }
-            // {"node1": "host:port", "node2": "host:port"}
-            let texts = fields.map { key, value -> String? in
-                guard case .text(let address) = value, number(atEndOf: key) != nil else {
-                    return nil
-                }
-                return "\(key)=\(address)"
-            }
-            return texts.isEmpty || texts.contains(nil)
-                ? nil : texts.compactMap { $0 }.joined(separator: ",")
-        case .null, .bool, .number: return nil
+            guard let id = field("id"), let address = field("address") else { return nil }
+            return "\(id)=\(address)"
         }
+        return entries.count == members.count ? entries.joined(separator: ",") : nil
     }
 
     private static func entries(
@@ -174,8 +157,9 @@ enum PeerList {
         if text.hasPrefix("{")
             || (text.hasPrefix("[") && text.contains(where: { "{\"'".contains($0) }))
         {
-            guard let json = try? LenientJSON(text), let read = self.text(of: json) else {
-                throw SettingError(variable, text, expected)
+            guard let json = try? SettingsJSON(text), let read = self.text(of: json) else {
+                throw SettingError(
+                    variable, text, expected + #" or [{"id": 1, "address": "host:port"}, ...]"#)
             }
             list = read
         }

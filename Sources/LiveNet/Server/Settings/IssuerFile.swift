@@ -15,7 +15,7 @@ struct IssuerFile {
     private(set) var sources: [KeySource] = []
     private(set) var policy = IssuerPolicy()
 
-    private typealias Fields = [(key: String, value: LenientJSON)]
+    private typealias Fields = [(key: String, value: SettingsJSON)]
     private static let names = [
         "keys_from", "ca_file", "token_file", "audience", "audience_claim", "user_claim", "aliases",
         "rules",
@@ -23,12 +23,10 @@ struct IssuerFile {
 
     /// Reads a file; nil if it contains keys rather than settings.
     init?(path: String) throws(SettingError) {
-        let bytes = try readBytes(path)
-        guard let text = try? TextFile.read(bytes),
-            !text.contains("-----BEGIN") || text.contains("\"keys_from\""),
-            text.contains("{")
+        let text = try readText(path)
+        guard !text.contains("-----BEGIN") || text.contains("\"keys_from\""), text.contains("{")
         else { return nil }
-        guard case .object(let all) = try LenientJSON(text) else { return nil }
+        guard case .object(let all) = try SettingsJSON(text) else { return nil }
         // A JWK set that also has settings is rejected below, because they would be ignored.
         let hasKeys = all.contains { ["keys", "kty", "jwks_uri"].contains($0.key) }
         let settings = Self.names + ["read_only", "no_send", "no_create"]
@@ -53,7 +51,7 @@ struct IssuerFile {
     }
 
     private mutating func readSources(
-        _ fields: [String: LenientJSON], directory: String
+        _ fields: [String: SettingsJSON], directory: String
     ) throws(SettingError) {
         guard let locations = try Self.strings(fields, "keys_from") else {
             throw SettingError("\"keys_from\" is missing: a JWKS URL, or a file with the keys")
@@ -74,7 +72,7 @@ struct IssuerFile {
         }
     }
 
-    private static func rule(_ json: LenientJSON) throws(SettingError) -> IssuerPolicy.Rule {
+    private static func rule(_ json: SettingsJSON) throws(SettingError) -> IssuerPolicy.Rule {
         guard case .object(let all) = json else {
             throw SettingError("expected {\"when\": {...}, \"write\": [...]}")
         }
@@ -123,6 +121,12 @@ struct IssuerFile {
                 conditions += try self.conditions(inner, in: parent + [claim])
                 continue
             }
+            // Numbers are compared as they are written, so 5.0 would never match a claim of 5.
+            for case .number(let text) in elements(of: json)
+            where text.contains(where: ".eE".contains) && Double(text) == Double(text)?.rounded() {
+                throw SettingError(
+                    "\"\(claim)\": write \(text) as an integer, or in quotes if tokens spell it so")
+            }
             let patterns = elements(of: json).map { value -> String in
                 switch value {
                 case .text(let text), .number(let text): text
@@ -145,8 +149,8 @@ struct IssuerFile {
 
     private static func fields(
         _ all: Fields, among known: [String]
-    ) throws(SettingError) -> [String: LenientJSON] {
-        var fields: [String: LenientJSON] = [:]
+    ) throws(SettingError) -> [String: SettingsJSON] {
+        var fields: [String: SettingsJSON] = [:]
         for (key, value) in all {
             guard known.contains(key) else {
                 throw SettingError(
@@ -159,13 +163,13 @@ struct IssuerFile {
         return fields
     }
 
-    private static func elements(of json: LenientJSON) -> [LenientJSON] {
+    private static func elements(of json: SettingsJSON) -> [SettingsJSON] {
         if case .list(let values) = json { values } else { [json] }
     }
 
     /// A field that is a string or a list of strings; nil if it is absent.
     private static func strings(
-        _ fields: [String: LenientJSON], _ name: String
+        _ fields: [String: SettingsJSON], _ name: String
     ) throws(SettingError) -> [String]? {
         guard let json = fields[name] else { return nil }
         let strings = elements(of: json).map { SettingValue.trimmed($0.string ?? "") }
@@ -176,7 +180,7 @@ struct IssuerFile {
     }
 
     private static func string(
-        _ fields: [String: LenientJSON], _ name: String
+        _ fields: [String: SettingsJSON], _ name: String
     ) throws(SettingError) -> String? {
         guard let json = fields[name] else { return nil }
         guard let text = json.string.map(SettingValue.trimmed), !text.isEmpty else {

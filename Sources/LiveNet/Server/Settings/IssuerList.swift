@@ -45,7 +45,7 @@ enum IssuerList {
 
     /// Converts a JSON list of entries, or an object that maps issuers to sources, to the
     /// variable's format.
-    static func text(of json: LenientJSON) throws(SettingError) -> String {
+    static func text(of json: SettingsJSON) throws(SettingError) -> String {
         let entries: [String?] =
             switch json {
             case .list(let values): values.map(\.string)
@@ -63,8 +63,8 @@ enum IssuerList {
     private static func items(_ text: String) throws(SettingError) -> [String] {
         var text = text
         if text.hasPrefix("[") || text.hasPrefix("{") {
-            let json: LenientJSON
-            do { json = try LenientJSON(text) } catch {
+            let json: SettingsJSON
+            do { json = try SettingsJSON(text) } catch {
                 throw SettingError(variable, text, "\(error)")
             }
             text = try self.text(of: json)
@@ -101,10 +101,10 @@ enum IssuerList {
         guard !isMerged else {
             throw SettingError(variable, item, "each issuer needs its own entry; \(expected)")
         }
-        if let hidden = name.unicodeScalars.first(where: PastedText.isInvisible) {
+        if let stray = name.unicodeScalars.first(where: \.isStray) {
             throw SettingError(
                 variable, item,
-                "the issuer has the invisible character \(PastedText.name(of: hidden))")
+                "the issuer has \(stray.displayName), a curly quote or an invisible character")
         }
         return (name, location)
     }
@@ -120,9 +120,4 @@ enum IssuerList {
             return (file.sources, file.policy)
         } catch { throw SettingError(variable, location, "\(error)") }
     }
-}
-
-extension LenientJSON {
-    /// The value if it is a string.
-    var string: String? { if case .text(let text) = self { text } else { nil } }
 }

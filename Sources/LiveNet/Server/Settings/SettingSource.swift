@@ -42,11 +42,13 @@ struct SettingSource {
                 throw SettingError("\(argument) needs a value: \(setting.placeholder)")
             }
         }
+        try checkCharacters()
         if let path = path("CONFIG_FILE") {
             let read = try SettingsFile(path: path)
             file = read.values
             filePeers = read.peers
             ignored = read.ignored
+            try checkCharacters()
         }
         // Other programs use REDIS_PASSWORD_FILE too.
         let redis = self["REDIS_HOST"] == nil ? [] : ["REDIS_PASSWORD"]
@@ -65,6 +67,23 @@ struct SettingSource {
             do { _ = try EncryptionKey(hex: text) } catch {
                 throw SettingError(setting, path, "has \(error)")
             }
+        }
+    }
+
+    /// A path with such a character would silently name another directory, which is empty.
+    private func checkCharacters() throws(SettingError) {
+        for variable in Setting.all.map(\.variable) {
+            guard let value = self[variable]?.unicodeScalars else { continue }
+            // The standard library replaces invalid bytes in arguments and variables with this.
+            guard !value.contains("\u{FFFD}") else {
+                throw SettingError("\(variable) is not UTF-8: write its value in UTF-8")
+            }
+            guard !Self.secrets.contains(variable),
+                let stray = [value.first, value.last].compactMap({ $0 }).first(where: \.isStray)
+            else { continue }
+            throw SettingError(
+                "\(variable) begins or ends with \(stray.displayName), a curly quote or an invisible character: remove it"
+            )
         }
     }
 

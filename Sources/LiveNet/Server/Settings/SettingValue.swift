@@ -6,18 +6,15 @@ import Glibc
 /// Normalizes setting values, around which editors, shells and environment files may leave quotes,
 /// spaces or line breaks.
 public enum SettingValue {
-    private static let quotes: [Unicode.Scalar: Unicode.Scalar] = [
-        "\"": "\"", "'": "'", "\u{201C}": "\u{201D}", "\u{2018}": "\u{2019}",
-    ]
-
     /// Trims white space and quotes. Docker keeps the quotes that a shell removes, and a file saved
     /// on Windows leaves a trailing CR.
     public static func trimmed(_ text: String) -> String {
         var rest = text.unicodeScalars[...]
         while true {
-            while let last = rest.last, isSpace(last) { rest.removeLast() }
-            while let first = rest.first, isSpace(first) { rest.removeFirst() }
-            guard rest.count > 1, let first = rest.first, quotes[first] == rest.last else { break }
+            while let last = rest.last, last.properties.isWhitespace { rest.removeLast() }
+            while let first = rest.first, first.properties.isWhitespace { rest.removeFirst() }
+            guard rest.count > 1, rest.first == rest.last, rest.first == "\"" || rest.first == "'"
+            else { break }
             rest = rest.dropFirst().dropLast()
         }
         return String(rest)
@@ -30,22 +27,11 @@ public enum SettingValue {
         return String(rest)
     }
 
-    /// Includes no-break spaces, which come from web pages, and zero-width characters, from
-    /// editors.
-    private static func isSpace(_ scalar: Unicode.Scalar) -> Bool {
-        scalar.properties.isWhitespace || ["\u{FEFF}", "\u{200B}", "\u{2060}"].contains(scalar)
-    }
-
     /// Trims a path and expands a leading `~/` as a shell does.
-    ///
-    /// Earlier versions used paths verbatim, so the verbatim path is used if it is the only one
-    /// that exists.
     public static func path(_ text: String) -> String {
-        var path = trimmed(text)
-        if path.hasPrefix("~/"), let home = getenv("HOME") {
-            path = String(cString: home) + path.dropFirst()
-        }
-        return path != text && access(path, F_OK) != 0 && access(text, F_OK) == 0 ? text : path
+        let path = trimmed(text)
+        guard path.hasPrefix("~/"), let home = getenv("HOME") else { return path }
+        return String(cString: home) + path.dropFirst()
     }
 
     /// True if a name is probably a typo of a known one: `pers` for `PEERS`.
@@ -56,7 +42,7 @@ public enum SettingValue {
     }
 }
 
-/// Reads a small text file, in any encoding that editors commonly use.
+/// Reads a small text file in UTF-8.
 func readText(_ path: String) throws(SettingError) -> String {
     let bytes = try readBytes(path)
     do { return try TextFile.read(bytes) } catch { throw SettingError("\(error)") }

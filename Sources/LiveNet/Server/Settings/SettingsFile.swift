@@ -13,8 +13,8 @@ struct SettingsFile {
         func refuse(_ reason: some Any) -> SettingError {
             SettingError("CONFIG_FILE", path, "\(reason)")
         }
-        let document: LenientJSON
-        do { document = try LenientJSON(try readText(path)) } catch { throw refuse(error) }
+        let document: SettingsJSON
+        do { document = try SettingsJSON(try readText(path)) } catch { throw refuse(error) }
         guard case .object(let fields) = document else { throw refuse("must hold one JSON object") }
         let known = Setting.all.map { (Spelling.folded($0.variable), $0) }
         var seen: [String: String] = [:]
@@ -41,7 +41,7 @@ struct SettingsFile {
     }
 
     private mutating func store(
-        _ setting: Setting, _ key: String, _ value: LenientJSON
+        _ setting: Setting, _ key: String, _ value: SettingsJSON
     ) throws(SettingError) {
         switch value {
         case .null: return
@@ -56,7 +56,7 @@ struct SettingsFile {
         case .list where setting.isList, .object where setting.isList:
             guard let list = PeerList.text(of: value) else {
                 throw SettingError(
-                    "each of \(key) needs an id and an address: {\"id\": 1, \"address\": \"host:port\"}"
+                    "\(key) must be a list, and each member needs an id and an address: [{\"id\": 1, \"address\": \"host:port\"}]"
                 )
             }
             if setting.variable == "PEERS" { peers = list } else { values[setting.variable] = list }

@@ -162,7 +162,7 @@ enum AccessCommand {
                 Output.error("parley: \(issuer.name): \(warning)")
             }
         }
-        let token = (try? PastedText.token(text)) ?? text
+        let token = (try? BearerToken.read(text)) ?? text
         do throws(TokenError) {
             _ = try keys.access(in: token, at: .now)
         } catch {

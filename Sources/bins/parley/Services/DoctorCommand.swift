@@ -17,8 +17,8 @@ enum DoctorCommand {
 
         With --here, checks this machine for a node started with the same environment and flags:
         settings, ports, other members, keys and disk. Run it before the first start.
-        --settings reads variables from a file, such as /etc/parley/parley.env, exactly as systemd
-        does, and warns about each line that does not do what it appears to do.
+        --settings reads variables from a file, such as /etc/parley/parley.env. It refuses a line
+        that is neither a comment nor NAME=value, and warns about likely mistakes.
 
         \(NodeClient.usage)
         """

@@ -30,16 +30,14 @@ struct ImageUploader {
     }
 
     private func fail(_ reason: String) -> Int32 {
-        Output.error("parley: \(SystemString.displayString(path)): \(reason)")
+        Output.error("parley: \(path): \(reason)")
         return 1
     }
 
     /// Opens the file. Input of unknown length, such as a pipe, is first copied to a temporary
     /// file.
     private func openFile() -> Int32 {
-        let file =
-            path == "-"
-            ? dup(STDIN_FILENO) : SystemString.withBytes(of: path) { open($0, O_RDONLY) }
+        let file = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY)
         var status = stat()
         guard file >= 0, fstat(file, &status) == 0 else { return -1 }
         let isAtStart = lseek(file, 0, SEEK_CUR) == 0
@@ -57,9 +55,6 @@ struct ImageUploader {
 
     /// Returns the exit code.
     mutating func send() throws -> Int32 {
-        guard SystemString.isValidUTF8(name) else {
-            return fail("the name is not UTF-8: choose another one with --name")
-        }
         let file = openFile()
         var status = stat()
         guard file >= 0, fstat(file, &status) == 0 else {

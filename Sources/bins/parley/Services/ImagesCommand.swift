@@ -91,13 +91,23 @@ enum ImagesCommand {
         let isTerminal = isatty(STDIN_FILENO) == 1
         var exitCode: Int32 = 0
         if isTerminal { print("Type 'help' for a list of commands.") }
-        let input = fdopen(STDIN_FILENO, "r")
+        var reader = InputLines(limit: 64 << 10)
+        var pending: ArraySlice<InputLines.Line> = []
         while true {
             if isTerminal { print("> ", terminator: "") }
             fflush(nil)
-            guard let line = readInputLine(input) else { return exitCode }
+            while pending.isEmpty, let part = Files.chunk(of: STDIN_FILENO) {
+                pending += part.isEmpty ? reader.end() : reader.append(part)
+                if part.isEmpty { break }
+            }
+            guard let input = pending.popFirst() else { return exitCode }
+            guard let line = input.text else {
+                Output.error("parley: \(input.error ?? "")")
+                exitCode = 2
+                continue
+            }
             guard let words = Self.tokenize(of: line) else {
-                Output.error("parley: unterminated quote: \(SystemString.displayString(line))")
+                Output.error("parley: unterminated quote: \(line)")
                 exitCode = 2
                 continue
             }
@@ -115,24 +125,13 @@ enum ImagesCommand {
                 } else if let code = try perform(words, Options(), nodes) {
                     exitCode = code
                 } else {
-                    print("Unknown command: \(SystemString.displayString(name)) (type 'help')")
+                    print("Unknown command: \(name) (type 'help')")
                 }
             } catch {
-                Output.error("parley: \(error)")
-                exitCode = 3
+                Output.error("parley: \((error as? UsageError)?.message ?? "\(error)")")
+                exitCode = error is UsageError ? 2 : 3
             }
         }
-    }
-
-    /// Reads a line, preserving invalid UTF-8. Returns nil at end of input.
-    private static func readInputLine(_ input: UnsafeMutablePointer<FILE>?) -> String? {
-        var line: UnsafeMutablePointer<CChar>?
-        var size = 0
-        defer { free(line) }
-        guard let input, getline(&line, &size, input) >= 0, let line else { return nil }
-        var text = SystemString.string(line)
-        if text.last?.isNewline == true { text.removeLast() }
-        return text
     }
 
     /// Splits a line into words. Returns nil for an unterminated quote.
@@ -143,9 +142,7 @@ enum ImagesCommand {
         return PromptWords.split(line)
     }
 
-    private static func fileExists(_ path: String) -> Bool {
-        SystemString.withBytes(of: path) { access($0, F_OK) == 0 }
-    }
+    private static func fileExists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 
     /// Runs one command and returns its exit code; nil if the command is unknown.
     private static func perform(
@@ -170,7 +167,7 @@ enum ImagesCommand {
                 throw UsageError("--room: no room is named '\(room)'; parley room list lists them")
             }
             var code: Int32 = 0
-            for path in words.dropFirst().flatMap(expand) {
+            for path in try words.dropFirst().flatMap(expand) {
                 var uploader = ImageUploader(path, name: options.name, room: room, nodes)
                 code = max(code, try uploader.send())
             }
@@ -179,12 +176,10 @@ enum ImagesCommand {
         case ("list", 0): return try listImages(of: options.owner, nodes)
         case ("uploads", 0): return try listUploads(of: options.owner, nodes)
         case ("get-image", 1...2):
-            return try get(
-                try SystemString.validated(words[1]), to: words.dropFirst(2).first, nodes)
+            return try get(words[1], to: words.dropFirst(2).first, nodes)
         case ("get-image", _): return reportUsage("get-image <id> [<path>]")
         case ("delete-image", 1):
-            let response = try nodes.request(
-                "DELETE", "/images/\(pathSegment(try SystemString.validated(words[1])))")
+            let response = try nodes.request("DELETE", "/images/\(pathSegment(words[1]))")
             guard response.status.code != 204 else { return 0 }
             Output.error("parley: \(response.detail)")
             return 1
@@ -193,7 +188,7 @@ enum ImagesCommand {
             Output.line(usage)
             return 0
         case ("status", _), ("discover", _), ("list", _), ("uploads", _), ("help", _):
-            return reportUsage("\(words[0]), without '\(SystemString.displayString(words[1]))'")
+            return reportUsage("\(words[0]), without '\(words[1])'")
         default: return nil
         }
     }
@@ -233,16 +228,13 @@ enum ImagesCommand {
     }
 
     /// Expands `path` as a glob pattern, unless a file has that exact name.
-    private static func expand(_ path: String) -> [String] {
+    private static func expand(_ path: String) throws -> [String] {
         guard path != "-", !fileExists(path) else { return [path] }
         var found = glob_t()
         defer { globfree(&found) }
-        let status = SystemString.withBytes(of: path) {
-            glob($0, GLOB_NOCHECK | GLOB_TILDE, nil, &found)
-        }
-        guard status == 0 else { return [path] }
-        return (0..<Int(found.gl_pathc)).compactMap {
-            found.gl_pathv[$0].map { SystemString.string($0) }
+        guard glob(path, GLOB_NOCHECK | GLOB_TILDE, nil, &found) == 0 else { return [path] }
+        return try (0..<Int(found.gl_pathc)).compactMap {
+            try found.gl_pathv[$0].map { try String(utf8: $0) }
         }
     }
 
@@ -253,15 +245,10 @@ enum ImagesCommand {
         var file = path == nil ? STDOUT_FILENO : -1
         defer { if path != nil, file >= 0 { close(file) } }
         let result = try download(id, nodes) { part in
-            if let path, file < 0 {
-                file = SystemString.withBytes(of: path) {
-                    open($0, O_WRONLY | O_CREAT | O_TRUNC, 0o640)
-                }
-            }
+            if let path, file < 0 { file = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0o640) }
             if file >= 0, write(part, to: file) { return true }
             let reason = String(cString: strerror(errno))
-            Output.error(
-                "parley: \(path.map(SystemString.displayString) ?? "standard output"): \(reason)")
+            Output.error("parley: \(path ?? "standard output"): \(reason)")
             return false
         }
         return result == .complete ? 0 : 1

@@ -52,12 +52,13 @@ enum LockCommand {
             case "--owner": query += "&owner=" + pathSegment(try arguments.value(of: argument))
             case "--shared": query += "&lock_type=shared"
             case _ where argument.hasPrefix("-"): return false
-            case _ where name == nil: name = try SystemString.validated(argument)
+            case _ where name == nil: name = argument
             // Everything that follows belongs to the command, even if it looks like an option.
             default: command = [argument] + arguments.takeRemaining()
             }
             return true
         }
+        try CommandLine.requireUTF8(exceptLast: command.count)
         guard let name else { throw UsageError("the lock name is missing") }
         try RequestFields.checkName(name)
         guard !command.isEmpty else { throw UsageError("the command is missing") }
@@ -71,7 +72,8 @@ enum LockCommand {
     }
 
     private static func list(_ arguments: inout Arguments) throws -> Int32 {
-        try NodeClient(&arguments).list(
+        try CommandLine.requireUTF8()
+        return try NodeClient(&arguments).list(
             "/locks", ["LOCK", "TYPE", "OWNERS", "WAITING"], of: "locks"
         ) {
             [

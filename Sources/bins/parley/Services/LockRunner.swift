@@ -268,15 +268,14 @@ struct LockRunner {
             posix_spawnattr_setsigdefault(&attributes, &signals)
         }
         posix_spawnattr_setflags(&attributes, Int16(flags))
-        var argv = command.map { SystemString.withBytes(of: $0) { strdup($0) } }
-        argv.append(nil)
-        defer { argv.forEach { free($0) } }
+        // The command is the end of this program's arguments, and need not be UTF-8.
+        let argv = CommandLine.rawArguments.suffix(command.count).map(Optional.some) + [nil]
         var child: pid_t = 0
         let status = posix_spawnp(&child, argv[0]!, nil, &attributes, argv, environ)
         guard status == 0 else {
             let isShellLine = command.count == 1 && command[0].contains(" ")
             Output.error(
-                "parley: \(SystemString.displayString(command[0])): \(String(cString: strerror(status)))"
+                "parley: \(command[0]): \(String(cString: strerror(status)))"
                     + (isShellLine ? "; to run a shell command line, use sh -c '...'" : ""))
             return nil
         }

@@ -20,7 +20,10 @@ final class PrivateKey {
 
     /// If the key has a passphrase, OpenSSL asks for it on the terminal.
     init(pem: [UInt8], from source: String) throws {
-        guard let key = readPEM(pem, { PEM_read_bio_PrivateKey($0, nil, nil, nil) }) else {
+        do { _ = try PEMBlock.all(in: pem) } catch {
+            throw SetupError("\(source) \(error.rawValue)")
+        }
+        guard let key = withBIO(pem, { PEM_read_bio_PrivateKey($0, nil, nil, nil) }) else {
             throw SetupError("\(source) holds no private key in PEM, or its passphrase is wrong")
         }
         raw = key
@@ -53,7 +56,7 @@ final class Certificate {
         do { _ = try TLSContext.client(authorities: pem) } catch {
             throw SetupError("\(source) \(error)")
         }
-        return readPEM(pem) { input in
+        return withBIO(pem) { input in
             var all: [Certificate] = []
             while let next = PEM_read_bio_X509_AUX(input, nil, nil, nil) {
                 all.append(Certificate(owning: next))
@@ -184,10 +187,6 @@ extension SetupError {
         let reason = ERR_reason_error_string(ERR_peek_last_error()).map { String(cString: $0) }
         self.init("\(message): \(reason ?? "OpenSSL gives no reason")")
     }
-}
-
-private func readPEM<Value>(_ bytes: [UInt8], _ read: (OpaquePointer?) -> Value) -> Value {
-    withBIO(PastedText.pem(bytes), read)
 }
 
 private func written(by write: (OpaquePointer?) -> Int32) -> String {

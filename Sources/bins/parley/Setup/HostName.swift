@@ -1,4 +1,5 @@
 import Console
+import LiveCodecs
 import LiveCore
 import Glibc
 
@@ -16,7 +17,7 @@ struct HostName: Hashable {
         if inet_pton(AF_INET6, text, &address) == 1 {
             var shortest = [CChar](repeating: 0, count: 64)
             inet_ntop(AF_INET6, &address, &shortest, 64)
-            text = SystemString.string(shortest)
+            text = String(nulTerminated: shortest)
             if text.contains(".") { text.trimPrefix("::ffff:") }
         }
         self.text = text

@@ -1,4 +1,5 @@
 import Console
+import LiveCodecs
 import LiveNet
 import Glibc
 
@@ -44,7 +45,7 @@ struct LocalNode {
             ? process : nil
     }
 
-    func start(_ program: String, environment: [String: String]) throws -> NodeProcess {
+    func start(_ program: String, environment: [String: [UInt8]]) throws -> NodeProcess {
         try SetupFiles.makeDirectory(dataDirectory, mode: 0o777)
         let id = try Subprocess.start([program], environment: environment, log: logFile)
         rename(spareFile, pidFile)
@@ -81,7 +82,7 @@ struct NodeProcess {
     var program: String {
         var path = [CChar](repeating: 0, count: Int(PATH_MAX) + 1)
         _ = readlink("/proc/\(id)/exe", &path, path.count - 1)
-        return SystemString.string(path)
+        return String(nulTerminated: path)
     }
 
     /// True once its ports and files are closed, which happens when its last thread exits. In a
@@ -103,7 +104,7 @@ struct NodeProcess {
 extension Arguments {
     /// The number in an environment variable that provides an option's default; nil if it is unset.
     static func number(fromVariable name: String, in range: ClosedRange<Int>) throws -> Int? {
-        guard let text = Subprocess.environment[name] else { return nil }
+        guard let text = ClusterLocator.variable(name) else { return nil }
         var value = Arguments([SettingValue.trimmed(text)])
         return try value.number(of: name, in: range)
     }

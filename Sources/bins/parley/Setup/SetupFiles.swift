@@ -22,7 +22,7 @@ enum SetupFiles {
     static func resolved(_ path: String) throws -> String {
         guard let result = realpath(path, nil) else { throw SetupError(at: path) }
         defer { free(result) }
-        return try SystemString.validated(SystemString.string(result))
+        return try String(utf8: result)
     }
 
     static func parent(of path: String) -> String? {

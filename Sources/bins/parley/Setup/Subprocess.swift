@@ -3,13 +3,16 @@ import Glibc
 
 /// Starts other programs.
 enum Subprocess {
-    /// The environment of this process, without the empty variables.
-    static var environment: [String: String] {
-        var variables: [String: String] = [:]
+    /// The environment of this process, without the empty variables. Values need not be UTF-8.
+    static var environment: [String: [UInt8]] {
+        var variables: [String: [UInt8]] = [:]
         var next = environ
         while let entry = next.pointee {
-            let parts = SystemString.string(entry).split(separator: "=", maxSplits: 1)
-            if parts.count == 2 { variables[String(parts[0])] = String(parts[1]) }
+            let parts = UnsafeRawBufferPointer(start: entry, count: strlen(entry))
+                .split(separator: UInt8(ascii: "="), maxSplits: 1)
+            if parts.count == 2 {
+                variables[String(decoding: parts[0], as: UTF8.self)] = Array(parts[1])
+            }
             next += 1
         }
         return variables
@@ -30,7 +33,7 @@ enum Subprocess {
     /// - Parameter log: The file to append all output to. The process then has its own session, so
     ///   that it outlives the shell and the terminal.
     static func start(
-        _ command: [String], environment: [String: String], log: String?
+        _ command: [String], environment: [String: [UInt8]], log: String?
     ) throws -> pid_t {
         // An inherited pipe would keep its reader, such as make, waiting for the child.
         for file in Files.names(in: "/proc/self/fd").compactMap({ Int32($0) }) where file > 2 {
@@ -42,8 +45,8 @@ enum Subprocess {
         var attributes = posix_spawnattr_t()
         posix_spawn_file_actions_init(&actions)
         posix_spawnattr_init(&attributes)
-        let argv = cStrings(command)
-        let envp = cStrings(environment.map { "\($0)=\($1)" })
+        let argv = cStrings(command.map { Array($0.utf8) })
+        let envp = cStrings(environment.map { Array("\($0)=".utf8) + $1 })
         defer {
             posix_spawn_file_actions_destroy(&actions)
             posix_spawnattr_destroy(&attributes)
@@ -65,7 +68,7 @@ enum Subprocess {
     /// POSIX_SPAWN_SETSID, a GNU extension that Swift's Glibc module omits.
     private static let newSession: Int16 = 0x80
 
-    private static func cStrings(_ strings: [String]) -> [UnsafeMutablePointer<CChar>?] {
-        strings.map { SystemString.withBytes(of: $0) { strdup($0) } } + [nil]
+    private static func cStrings(_ strings: [[UInt8]]) -> [UnsafeMutablePointer<CChar>?] {
+        strings.map { strdup($0.map { CChar(truncatingIfNeeded: $0) } + [0]) } + [nil]
     }
 }

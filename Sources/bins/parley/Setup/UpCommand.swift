@@ -46,7 +46,7 @@ struct UpCommand {
         portOffset = try Arguments.number(fromVariable: "PORT_OFFSET", in: offsets) ?? 0
         timeout = .seconds(
             Int64(try Arguments.number(fromVariable: "UP_SECONDS", in: 0...86_400) ?? 60))
-        var mode = Subprocess.environment["ACCESS"]
+        var mode = ClusterLocator.variable("ACCESS")
         while let option = arguments.next() {
             switch option {
             case "--access": mode = try arguments.value(of: option)
@@ -101,9 +101,9 @@ struct UpCommand {
     private static func findNodeProgram() throws -> String {
         // In a checkout, the two programs may be links into different builds.
         let beside = [
-            SetupFiles.parent(of: SystemString.arguments[0]), try Subprocess.programDirectory(),
+            SetupFiles.parent(of: CommandLine.arguments[0]), try Subprocess.programDirectory(),
         ]
-        let path = (Subprocess.environment["PATH"] ?? "").split(separator: ":").map(String.init)
+        let path = (ClusterLocator.variable("PATH") ?? "").split(separator: ":").map(String.init)
         let candidates = (beside.compactMap { $0 } + path).map { $0 + "/parley-node" }
         guard let program = candidates.first(where: SetupFiles.exists) else {
             throw SetupError("there is no program \(candidates[0]), and no parley-node on the PATH")
@@ -169,7 +169,7 @@ struct UpCommand {
         try SetupFiles.write(identity.chainPEM, to: "\(tls)/node.crt")
     }
 
-    private func environment(of node: LocalNode, key: String) throws -> [String: String] {
+    private func environment(of node: LocalNode, key: String) throws -> [String: [UInt8]] {
         let tls = try SetupFiles.resolved("\(state)/tls")
         var variables = [
             "NODE_ID": "\(node.number)", "DATA_DIR": node.dataDirectory, "LOG_FILE": node.logFile,
@@ -191,7 +191,7 @@ struct UpCommand {
         let inherited = Subprocess.environment.filter {
             passed.contains($0.key) || $0.key.hasPrefix("LC_")
         }
-        return variables.merging(inherited) { $1 }
+        return variables.mapValues { Array($0.utf8) }.merging(inherited) { $1 }
     }
 
     private func waitUntilReady(_ nodes: [(node: LocalNode, process: NodeProcess)]) throws {
@@ -246,7 +246,7 @@ struct UpCommand {
 
     /// The paragraphs that say what to try next.
     private var hints: [String] {
-        let parley = SystemString.arguments[0].shellQuoted
+        let parley = CommandLine.arguments[0].shellQuoted
         let up = "\(parley) up" + (portOffset == 0 ? "" : " --port-offset \(portOffset)")
         let nodes = (1...3).map { "\(endpoint(.http, $0))" }.joined(separator: ",")
         let isDefault = portOffset == 0 && NodeClient.environmentNodes == nil
