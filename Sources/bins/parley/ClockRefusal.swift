@@ -7,15 +7,9 @@ struct ClockRefusal {
     /// How far the node's clock is ahead of this machine's, in milliseconds.
     let offset: Int64
 
-    /// Reads the fields of a refusal; nil if it is not about the token's times. Nodes before 1.3
-    /// have no `node_time`, and end the message with their time.
-    init?(nodeTime: String?, message: String) {
-        let text =
-            nodeTime
-            ?? message.firstRange(of: "; here it is ").map {
-                String(message[$0.upperBound...])
-            }
-        guard let time = text.flatMap({ CivilTime.parse($0) }) else { return nil }
+    /// Reads the fields of a refusal; nil if it is not about the token's times.
+    init?(nodeTime: String?) {
+        guard let time = nodeTime.flatMap({ CivilTime.parse($0) }) else { return nil }
         offset = time.milliseconds - WallTime.now.milliseconds
     }
 
@@ -24,7 +18,7 @@ struct ClockRefusal {
         guard response.status.code == 401, (try? reader.parse(response.body)) != nil else {
             return nil
         }
-        self.init(nodeTime: reader.string("node_time"), message: reader.string("detail") ?? "")
+        self.init(nodeTime: reader.string("node_time"))
     }
 
     /// True if the clocks differ by more than tokens allow.

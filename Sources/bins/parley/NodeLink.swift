@@ -166,14 +166,12 @@ final class NodeLink: WebSocketClientHandler {
             // A node with open access also sends this error, but keeps serving.
             refusal = "the node refuses the token: \(reason)"
             let nodeTime = reader.string("data", "node_time")
-            if let clock = ClockRefusal(nodeTime: nodeTime, message: reason), clock.isSkewed,
+            if let clock = ClockRefusal(nodeTime: nodeTime), clock.isSkewed,
                 skewedNodes.insert(server.url).inserted
             {
                 ClientToken.adapt(to: clock)
                 client?.abandon(reason)
             }
-        // An older node does not know this message and needs no token.
-        case "error": break
         default: return false
         }
         isAuthenticating = false

@@ -178,18 +178,11 @@ def test_a_token_file_is_read_again_after_401(
         assert ("refuses the token" in error, len(gateway.seen("/refused"))) == (True, 2)
 
 
-def test_a_refund_keeps_the_attempt(cluster: Cluster, gateway: Gateway, name: str) -> None:
-    def nack() -> tuple[int, int]:
-        receipt = parley(gateway.url, "queue", "receive", name).split()[0]
-        parley(gateway.url, "queue", "nack", name, receipt, "--refund")
-        return stats(cluster, name)["depth"], stats(cluster, name)["dead_letters"]
-
+def test_a_refund_keeps_the_attempt(cluster: Cluster, name: str) -> None:
     cluster.call("POST", f"/queue/{name}?attempts=1", {})
-    assert nack() == (1, 0)
-    # An older node refuses the parameter, and gets a plain nack.
-    refusal = page(400, '{"title": "Invalid parameter"}', "application/problem+json")
-    gateway.intercept = lambda request: refusal if "refund" in request.query else None
-    assert nack() == (0, 1)
+    receipt = parley(cluster.url(1), "queue", "receive", name).split()[0]
+    parley(cluster.url(1), "queue", "nack", name, receipt, "--refund")
+    assert (stats(cluster, name)["depth"], stats(cluster, name)["dead_letters"]) == (1, 0)
 
 
 def test_the_full_screen_client_exits_when_its_terminal_closes() -> None:

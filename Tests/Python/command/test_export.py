@@ -3,7 +3,6 @@
 import json
 import os
 import pty
-import re
 import sqlite3
 import subprocess
 from collections.abc import Iterator
@@ -361,13 +360,6 @@ def test_subscriptions_and_read_positions_are_exported_and_erased(
     assert export("--user", f"web/{name}") == [[], [], [ban]]
     assert [len(table) for table in export("--rooms", name)] == [1, 2, 2]
 
-    # As an older node answers.
-    with Gateway(closed.url(1)) as gateway:
-        gateway.intercept = lambda it: problem(404, "No") if "/subscribers" in it.path else None
-        assert "read positions are missing" in run(closed, "export", tmp_path, nodes=gateway.url)
-        output = run(closed, "erase", f"web/{name}", "--yes", nodes=gateway.url)
-        assert "with read positions in public rooms" in output
-
 
 def test_an_erased_user_is_no_longer_present(closed: Cluster, name: str) -> None:
     muted, plain = (create_room(closed, f"{name}/{n}") for n in range(2))
@@ -386,10 +378,6 @@ def test_an_erased_user_is_no_longer_present(closed: Cluster, name: str) -> None
         for room, user in [(muted, name), (plain, name), (plain, "ben")]:
             chat_request(backend, "join_room", "join_room_success", room_id=room, username=user)
         assert "2 presences" in run(closed, "erase", f"web/{name}", "--dry-run")
-        with Gateway(closed.url(1)) as gateway:
-            gateway.rewrite = lambda it: re.sub(rb'(?<="cluster_version":)\d\d', b"23", it)
-            output = run(closed, "erase", f"web/{name}", "--yes", nodes=gateway.url)
-        assert all(it in output for it in ["0 presences", "presence in 2 rooms", "too old"])
         assert members() == [[name], ["ben", name]]
 
         counts = json.loads(run(closed, "erase", f"web/{name}", "--yes", "--json").split("\n")[-2])

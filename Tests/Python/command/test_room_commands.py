@@ -14,7 +14,6 @@ from test_command import running
 from test_export import lines, run, say
 
 from cluster import PROGRAMS, Cluster
-from gateway import Gateway, page
 
 pytestmark = pytest.mark.long
 
@@ -125,19 +124,6 @@ def test_no_refusal_gives_advice_for_http(closed: Cluster, name: str) -> None:
     assert "parley cluster status" in run(closed, "cluster", "transfer", "node9", code=1)
     closed.call("POST", f"/lock/{name}")
     assert "held by others. --wait" in run(closed, "lock", "run", name, "true", code=1)
-
-    # As release 1.2.0 answers.
-    room, route = create_room(closed, name), "PUT /rooms/{room}/restrictions/{user}"
-    for field, detail in [
-        ("duration", f"{route} knows no 'duration' in the query. It takes restriction, username."),
-        ("reason", f'"reason" is not understood by {route}, and without it ...'),
-    ]:
-        body = json.dumps({"title": "Invalid", "detail": detail})
-        refusal = page(400, body, "application/problem+json")
-        with Gateway(closed.url(1)) as gateway:
-            gateway.intercept = lambda it: refusal if it.method == "PUT" else None  # noqa: B023
-            said = run(closed, "room", "ban", room, "eve", "--for=1h", nodes=gateway.url, code=1)
-        assert said == f"parley: The node is too old to know {field}; update the cluster first.\n"
 
 
 def test_the_terminal_says_what_a_token_forbids(closed: Cluster, name: str) -> None:

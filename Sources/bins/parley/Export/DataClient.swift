@@ -19,8 +19,6 @@ final class DataClient {
     private let options: NodeClient
     /// The node in use, followed by those that have not been tried in this round.
     private var candidates: [HTTPClient] = []
-    /// A node was too old to list read positions. Its cluster has no subscribers or restrictions.
-    private(set) var lacksRosters = false
 
     private static let temporaryStatuses = [429, 502, 503, 504]
     private static let rangeBytes = 4 << 20
@@ -83,11 +81,10 @@ final class DataClient {
     /// Calls `body` for each entry of one of a room's rosters, unless the room is deleted.
     func forEach(_ roster: Roster, of room: JSONObject, _ body: (JSONObject) throws -> Void) throws
     {
-        guard !lacksRosters, roster == .readers || room.cell("private") != "true" else { return }
+        guard roster == .readers || room.cell("private") != "true" else { return }
         let key = roster == .restricted ? "restrictions" : "subscribers"
         let path = "\(room.roomPath)/\(key)\(roster == .readers ? "?readers=true" : "")"
-        if try pages(of: path, { try $0.objects(key).forEach(body) }) { return }
-        lacksRosters = try get(room.roomPath) != nil
+        _ = try pages(of: path) { try $0.objects(key).forEach(body) }
     }
 
     /// Calls `body` for each attachment of a room, unless the room is deleted.

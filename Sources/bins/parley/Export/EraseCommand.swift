@@ -103,7 +103,6 @@ enum EraseCommand {
         - The name: in the revocation, as the author of \(Progress.count(eraser.authored, "deleted message")), \
         as the creator of \(Progress.count(eraser.created, "room")),
           in changed_by of \(Progress.count(eraser.changed, "message")), \
-        \(eraser.keepsPositions ? "with read positions in public rooms, " : "")\
         as muted or banned in \(Progress.count(eraser.restricted, "room")),
           and in restricted_by of \(Progress.count(eraser.imposed, "restriction")).\(presence(of: eraser))
         - What others wrote about the user, also in the reasons of mutes and bans. Rooms' names,
@@ -121,15 +120,11 @@ enum EraseCommand {
     /// An item of the list of what remains, after a line break; empty if there is none.
     private static func presence(of eraser: Eraser) -> String {
         guard eraser.remainingPresences > 0 else { return "" }
-        let reason =
-            eraser.keepsPresences
-            ? "The cluster is too old to end that; update it, and repeat the command."
-            : "A moderator cannot be removed from a private room that does not list them."
         return """
 
             - The user's presence in \(Progress.count(eraser.remainingPresences, "room")), \
             until the connections that have joined are closed.
-              \(reason)
+              A moderator cannot be removed from a private room that does not list them.
             """
     }
 

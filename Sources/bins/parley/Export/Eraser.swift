@@ -32,13 +32,9 @@ final class Eraser {
     private(set) var restricted = 0
     /// The mutes and bans that the user has imposed as a moderator.
     private(set) var imposed = 0
-    /// The rooms of which the user stays a member: public ones if `keepsPresences`, and private ones
-    /// that the user has joined as a moderator, without being on their lists.
+    /// The private rooms that the user has joined as a moderator, without being on their lists. The
+    /// user stays a member of those.
     private(set) var remainingPresences = 0
-    /// The cluster is too old for a ban with an end.
-    private(set) var keepsPresences = false
-    /// The cluster is too old to remove read positions from public rooms.
-    private(set) var keepsPositions = false
     /// An owner of images that has the same name at another issuer, which suggests a typo.
     private(set) var namesake: String?
 
@@ -63,16 +59,7 @@ final class Eraser {
     }
 
     func run() throws {
-        do {
-            if let version = try cluster.get("/cluster")?.cell("cluster_version") {
-                keepsPositions = UInt32(version)?.supports(.subscriptions) != true
-                keepsPresences = UInt32(version)?.supports(.restrictionRecords) != true
-            }
-        } catch is AccessRefusal where isDryRun {
-            // The token of a dry run may lack the permission to ask.
-        }
         try cluster.forEach("rooms", of: "/rooms", erase(in:))
-        if cluster.lacksRosters { keepsPositions = true }
         try user.forEachImage(in: cluster) { image in
             try delete([image.imagePath])
             images += 1
@@ -95,7 +82,7 @@ final class Eraser {
             try delete(["\(room.roomPath)/users/\(pathSegment(user.name))"])
             memberships += 1
         }
-        if room.cell("private") != "true", !keepsPositions { try unsubscribe(from: room) }
+        if room.cell("private") != "true" { try unsubscribe(from: room) }
         // Leaving the list has ended the membership.
         if !isListed { try expel(from: room) }
         _ = try cluster.history(of: room) { page in
@@ -136,7 +123,7 @@ final class Eraser {
         var isMember = false
         try cluster.members(of: room) { isMember = isMember || user.matches($0) }
         guard isMember else { return }
-        guard room.cell("private") != "true", !keepsPresences else {
+        guard room.cell("private") != "true" else {
             remainingPresences += 1
             return
         }

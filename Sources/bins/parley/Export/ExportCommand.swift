@@ -59,9 +59,6 @@ enum ExportCommand {
         do {
             let exporter = try Exporter(selection, from: cluster, to: directory)
             let manifest = String(decoding: try exporter.run(), as: UTF8.self)
-            if cluster.lacksRosters {
-                Output.error("parley: read positions are missing; a node is too old to list them")
-            }
             warn(about: exporter, selection)
             Output.line(nodes.isJSON ? manifest : "Exported \(exporter.summary) to \(path).")
             return 0

@@ -12,7 +12,6 @@ struct BlockReport {
         let possibleHolders: [String]
     }
 
-    /// All zero for a node that does not report on its images.
     struct Images {
         var stored: Int64 = 0
         /// Nil unless a verification is in progress.

@@ -109,9 +109,7 @@ enum ClusterCommand {
         _ leaver: String, acceptsLoss: Bool, _ membership: MembershipView, _ nodes: NodeClient
     ) throws -> Int32 {
         let others = try addingOtherMembers(nodes, besides: leaver, membership)
-        // An older node would refuse the parameter, and never waits for data anyway.
-        let isKnown = membership.clusterVersion.supports(.retirement)
-        let query = acceptsLoss && isKnown ? "?accept_loss=true" : ""
+        let query = acceptsLoss ? "?accept_loss=true" : ""
         return try requestChange(others, "DELETE", leaver, path: query) {
             !($0.members + $0.learners).contains(leaver)
         }

@@ -50,7 +50,7 @@ struct ClusterDiagnostics {
     private mutating func checkNode(_ answer: MemberSurvey.Answer) {
         let server = answer.server
         let address = "\(answer.server.address)"
-        // With `watch`, a node only logs what it would refuse. Older nodes omit the field.
+        // With `watch`, a node only logs what it would refuse.
         let isOpen = ["open", "watch"].contains(answer.report.text("access"))
         let node = Node(
             address: address, report: answer.report, clockOffset: answer.clockOffset,
@@ -179,9 +179,15 @@ struct ClusterDiagnostics {
             let newest = nodes.map(\.newest).max(), oldest < newest, clusterVersion > 0
         {
             let old = nodes.filter { $0.newest < newest }.map(\.name).joined(separator: ", ")
-            report.warn(
-                "\(old) runs an older version",
-                "New features are enabled once all nodes have been upgraded.")
+            if oldest < NodeConfiguration.oldestVersion {
+                report.bad(
+                    "\(old) runs a release that is too old for a rolling update",
+                    "Stop all nodes, and update them together.")
+            } else {
+                report.warn(
+                    "\(old) runs an older version",
+                    "New features are enabled once all nodes have been upgraded.")
+            }
         }
     }
 }

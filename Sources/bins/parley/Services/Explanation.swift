@@ -13,9 +13,6 @@ extension HTTPResponse {
         for advice in HTTPAdvice.allCases {
             text = text.replacing(advice.rawValue, with: advice.replacement)
         }
-        if status == .badRequest, let field = Self.unknownField(in: text) {
-            return "The node is too old to know \(field); update the cluster first."
-        }
         return text + (RestrictionDetails(problem)?.text ?? "")
     }
 
@@ -29,16 +26,6 @@ extension HTTPResponse {
         (try? JSONReader(maximumBytes: 64 << 20).parse(body)) == nil ? nil : JSONObject(body)
     }
 
-    /// This program sends only fields that its own version declares, so a node that refuses the name
-    /// of one is older.
-    private static func unknownField(in text: String) -> Substring? {
-        if let verb = text.firstRange(of: " knows no '") {
-            return text[verb.upperBound...].prefix { $0 != "'" }
-        }
-        return text.firstRange(of: "\" is not understood by ").map {
-            text[..<$0.lowerBound].dropFirst()
-        }
-    }
 }
 
 extension HTTPAdvice {

@@ -1,4 +1,3 @@
-import LiveCore
 import LiveCodecs
 import Protocols
 
@@ -7,7 +6,6 @@ extension DoctorCommand.Report {
     /// - Parameter running: The nodes that have answered the doctor.
     func showFindings(of answer: MemberSurvey.Answer, running: [String]) {
         let view = JSONObject(answer.response.body)
-        guard view.has("findings") else { return diagnoseOlderNode(answer, running: running) }
         // A finding has only the number of damaged items, because their names depend on the token.
         lazy var damage = try? BlockReport(
             answer.server.requestWithToken("GET", "/blocks", within: .seconds(5)))
@@ -42,33 +40,4 @@ extension DoctorCommand.Report {
         }
     }
 
-    /// Only what decides the exit code.
-    private func diagnoseOlderNode(_ answer: MemberSurvey.Answer, running: [String]) {
-        let node = answer.report.name ?? "\(answer.server.address)"
-        let server = answer.server
-        let remedy = "Upgrade it, or run the doctor of its own release for details."
-        warn("\(node) is too old to report its findings", remedy)
-        if let ready = try? server.request("GET", "/ready", within: .seconds(2)),
-            ready.status != .ok
-        {
-            bad("\(node) is not ready", ready.detail)
-        }
-        let linked = answer.report.names("connected") + [node]
-        for member in answer.report.names("members")
-        where running.contains(member) && !linked.contains(member) {
-            bad("\(node) cannot reach \(member)", "Its log gives the reason after 'link down'.")
-        }
-        for duplicate in JSONObject(answer.response.body).objects("duplicates") {
-            bad("\(node) says that \(duplicate.cell("node")) runs twice", remedy)
-        }
-        let blocks = try? BlockReport(
-            server.requestWithToken("GET", "/blocks", within: .seconds(5)))
-        if let blocks, blocks.unrecoverable + blocks.images.unavailable > 0 {
-            bad("\(node) has damaged data of which it finds no good copy", remedy)
-        }
-        let response = try? server.requestWithToken("GET", "/metrics", within: .seconds(2))
-        if JSONObject(response?.body ?? []).compactJSON("storage_full") == "1" {
-            bad("the cluster is full: \(node) refuses even small writes of every caller", remedy)
-        }
-    }
 }

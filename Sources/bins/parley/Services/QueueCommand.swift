@@ -135,11 +135,7 @@ enum QueueCommand {
 
     private static func giveBack(_ receipt: String, _ nodes: NodeClient, _ path: String) {
         let body = JSONWriter.object { $0.field("receipt", receipt) }
-        let response = try? nodes.request("POST", "\(path)/nack?delay=0&refund=true", body)
-        // Older nodes may refuse the parameter.
-        if response?.status.code == 400 {
-            _ = try? nodes.request("POST", "\(path)/nack?delay=0", body)
-        }
+        _ = try? nodes.request("POST", "\(path)/nack?delay=0&refund=true", body)
     }
 
     /// Acknowledges, returns or extends a delivery.
@@ -147,19 +143,12 @@ enum QueueCommand {
         _ receipt: String, _ action: String, _ nodes: NodeClient, _ path: String, _ query: [String],
         _ report: inout RequestFields, _ refunds: Bool
     ) throws -> Int32 {
-        func target(_ query: [String]) -> String {
-            "\(path)/\(action)" + (query.isEmpty ? "" : "?" + query.joined(separator: "&"))
-        }
         if refunds, report.has("final") { throw UsageError("give either --final or --refund") }
         report.add("receipt", text: receipt)
         if action == "nack", !report.has("worker") { report.add("worker", text: caller) }
-        if refunds {
-            let response = try nodes.request(
-                "POST", target(query + ["refund=true"]), report.body)
-            // Older nodes may refuse the parameter.
-            if response.status.code != 400 { return try nodes.show(response) { _ in "" } }
-        }
-        return try nodes.show("POST", target(query), report.body) { _ in "" }
+        let query = query + (refunds ? ["refund=true"] : [])
+        let target = "\(path)/\(action)" + (query.isEmpty ? "" : "?" + query.joined(separator: "&"))
+        return try nodes.show("POST", target, report.body) { _ in "" }
     }
 
     /// The host and the process that run this command.

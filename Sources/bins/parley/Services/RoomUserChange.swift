@@ -89,7 +89,6 @@ extension RestrictionTerms {
         "?restriction=\(restriction.name)" + (duration.map { "&duration=\($0.inSeconds)" } ?? "")
     }
 
-    /// Empty without a reason, which an older node would refuse.
     var body: [UInt8] { reason.isEmpty ? [] : JSONWriter.object { $0.field("reason", reason) } }
 }
 

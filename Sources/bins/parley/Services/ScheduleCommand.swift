@@ -32,17 +32,15 @@ enum ScheduleCommand {
         let action = arguments.next() ?? ""
         var positional: [String] = []
         var job = JobOptions()
-        /// The fields that an older node would ignore in the body, but refuses in the query.
-        var query = RequestFields()
         let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
             switch (action, argument) {
             case ("set", "--cron"), ("set", "--timezone"), ("set", "--missed"):
                 job.fields.add("\(argument.dropFirst(2))", text: try arguments.value(of: argument))
             case ("set", "--start-at"), ("set", "--end-at"), ("set", "--overlap"):
                 let name = String(argument.dropFirst(2).map { $0 == "-" ? "_" : $0 })
-                query.add(name, text: try arguments.value(of: argument))
+                job.fields.add(name, text: try arguments.value(of: argument))
             case ("set", "--pause"), ("set", "--resume"):
-                query.add("paused", text: "\(argument == "--pause")")
+                job.fields.add("paused", text: "\(argument == "--pause")")
             case ("set", "--every"):
                 let maximum = ScheduleTiming.intervals.upperBound
                 job.fields.add(
@@ -66,9 +64,7 @@ enum ScheduleCommand {
                 throw UsageError("set expects either --cron or --every")
             }
             try job.fields.add("data", json: positional[2])
-            let target =
-                path + (query.query.isEmpty ? "" : "?" + query.query.joined(separator: "&"))
-            return try nodes.show("PUT", target, job.fields.body) { nextRun(of: $0) }
+            return try nodes.show("PUT", path, job.fields.body) { nextRun(of: $0) }
         case ("set", 4...):
             throw UsageError(
                 "'\(positional[3])' is an unexpected argument: put quotes around the JSON and the "

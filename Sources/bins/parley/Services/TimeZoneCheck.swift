@@ -7,7 +7,7 @@ struct TimeZoneCheck {
     /// By zone. `rules` is a fingerprint, or nil if the node has no valid file.
     private var zones: [String: [(node: String, rules: String?)]] = [:]
 
-    /// Takes a node's response to `GET /cluster`. Older nodes report no zones.
+    /// Takes a node's response to `GET /cluster`.
     mutating func add(_ node: String, _ response: HTTPResponse) {
         let status = JSONObject(response.body)
         if status.cell("has_tzdata") == "false" { nodesWithoutDatabase.append(node) }

@@ -167,7 +167,6 @@ extension ChatSession {
         requestRooms()
     }
 
-    /// Older nodes answer a lookup with all rooms.
     private mutating func onLookup(of target: TargetRoom, _ rooms: [RoomSummary]) {
         if let found = rooms.first(where: { $0.name == target.name }) {
             self.target?.id = found.id
