@@ -20,6 +20,10 @@ extension HTTPProblem {
         $0.optional("cause", "Why the user is refused: `banned`, `muted` or `revoked`.") {
             $0.cause?.rawValue
         }
+        $0.optional("unknown_route", "With 404: true if the path has no route, whatever it names.")
+        {
+            $0.isUnknownRoute ? true : nil
+        }
         $0.optional("position", "With 428: the position for the next calls.") { $0.position }
         $0.optional(
             "newest_version", "With 400: the newest cluster version that this node supports."

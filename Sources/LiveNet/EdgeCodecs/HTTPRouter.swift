@@ -233,10 +233,12 @@ public enum HTTPRouter {
         }
         let allowed = ServiceRoutes.methods(at: target) + nodeMethods
         guard !allowed.isEmpty else {
-            throw HTTPProblem(
+            var problem = HTTPProblem(
                 .notFound, "No such resource",
                 ServiceRoutes.hint(request.method, target)
                     ?? "No route matches this path. \(HTTPAdvice.listRoutes.rawValue).")
+            problem.isUnknownRoute = true
+            throw problem
         }
         return .respond(options(allowed, request.method, target))
     }

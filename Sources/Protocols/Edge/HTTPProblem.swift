@@ -7,6 +7,8 @@ public struct HTTPProblem: Error, Equatable, Sendable {
     public var detail: String
     /// The request had no token at all, so the challenge of a 401 names no error (RFC 6750, 3.1).
     public var lacksToken = false
+    /// A 404 for a path that has no route, as opposed to one for an item that does not exist.
+    public var isUnknownRoute = false
     /// The `error_code` of the response, as over WebSocket; nil if it has none.
     public var code: RequestError?
     /// The limit that the request has reached, if any.
