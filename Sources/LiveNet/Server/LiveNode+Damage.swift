@@ -181,9 +181,6 @@ extension LiveNode {
             return
                 "Entry \(index.rawValue) needs a damaged block, so this node cannot apply a later one."
         }
-        guard node.state.effectiveVersion.supports(.blockLoss) else {
-            return "All members must have been upgraded for ten minutes."
-        }
         return node.core.session == nil ? summary : nil
     }
 

@@ -278,11 +278,12 @@ extension LiveNode {
     private func text(of refusal: PeerRefusal) -> String {
         switch refusal {
         case .foreignCluster: "it belongs to another cluster"
-        case .foreignIncarnation:
-            "its data directory is not the one that the membership names: it was wiped or replaced"
         case .notMember: "it is not a member"
         case .membersDiffer: "it was configured with other members; compare the member lists"
-        case .versions: "it has no protocol version in common with this node"
+        case .tooOld:
+            "its release is too old for a rolling update: stop all nodes, and update them together"
+        case .tooNew:
+            "its release is too new for a rolling update: stop all nodes, and update them together"
         case .removed: "it was removed from the cluster"
         }
     }

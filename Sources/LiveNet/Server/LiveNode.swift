@@ -509,17 +509,13 @@ public final class LiveNode: PeerLinkOwner {
                 .needsOperator(
                     "\(node) was removed from the cluster: to join again, start it with an empty data "
                         + "directory"))
-        case .wiped where self.node.cluster != nil:
+        case .wiped:
             return end(
                 .needsOperator(
                     "\(node) belongs to a cluster with a data directory other than \(directory), with which "
                         + "it has created a second one: start it with an empty directory and all members in "
                         + "PEERS, and it asks to join; or stop the other members, to keep this cluster"
                 ))
-        case .wiped:
-            line =
-                "the cluster knows \(node) with another data directory than \(directory): restore "
-                + "that one; a wiped member cannot vote"
         }
         end(.failed(line))
     }

@@ -10,15 +10,13 @@
 /// read lease, which the leader grants for 200 ms at a time; see `Leases`.
 public struct Cache: Service {
     private var table = CacheTable()
-    /// The version of the last write; 0 before `ClusterFeature.cacheVersionCounter`.
+    /// The version of the last write; 0 under `OldRule.fenceAsCacheVersion`.
     private var lastVersion: UInt64 = 0
     /// The maximum number of keys in a list.
     private var listLimit = StateLimits().cacheKeysPerPage
 
     public static let number: UInt8 = 5
     public static let name = "cache"
-    public static let since = ClusterFeature.services.version
-    public static let incrementSince = ClusterFeature.counters.version
     /// A command that fails changes nothing.
     public static let rollsBackSingleCommand = false
     /// Nodes answer queries from their local copy.
@@ -84,9 +82,8 @@ public struct Cache: Service {
     /// Removals are accepted even when the state is full.
     public static func traits(of command: CacheCommand) -> CommandTraits {
         switch command {
-        case .put: CommandTraits()
+        case .put, .increment: CommandTraits()
         case .remove: CommandTraits(growsState: false)
-        case .increment: CommandTraits(since: incrementSince)
         }
     }
 
@@ -113,7 +110,6 @@ public struct Cache: Service {
             table.remove(key)
             return .done(.removed(version: nextVersion(entry)))
         case .increment(let amount, let lifetime):
-            guard entry.version.supports(.counters) else { throw .malformed }
             return .done(increment(key, by: amount, lifetime: lifetime, &entry))
         }
     }
@@ -141,7 +137,7 @@ public struct Cache: Service {
     /// At least the entry's fence, so that it exceeds the versions from before the counter, and
     /// those that a cluster issued after the backup from which this one was restored.
     private mutating func nextVersion(_ entry: borrowing AppliedEntry) -> UInt64 {
-        guard entry.version.supports(.cacheVersionCounter) else { return entry.fence }
+        if entry.replays(.fenceAsCacheVersion) { return entry.fence }
         lastVersion = max(lastVersion &+ 1, entry.fence)
         return lastVersion
     }

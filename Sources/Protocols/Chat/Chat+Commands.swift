@@ -85,8 +85,7 @@ extension Chat {
             rooms.removeUser(name, from: room, by: initiator, at: origin.at, &entry)
         case .subscribe(let name): rooms.subscribe(name, to: room, &entry)
         case .unsubscribe(let name): rooms.unsubscribe(name, from: room, &entry)
-        case .restrict(let name, let restriction, _)
-        where !entry.version.supports(.restrictionRecords):
+        case .restrict(let name, let restriction, _) where entry.replays(.plainRestrictions):
             rooms.restrict(name, to: restriction, in: room, at: origin.at, &entry)
         case .restrict(let name, nil, _):
             rooms.lift(from: name, in: room, by: initiator, at: origin.at, &entry)
@@ -157,19 +156,18 @@ extension Chat {
         entry.work += old.decodingWork
         if !old.isDeleted {
             let isNamed =
-                entry.version.supports(.changeAuthors) && !command.requester.isUser(old.user)
+                !entry.replays(.anonymousChanges) && !command.requester.isUser(old.user)
             let initiator = isNamed ? command.initiator(in: entry) : nil
             let keepsPart =
                 edit.map { $0.content == nil || $0.data == .keep && old.data != nil } ?? false
             message.changedBy = initiator ?? (keepsPart ? old.changedBy : nil)
-            let isInBlock = entry.version.supports(.editsInBlocks)
+            let isInBlock = !entry.replays(.editsInMemory)
             if isInBlock {
                 guard edit == nil || History.fits(message) else { throw .invalidRequest }
                 rooms.change(room) {
                     $0.history.replace(old, with: message, at: entry.stamp, limits: entry.limits)
                     guard edit == nil else { return }
-                    $0.history.markUnreadable(
-                        old.sequence..<old.sequence + 1, version: entry.version)
+                    $0.history.markUnreadable(old.sequence..<old.sequence + 1, entry)
                 }
             } else {
                 rooms.change(room) { $0.history.replaceOutsideBlock(old, with: message) }

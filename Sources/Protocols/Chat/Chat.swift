@@ -13,7 +13,6 @@ public struct Chat: Service {
     public static let name = "chat"
     /// Only for invalid requests: the permissions of the others depend on their room.
     public static let scope = Permission.everything
-    public static let since = ClusterFeature.chat.version
 
     /// A failed command changes nothing.
     public static var rollsBackSingleCommand: Bool { false }
@@ -30,12 +29,12 @@ public struct Chat: Service {
         guard case .room(let command) = command else { return CommandTraits() }
         switch command.action {
         case .create, .publish, .edit, .markRead, .addUser, .setRole, .subscribe:
-            return CommandTraits(since: command.since)
+            return CommandTraits()
         case .update(let edit):
-            return CommandTraits(growsState: !edit.onlyRemoves, since: command.since)
+            return CommandTraits(growsState: !edit.onlyRemoves)
         // The agent bounds restrictions: see `Rooms.hasManyRestrictions`.
         case .deleteRoom, .deleteMessage, .removeUser, .setClosed, .unsubscribe, .restrict:
-            return CommandTraits(growsState: false, since: command.since)
+            return CommandTraits(growsState: false)
         }
     }
 
@@ -69,7 +68,7 @@ public struct Chat: Service {
     func limits(of entry: AppliedEntry) -> StateLimits {
         var limits = entry.limits
         if let historyLimits { limits.history = historyLimits }
-        if !entry.version.supports(.largeRooms) {
+        if entry.replays(.fewMessageIDs) {
             limits.messageKeyCount = min(limits.messageKeyCount, 10_000)
         }
         return limits
@@ -107,16 +106,13 @@ public struct Chat: Service {
     private mutating func send(
         _ new: borrowing SubmissionView, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ChatAnswer {
-        let feature = MessageDraft.feature(data: new.data, marksRead: new.marksRead)
-        guard feature.version <= max(entry.version, 1) else { throw .malformed }
-        return try rooms.send(new, via: entry.ticket.session, limits: limits(of: entry), &entry)
+        try rooms.send(new, via: entry.ticket.session, limits: limits(of: entry), &entry)
     }
 
     /// Executes a command. Only `room` uses the key; the other commands name their rooms.
     public mutating func apply(
         _ command: ChatCommand, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ChatAnswer> {
-        guard command.isSupported(by: entry.version) else { throw .malformed }
         let session = entry.ticket.session
         func member(_ connection: ConnectionID) -> MemberConnection {
             MemberConnection(session: session, connection: connection)
@@ -193,7 +189,7 @@ public struct Chat: Service {
 
 extension AppliedEntry {
     fileprivate var maxEndedMemberships: Int {
-        version.supports(.slices) ? limits.itemsPerSlice : .max
+        replays(.unslicedWork) ? .max : limits.itemsPerSlice
     }
 }
 

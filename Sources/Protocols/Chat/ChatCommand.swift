@@ -27,17 +27,6 @@ public enum ChatCommand: Wire {
     /// The only command that clients send themselves.
     indirect case room(RoomCommand)
 
-    func isSupported(by version: UInt32) -> Bool {
-        switch self {
-        case .send: true  // `Chat.send` checks its fields.
-        case .joinAsModerator: RoomCommand.since <= version
-        case .room(let command): command.since <= version
-        case .createRoom, .join, .leave, .disconnect, .deleteRoom, .decideDeletion,
-            .setHistoryLimits, .federation:
-            true
-        }
-    }
-
     public var encodedSizeHint: Int {
         switch self {
         case .send(let new): 8 + new.maxEncodedSize + (new.draft.data?.count ?? 0)

@@ -46,7 +46,7 @@ extension AppliedEntry {
     /// Emits an event to the chat agent of every node.
     @inline(__always)
     mutating func emit(_ event: RoomEvent) {
-        if let feature = event.feature, !version.supports(feature) { return }
+        if let rule = event.silencingRule, replays(rule) { return }
         let index = effects.updateEvents {
             $0.append(event)
             return $0.count - 1

@@ -23,7 +23,7 @@ public struct History: Equatable, Sendable {
     private(set) var changes = MessageChanges()
     /// Its revisions are higher than those of `changes`.
     private(set) var revisions = RevisionIndex()
-    /// Lacks those from before `ClusterFeature.badges`, which therefore count as readable.
+    /// Lacks those under `OldRule.untrackedDeletions`, which therefore count as readable.
     private(set) var deletions = DeletionIndex()
 
     /// The maximum encoded size of a message, chosen to fit in a snapshot chunk.
@@ -223,7 +223,7 @@ public struct History: Equatable, Sendable {
         splitIfLong(index, limits)
     }
 
-    /// Like `replace`, for entries before `changesInBlocksSince`.
+    /// Like `replace`, for `OldRule.editsInMemory`.
     mutating func replaceOutsideBlock(_ old: ChatMessage, with new: ChatMessage) {
         if old.revision == 0 {
             var stub = old.plain
@@ -336,8 +336,9 @@ public struct History: Equatable, Sendable {
     }
 
     /// Records that an entry has deleted these messages, or given them up.
-    mutating func markUnreadable(_ sequences: Range<UInt64>, version: UInt32) {
-        if version.supports(.badges) { deletions.insert(History.numbers(of: sequences)) }
+    mutating func markUnreadable(_ sequences: Range<UInt64>, _ entry: borrowing AppliedEntry) {
+        guard !entry.replays(.untrackedDeletions) else { return }
+        deletions.insert(History.numbers(of: sequences))
     }
 
     /// Adds the next page of a snapshot's `DeletionIndex`. Returns false if it is invalid.

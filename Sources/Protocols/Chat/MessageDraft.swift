@@ -22,15 +22,8 @@ public struct MessageDraft: Wire {
         self.marksRead = marksRead
     }
 
-    /// What a cluster must support to understand all fields that are set.
-    package var feature: ClusterFeature { Self.feature(data: data, marksRead: marksRead) }
-
-    static func feature(data: [UInt8]?, marksRead: Bool) -> ClusterFeature {
-        marksRead ? .readEvents : data == nil ? .chat : .roomCommands
-    }
-
     /// True if it has only the fields that can be sent to another cluster.
-    package var isPlain: Bool { feature.version == ClusterFeature.chat.version }
+    package var isPlain: Bool { data == nil && !marksRead }
     package var payloadBytes: Int { content.utf8.count + (data?.count ?? 0) }
 
     package var contentFault: String? { TextRules.fault(ofContent: content, data: data) }

@@ -137,7 +137,7 @@ public struct Room: Equatable, Sendable {
         let lookup = new.clientMessageID.map { keys.find(user: new.user, clientMessageID: $0) }
         if let first = lookup?.message, entry.stamp - first.stamp < limits.messageKeyLife {
             // Nothing is left of content that was edited or deleted, not even a hash.
-            if entry.version.supports(.messageIDCheck), let original = history[first.sequence],
+            if !entry.replays(.uncheckedMessageIDs), let original = history[first.sequence],
                 original.id == first.id, original.revision == 0, !new.matches(original)
             {
                 return .failure(.messageIDReused)

@@ -92,7 +92,6 @@ public struct RoomCommand: Wire {
     /// For `create`: the room's JSON value. `ChatCommand` encodes this too.
     public var data: [UInt8]?
 
-    public static let since = ClusterFeature.roomCommands.version
     /// The maximum number of users of a new private room. More can be added later.
     public static let maximumInitialUsers = 1_000
 
@@ -128,21 +127,6 @@ public struct RoomCommand: Wire {
     package var draft: MessageDraft? {
         get { if case .publish(let draft) = action { draft } else { nil } }
         set { if let newValue { action = .publish(newValue) } }
-    }
-
-    /// The first cluster version that supports this command.
-    var since: UInt32 {
-        switch action {
-        case .setRole, .setClosed: UserRole.since
-        case .restrict(_, _, let terms) where !terms.isEmpty:
-            ClusterFeature.restrictionRecords.version
-        case .subscribe, .unsubscribe, .restrict: ClusterFeature.subscriptions.version
-        case .update: ClusterFeature.roomUpdates.version
-        case .create where data != nil: ClusterFeature.roomUpdates.version
-        case .create where !roles.isEmpty: InitialRole.since
-        case .publish(let draft): max(draft.feature.version, Self.since)
-        default: Self.since
-        }
     }
 
     /// True if the command is meaningless without an acting user.

@@ -91,19 +91,6 @@ public enum RoomEvent: Writable {
     /// A user has this restriction now.
     indirect case restricted(room: UniqueID, user: String, Restriction?)
 
-    /// Replicas compare a digest of their events, so a new event of an existing command must wait
-    /// for its cluster version. Nil for the events that are as old as their commands.
-    var feature: ClusterFeature? {
-        switch self {
-        case .markedRead: .readEvents
-        case .notice: .roomUpdates
-        case .inboxesChanged: .liveInboxes
-        case .message, .member, .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin,
-            .guestLeft, .historyJumped, .messageChanged, .userRemoved, .restricted:
-            nil
-        }
-    }
-
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .message(let room, let message): writer.write(kind: 1, room, message)

@@ -6,16 +6,12 @@ public enum UserRole: UInt8, WireCase, CaseIterable {
     case poster = 1
     /// May read, join and mark messages as read.
     case reader = 2
-
-    public static let since = ClusterFeature.roles.version
 }
 
 /// The role that a user has from the moment a room is created.
 public struct InitialRole: Wire {
     public var user: String
     public var role: UserRole
-
-    public static let since = ClusterFeature.initialRoles.version
 
     public init(user: String, role: UserRole) {
         self.user = user

@@ -164,7 +164,7 @@ extension Rooms {
             $0.host == nil && $0.history.giveUp(range, in: room, limits: entry.limits)
         }
         guard isLost == true else { return 0 }
-        change(room) { $0.history.markUnreadable(range, version: entry.version) }
+        change(room) { $0.history.markUnreadable(range, entry) }
         entry.work += range.count
         notifyInboxes(of: room, &entry)
         // Nobody can delete these messages any more, so what is left of them must leave the disks.

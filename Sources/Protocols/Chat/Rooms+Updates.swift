@@ -77,7 +77,7 @@ extension Rooms {
         _ entry: inout AppliedEntry
     ) {
         entry.emit(.notice(room: id, .users(user: user, role: role, by: initiator)))
-        let isNamed = entry.version.supports(.changeAuthors) && TextKey(initiator) != TextKey(user)
+        let isNamed = !entry.replays(.anonymousChanges) && TextKey(initiator) != TextKey(user)
         report(.users, in: id, user: user, by: isNamed ? initiator : nil, &entry)
     }
 

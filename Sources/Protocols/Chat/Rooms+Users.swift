@@ -104,7 +104,7 @@ extension Rooms {
             if number > room.readPositions[user] ?? 0 { room.setReadPosition(number, of: user) }
             return room.readPosition(of: name)
         }
-        if !entry.version.supports(.badges) { position?.unreadableCount = 0 }
+        if entry.replays(.untrackedDeletions) { position?.unreadableCount = 0 }
         if let position, position.readSequence != known {
             entry.emit(.markedRead(room: id, position))
         }

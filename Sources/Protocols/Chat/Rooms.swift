@@ -228,7 +228,7 @@ public struct Rooms: Equatable, Sendable {
         // Sorting by room makes events for the same clients adjacent, so a node can send them
         // together.
         let memberships =
-            !entry.version.supports(.largeRooms)
+            entry.replays(.unsortedDepartures)
             ? memberships : memberships.sorted { $0.room < $1.room }
         for membership in memberships {
             removeKey(MembershipKey(membership.connection, membership.room))
@@ -317,17 +317,17 @@ public struct Rooms: Equatable, Sendable {
         for room in swept
         where change(room, { $0.history.expire(at: entry.stamp, age: limits.historyAge) }) == true {
             didDrop = true
-            if entry.version.supports(.badges) || table.read(room, { $0.history.count }) == 0 {
+            if !entry.replays(.untrackedDeletions) || table.read(room, { $0.history.count }) == 0 {
                 notifyInboxes(of: room, &entry)
             }
         }
         return didDrop
     }
 
-    /// Counts an erased text, unless snapshots of this cluster version have no place for the count.
+    /// Counts an erased text.
     mutating func countErasure(_ entry: borrowing AppliedEntry) {
-        if entry.version.supports(.roomCommands) { erasureCount &+= 1 }
-        if entry.version.supports(.packs) { lastErasure = entry.index }
+        if !entry.replays(.uncountedErasures) { erasureCount &+= 1 }
+        if !entry.replays(.noPacks) { lastErasure = entry.index }
     }
 
     /// Changes the history, message keys or users of a room, and keeps the sizes up to date.

@@ -28,21 +28,14 @@ extension ChatAgent: ServiceAgent {
         case .createRoom(let new):
             info.growth = .full
             guard let users = new.users else { break }
-            info.since = new.roles.isEmpty ? RoomCommand.since : InitialRole.since
             info.size += (users + new.roles.map(\.user)).reduce(0) { $0 + 100 + $1.utf8.count }
         case .send(let message):
             info.growth = growth(of: message.draft, by: message.user, in: message.room, node)
             info.size += message.draft.payloadBytes
-            info.since = message.draft.feature.version
-        case .listen(_, _, withInbox: true): info.since = ClusterFeature.liveInboxes.version
-        case .listen(_, withPositions: true, _): info.since = ClusterFeature.readEvents.version
         case .joinRoom: info.growth = .small
-        case .editMessage, .markRead:
-            info.growth = .full
-            info.since = RoomCommand.since
-        case .deleteMessage, .signal: info.since = RoomCommand.since
-        case .leaveRoom, .deleteRoom, .call, .watchRoom, .unwatchRoom, .getHistory, .listen,
-            .unlisten:
+        case .editMessage, .markRead: info.growth = .full
+        case .deleteMessage, .signal, .leaveRoom, .deleteRoom, .call, .watchRoom, .unwatchRoom,
+            .getHistory, .listen, .unlisten:
             break
         }
     }

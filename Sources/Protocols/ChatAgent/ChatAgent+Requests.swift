@@ -88,8 +88,7 @@ extension ChatAgent {
             command: .join(room: room, user: user, connection: connection, at: at), start: start,
             wantsUpdates: wantsUpdates)
         pending.isModerator =
-            node.state.effectiveVersion.supports(.roomCommands)
-            && node.state.rooms.table.read(room, { $0.isPrivate }) != false
+            node.state.rooms.table.read(room, { $0.isPrivate }) != false
             && RoomAuthorizer(of: connection, node)
                 .decide(.read, of: room, as: user, in: node.state.rooms).requester.role
                 == .moderator

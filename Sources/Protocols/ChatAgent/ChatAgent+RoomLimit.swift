@@ -8,9 +8,7 @@ extension ChatAgent {
         let used = node.state.rooms.table.count
         guard limit > 0, node.state.rooms.room(named: name) == nil else { return nil }
         guard used < limit else { return .limit(.rooms) }
-        guard node.configuration.access == .closed, let caller,
-            node.state.effectiveVersion.supports(.callers)
-        else { return nil }
+        guard node.configuration.access == .closed, let caller else { return nil }
         let held = node.state.rooms.countByOwner[caller.text]
         func admits(pending: Int) -> Bool {
             // With a small limit, the share of the reserve is less than one room.

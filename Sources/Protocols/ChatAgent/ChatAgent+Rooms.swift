@@ -121,7 +121,6 @@ extension ChatAgent {
 
     /// Delivers the net changes within an installed snapshot.
     func notifyRoomChanges(before old: ReplicatedState, _ node: inout AgentContext) {
-        guard node.state.clusterVersion.supports(.roomUpdates) else { return }
         for id in fanOut.subscribedRooms {
             guard let before = old.room(id), let room = node.state.room(id), room.host == nil,
                 !fanOut.followers.connections(in: id).isEmpty

@@ -41,19 +41,6 @@ public struct AgentContext: InPlaceWrapper {
         core.membershipView().hasQuorum(without: leaver)
     }
     package var copyHolders: CopyHolders { CopyHolders(core.storagePeers, own: configuration.id) }
-    /// This goes by the programs, because a node that lags does not know the cluster's version.
-    package func peer(_ peer: NodeID, supports feature: ClusterFeature) -> Bool {
-        min(configuration.versions.upperBound, core.peering.linkedVersions[peer] ?? 0)
-            .supports(feature)
-    }
-
-    /// True if commands may be reduced to what a cluster below this version understands.
-    ///
-    /// A node without a session or a leader may have missed an upgrade, and would hold the reduced
-    /// command until it has caught up. It leaves the command intact, so that admission refuses it.
-    public func clusterLacks(_ feature: ClusterFeature) -> Bool {
-        !state.effectiveVersion.supports(feature) && session != nil && hasLeader
-    }
 
     // MARK: Submitting
 

@@ -78,8 +78,10 @@ extension NodeCore {
     // MARK: The node's own session
 
     /// Opens the node's session, or renews it after a third of its lifetime without a command.
+    ///
+    /// Every command of a client or an agent needs the session, so none is written by old rules.
     package mutating func maintainSession() {
-        guard raft.leader != nil, splitBrain.obstacle == nil else { return }
+        guard raft.leader != nil, splitBrain.obstacle == nil, !state.needsRaise else { return }
         guard session != nil else {
             if let requested = maintenance.sessionRequestedAt,
                 now - requested < configuration.limits.proposalRetry
@@ -131,11 +133,12 @@ extension NodeCore {
 
     /// See `MembershipView.lastHolders`.
     package mutating func maintainCluster(lastHolders: [NodeID]) {
+        raiseVersion()
+        guard !state.needsRaise else { return }
         if let checkpoint = state.checkpoints.last, checkpoint.index > maintenance.checkpointed {
             maintenance.checkpointed = checkpoint.index
             stepRaft(.propose(.checkpoint, payload: checkpoint.encoded()))
         }
-        raiseVersion()
         recordDisks()
         var marks = MarkSet()
         let event = maintenance.membership.nextStep(
@@ -159,18 +162,25 @@ extension NodeCore {
             of: retiring.isEmpty ? state.members : state.members + retiring)
     }
 
-    /// Raises the cluster version once all members have supported a newer one for `upgradeDelay`.
     private mutating func raiseVersion() {
-        guard let version = commonVersion, version > state.clusterVersion
-        else { return }
+        // Until then, the state may lack a raise, or a member that was added.
+        guard state.applied.term == raft.term else { return }
+        // A cluster that is too old to serve waits for nobody. Only a program that has the oldest
+        // version is accepted as a peer, and so can acknowledge the entry.
+        let version = agreedVersion() ?? configuration.versions.lowerBound
+        guard version > state.clusterVersion else { return }
+        let payload = ClusterVersionPayload(clusterVersion: version)
+        stepRaft(.propose(.clusterVersion, payload: payload.encoded()))
+    }
+
+    /// A newer version that all members have supported for `upgradeDelay`. A new cluster does not wait.
+    private mutating func agreedVersion() -> UInt32? {
+        guard let version = commonVersion, version > state.clusterVersion else { return nil }
         let pending = maintenance.pendingUpgrade ?? .init(version: version, at: now)
         maintenance.pendingUpgrade = pending
         let delay = configuration.limits.upgradeDelay
-        // The log may not be applied yet, so the state's stamp is not a reliable age.
         let isYoung = raft.clusterTime(at: now).map { $0 < .zero + delay } ?? false
-        guard isYoung || now - pending.at >= delay else { return }
-        let payload = ClusterVersionPayload(clusterVersion: version)
-        stepRaft(.propose(.clusterVersion, payload: payload.encoded()))
+        return isYoung || now - pending.at >= delay ? version : nil
     }
 }
 

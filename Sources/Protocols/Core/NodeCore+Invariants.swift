@@ -9,6 +9,7 @@ extension NodeCore {
         check(
             "buffered commands are proposed at once",
             proposals.count == 0 || proposals.since.map { wakeAt <= $0 } == true)
+        check("nothing is served by old rules", session == nil || !state.needsRaise)
         storage.checkInvariants(&check)
         guard let drain = maintenance.drain else { return }
         check("a drain ends on time", wakeAt <= drain.until)
@@ -159,9 +160,5 @@ extension Peering {
         check(
             "no peer is accepted under the ID of another data directory",
             misidentifiedPeers(state, latestMembers: latestMembers).isEmpty)
-        check(
-            "exactly the linked peers have a version",
-            linkedVersions.keys == hellos.keys
-                && linkedVersions.values == hellos.values.map(\.newestVersion))
     }
 }

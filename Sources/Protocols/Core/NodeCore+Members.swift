@@ -18,16 +18,11 @@ extension NodeCore {
         return reachable > remaining.count / 2 ? remaining : all
     }
 
-    /// Nil until the cluster version supports `Members`.
-    package var desiredMembers: Members? {
-        state.effectiveVersion.supports(.membershipChanges)
-            ? state.services.state(of: Members.self) : nil
-    }
+    package var desiredMembers: Members? { state.services.state(of: Members.self) }
 
     /// True for a learner that is marked for removal; see `Retirements`.
     package func isRetiring(_ id: NodeID) -> Bool {
-        state.effectiveVersion.supports(.retirement) && state.learners.contains { $0.id == id }
-            && desiredMembers?[id]?.desiredState == .leaves
+        state.learners.contains { $0.id == id } && desiredMembers?[id]?.desiredState == .leaves
     }
 
     // MARK: Announcements

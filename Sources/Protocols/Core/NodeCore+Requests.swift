@@ -17,8 +17,7 @@ extension NodeCore {
                 rewriteBytes: info.changedBlocks.totalLength,
                 payloadBlocks: info.payloadBlocks, retries: info.retries,
                 createsRoom: info.createsRoom,
-                isJobWork: info.isJobWork && state.effectiveVersion.supports(.markedJobWork),
-                endsWait: endsWait,
+                isJobWork: info.isJobWork, endsWait: endsWait,
                 replyForm: replyForm, deadline: now + configuration.limits.requestTimeout))
         propose(number)
         return number
@@ -95,7 +94,7 @@ extension NodeCore {
         guard raft.leader != nil else { return }
         requests.readIndexRequested(number, at: now)
         let query = requests.reads.read(number) { $0.query } ?? nil
-        let isLocal = if let query { state.allowsLocalReads(query) } else { false }
+        let isLocal = if let query { state.services.allowsLocalReads(query) } else { false }
         stepRaft(.read(ReadID(boot: configuration.boot, sequence: number), alone: isLocal))
     }
 
@@ -103,7 +102,7 @@ extension NodeCore {
     package mutating func read(
         _ query: ServiceMessage, for connection: ConnectionID, by caller: TextKey? = nil
     ) {
-        guard state.allowsLocalReads(query) else {
+        guard state.services.allowsLocalReads(query) else {
             submitRead(.answer(query, to: connection), by: caller)
             return
         }

@@ -198,14 +198,11 @@ public struct NodeCore: Equatable, Sendable {
             stepStorage(.peerUp(peer))
             stepRaft(.peerUp(peer))
         case .waiting: emit(.note(.waitingForMembers(peering.missing)))
-        case .refused(let refusal):
-            mark(.foreignPeerRefused)
-            emit(.note(.peerRefused(peer, refusal)))
+        case .refused(let refusal): emit(.note(.peerRefused(peer, refusal)))
         case .bootstrapped(let founders):
             mark(hello.founders.isEmpty ? .bootstrapped : .membershipAdopted)
             bootstrap(founders)
         case .wiped(let cluster):
-            mark(.wipedNodeRefused)
             halt(.wiped(cluster: cluster))
         case .needsNewID:
             mark(.newDirectoryNamed)
@@ -231,7 +228,7 @@ public struct NodeCore: Equatable, Sendable {
         }
         // The first entry is the same whichever binary writes it; a later entry raises the version.
         let payload = MembershipPayload(
-            members: founders, clusterVersion: NodeConfiguration.oldestVersion)
+            members: founders, clusterVersion: NodeConfiguration.foundingVersion)
         let entry = Entry(
             index: LogIndex(1), term: Term(1), stamp: .zero, kind: .membership,
             payload: payload.encoded())

@@ -16,8 +16,8 @@ package struct Peering: Equatable, Sendable {
         case refused(PeerRefusal)
         /// The cluster is bootstrapped, or was discovered, with these founders.
         case bootstrapped([Member])
-        /// The cluster knows this node under another incarnation and cannot assign a new ID: its
-        /// version is too old, or this node has bootstrapped a cluster of its own.
+        /// The cluster knows this node under another incarnation, and cannot assign a new ID,
+        /// because this node has bootstrapped a cluster of its own.
         case wiped(ClusterID)
         /// The peer has a new data directory and needs a new ID.
         case needsNewID
@@ -33,8 +33,6 @@ package struct Peering: Equatable, Sendable {
     package private(set) var founders: [Member]
     /// The hellos of the connected peers.
     private(set) var hellos: SortedMap<NodeID, PeerHello> = [:]
-    /// The `newestVersion` of each of them.
-    private(set) var linkedVersions: SortedMap<NodeID, UInt32> = [:]
     /// Hellos that were refused before the bootstrap. Their senders may turn out to be members.
     private var refusedHellos: SortedMap<NodeID, PeerHello> = [:]
     /// The newest version that each peer last announced. Keyed by node number, because a node with
@@ -87,10 +85,15 @@ package struct Peering: Equatable, Sendable {
         !founders.isEmpty && !hello.founders.isEmpty && hello.founders != founders
     }
 
+    /// Nil if the sender can serve at one of this node's cluster versions.
+    func versionRefusal(of hello: PeerHello) -> PeerRefusal? {
+        if hello.newestVersion < versions.lowerBound { return .tooOld }
+        return hello.oldestVersion > versions.upperBound ? .tooNew : nil
+    }
+
     /// Ignores the peer until its next hello.
     package mutating func forget(_ peer: NodeID) {
         hellos[peer] = nil
-        linkedVersions[peer] = nil
         refusedHellos[peer] = nil
         accepted.removeAll { $0 == peer }
     }
@@ -103,6 +106,7 @@ package struct Peering: Equatable, Sendable {
     ) -> Verdict {
         forget(peer)
         guard peer != id else { return .refused(.notMember) }
+        if let refusal = versionRefusal(of: hello) { return .refused(refusal) }
         if founders.isEmpty, hello.founders.isEmpty {
             let isConfigured = configured.contains(peer)
             guard isConfigured, hello.configured == configured else {
@@ -110,10 +114,7 @@ package struct Peering: Equatable, Sendable {
                 return .refused(isConfigured ? .membersDiffer : .notMember)
             }
         }
-        guard hello.newestVersion >= versions.lowerBound, hello.oldestVersion <= versions.upperBound
-        else { return .refused(.versions) }
         hellos[peer] = hello
-        linkedVersions[peer] = hello.newestVersion
         if founders.isEmpty { return handleHelloBeforeBootstrap(hello) }
         guard hello.founders.isEmpty || hello.founders == founders else {
             let cluster = ClusterID(founders: hello.founders)
@@ -121,10 +122,7 @@ package struct Peering: Equatable, Sendable {
                 ? .wiped(cluster) : .refused(.foreignCluster(cluster))
         }
         guard matchesIncarnation(hello.incarnation, of: peer, state, latestMembers: latestMembers)
-        else {
-            return hello.newestVersion.supports(.membershipChanges)
-                ? .needsNewID : .refused(.foreignIncarnation)
-        }
+        else { return .needsNewID }
         if state.isRemoved(peer) { return .removed }
         newestVersions[NodeID(peer.number)] = hello.newestVersion
         accepted.append(peer)
@@ -170,14 +168,9 @@ package struct Peering: Equatable, Sendable {
 
     private mutating func handleHelloBeforeBootstrap(_ hello: PeerHello) -> Verdict {
         if !hello.founders.isEmpty {
-            let isTooOld =
-                !hello.newestVersion.supports(.membershipChanges)
-                || !versions.upperBound.supports(.membershipChanges)
-            guard let founder = hello.founders.first(where: { $0.id == id }) else {
-                return isTooOld ? .refused(.membersDiffer) : .bootstrapped(hello.founders)
-            }
-            if founder.incarnation == incarnation { return .bootstrapped(hello.founders) }
-            return isTooOld ? .wiped(ClusterID(founders: hello.founders)) : .waiting
+            // A founder with a new directory waits for a new ID.
+            let founder = hello.founders.first { $0.id == id } ?? localMember
+            return founder == localMember ? .bootstrapped(hello.founders) : .waiting
         }
         // If any peer already has a cluster, do not bootstrap: the others have lost their disks.
         guard missing.isEmpty, hellos.allSatisfy({ $0.value.founders.isEmpty }) else {

@@ -75,8 +75,7 @@ extension NodeCore {
     /// order.
     mutating func propose(_ number: UInt64, header: RequestNumbering, rest: Operation?) {
         let limit = configuration.limits.commandsPerEntry
-        let namesCaller = state.effectiveVersion.supports(.callers)
-        guard !rest.isSome, limit > 1, state.effectiveVersion.supports(.sharedEntries),
+        guard !rest.isSome, limit > 1,
             let claims = requests.withCommand(number, { ProposalBuffer.claims(of: $0) })
         else {
             flushProposals()
@@ -84,14 +83,14 @@ extension NodeCore {
             var command = Command(
                 session: header.session, sequence: header.sequence,
                 acknowledgedBelow: header.acknowledgedBelow, operation: rest ?? pending.operation,
-                caller: namesCaller ? pending.caller?.text : nil)
+                caller: pending.caller?.text)
             command.isJobWork = pending.isJobWork
             return stepRaft(.propose(.command, payload: command.encoded()))
         }
         if !proposals.hasRoom(for: claims) { flushProposals() }
         requests.withCommand(number) { [now] in
             proposals.add(
-                $0.operation, header, by: namesCaller ? $0.caller?.text : nil,
+                $0.operation, header, by: $0.caller?.text,
                 isJobWork: $0.isJobWork, claims, at: now)
         }
         if proposals.count >= limit { flushProposals() }

@@ -27,8 +27,10 @@ public struct RequestInfo: Equatable, Sendable {
     package var work = 0
     /// The same for sending its messages to the clients of this node.
     package var deliveryWork = 0
-    /// The first cluster version that supports it.
-    package var since: UInt32 = 1
+    /// The first cluster version that supports it, if the previous release does not.
+    package var since: UInt32 = 0
+    /// See `CommandTraits.needsResolving`.
+    package var needsResolving = false
     /// How long the client is willing to wait, in addition to the request timeout.
     package var maxWait = Interval.zero
     package var growth = Growth.none

@@ -234,7 +234,7 @@ extension ImageAgent {
     /// Takes on more images as soon as one is done, so that only the disks and links set the pace.
     mutating func continueCatchingUp(_ node: inout AgentContext) {
         let missing = node.state.images.missingCount(at: node.configuration.id)
-        guard missing > copies.count + pendingHolds.count, isActive(node) else { return }
+        guard missing > copies.count + pendingHolds.count, node.isVoter else { return }
         scanMissingImages(&node)
     }
 
@@ -276,7 +276,7 @@ extension ImageAgent {
 
     /// Periodically retries stalled work, and looks for damage.
     public mutating func runPeriodicWork(_ node: inout AgentContext) {
-        guard isActive(node), node.session != nil else { return }
+        guard node.isVoter, node.session != nil else { return }
         appointFirstCoordinator(&node)
         submitGatheredHolds(&node)
         abortStalledUploads(&node)

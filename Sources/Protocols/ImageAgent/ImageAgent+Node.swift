@@ -1,6 +1,6 @@
 // The `ServiceAgent` requirements that the other files do not implement.
 extension ImageAgent: ServiceAgent {
-    public func deadline(_ node: AgentContext) -> Instant? { isActive(node) ? bully.deadline : nil }
+    public func deadline(_ node: AgentContext) -> Instant? { node.isVoter ? bully.deadline : nil }
 
     public mutating func resume(_ node: inout AgentContext) {
         if scrub.verifiedCount != nil { continueScrub(&node) }
@@ -15,12 +15,6 @@ extension ImageAgent: ServiceAgent {
         guard case .images(let request) = request, request.isExpected else { return false }
         onRequest(request, from: connection, &node)
         return true
-    }
-
-    public func describe(
-        _ request: ClientRequest, in info: inout RequestInfo, _ node: AgentContext
-    ) {
-        if case .images = request { info.since = Images.since }
     }
 
     /// Makes the user for whom a backend uploads the owner of the image.
@@ -41,7 +35,6 @@ extension ImageAgent: ServiceAgent {
                 info.validationError = .invalidRequest
                 info.validationFault = "parley-user is too long, together with the token's issuer"
             }
-            info.since = max(info.since, ClusterFeature.actingUsers.version)
             info.messages[index] = .image(
                 info.messages[index].key, command.adding(quota: command.quota, owner: owner))
             let batch = message.batch.map { ServiceMessage(Batch(info.messages, key: $0.key)) }
@@ -62,12 +55,6 @@ extension ImageAgent: ServiceAgent {
                 return .limit(.uploadSize)
             }
             length = (length ?? 0) + new.length
-            // The image would have no owner, so the caller could not upload its bytes.
-            if !node.state.effectiveVersion.supports(.callers),
-                ImagePermissions(of: connection, node)?.requiredOwner(of: message.key) != nil
-            {
-                return .error(.unavailable)
-            }
         }
         guard let length, case let quota = node.imageQuota, quota > 0 else { return nil }
         let user = info.messages[0].command(to: Images.self)?.owner

@@ -47,7 +47,7 @@ extension ImageAgent {
 
     /// The local file is asked first: it may have the piece, or have been unreadable only for a while.
     mutating func continueRepairs(_ node: inout AgentContext) {
-        guard repairs.count > 0, isActive(node) else { return }
+        guard repairs.count > 0, node.isVoter else { return }
         let holders = copyHolders(node)
         sendRequests(among: holders, &node)
         var lengths = repairs.namesInRounds.map { repairs[$0]?.count ?? 0 }
@@ -148,9 +148,7 @@ extension ImageAgent {
         _ node: inout AgentContext
     ) {
         let bytes = verifiedBytes(result, of: id, at: offset, &node)
-        let isLacking =
-            bytes == nil && node.session != nil && node.state.images[id] != nil
-            && node.peer(peer, supports: .imageRepair)
+        let isLacking = bytes == nil && node.session != nil && node.state.images[id] != nil
         send(
             isLacking
                 ? .lacking(id: id, offset: offset)
@@ -196,7 +194,7 @@ extension ImageAgent {
 
     /// Removes those of the images that are unrecoverable.
     mutating func giveUp(_ ids: [String], _ node: inout AgentContext) {
-        guard node.session != nil, isActive(node) else { return }
+        guard node.session != nil, node.isVoter else { return }
         let holders = copyHolders(node)
         for id in ids where repairs.possibleHolders(of: TextKey(id), among: holders).isEmpty {
             node.mark(.imageGivenUp)

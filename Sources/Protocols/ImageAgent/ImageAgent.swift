@@ -236,11 +236,6 @@ public struct ImageAgent: Equatable, Sendable {
         bully = Bully(id: node.configuration.id, members: members)
     }
 
-    /// True for a voter, once the cluster version supports images.
-    func isActive(_ node: AgentContext) -> Bool {
-        node.state.effectiveVersion.supports(.images) && node.isVoter
-    }
-
     mutating func stepElection(_ event: Bully.Event, _ node: inout AgentContext) {
         var out = Outbox<Bully.Effect>()
         bully.step(event, at: node.now, into: &out)
@@ -284,7 +279,7 @@ public struct ImageAgent: Equatable, Sendable {
 
     /// Advances the election when its deadline has passed.
     public mutating func afterStep(_ node: inout AgentContext) {
-        guard let due = bully.deadline, due <= node.now, isActive(node) else { return }
+        guard let due = bully.deadline, due <= node.now, node.isVoter else { return }
         stepElection(.tick, &node)
     }
 
@@ -294,7 +289,7 @@ public struct ImageAgent: Equatable, Sendable {
         if case .fetch(let id, let offset, let count) = message {
             return onFetch(id, offset, count: count, from: peer, &node)
         }
-        guard isActive(node) else { return }
+        guard node.isVoter else { return }
         switch message {
         case .bully(let message): return stepElection(.received(peer, message), &node)
         case .store(let piece): return store(piece, for: peer, &node)

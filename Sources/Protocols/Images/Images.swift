@@ -40,8 +40,6 @@ public struct Images: Service {
 
     public static let number: UInt8 = 7
     public static let name = "image"
-    public static let since = ClusterFeature.images.version
-    public static let roomsSince = ClusterFeature.attachments.version
     /// The maximum length of an image: 64 GiB.
     public static let maxLength: UInt64 = 1 << 36
     public static let maxPiecesPerEntry = 64
@@ -119,13 +117,7 @@ public struct Images: Service {
 
     /// Images can be finished and removed even when the state is full.
     public static func traits(of command: ImageCommand) -> CommandTraits {
-        if case .begin = command {
-            return CommandTraits(since: ClusterFeature.shortUploads.version)
-        }
-        if command.owner != nil { return CommandTraits(since: ClusterFeature.actingUsers.version) }
-        if command.newImage?.room != nil { return CommandTraits(since: roomsSince) }
-        if case .makeWithin = command { return CommandTraits(since: CommandLimits.callerSince) }
-        return CommandTraits(growsState: command.newImage != nil)
+        CommandTraits(growsState: command.newImage != nil)
     }
 
     /// A lease and an epoch are numbered by their entry, so two must not be granted in one.
@@ -150,7 +142,6 @@ public struct Images: Service {
         _ command: ImageCommand, to id: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ImageAnswer> {
         guard Images.isValid(command, for: id) else { throw .malformed }
-        guard command.owner == nil || entry.version.supports(.actingUsers) else { throw .malformed }
         if case .appoint(let node) = command {
             let new = Coordinator(node: node, epoch: entry.fence)
             coordinator = new
@@ -175,7 +166,6 @@ public struct Images: Service {
         _ new: NewImage, _ key: TextKey, _ command: ImageCommand, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ImageAnswer {
         let takesLease = if case .begin = command { true } else { false }
-        guard !takesLease || entry.version.supports(.shortUploads) else { throw .malformed }
         guard table[key] == nil else { return .exists }
         let owner = command.owner ?? entry.caller
         if let quota = command.quota, !hasRoom(for: new.length, of: owner, within: quota) {
@@ -184,7 +174,7 @@ public struct Images: Service {
         var image = Image(
             new, expiresAt: new.length == 0 ? nil : entry.stamp + entry.limits.uploadExpiry)
         image.owner = owner
-        if entry.version.supports(.attachments) { image.room = new.room }
+        if !entry.replays(.unattachedImages) { image.room = new.room }
         let answer =
             takesLease && !image.isComplete
             ? Images.change(&image, .take, coordinator, entry) : .made
@@ -233,7 +223,7 @@ public struct Images: Service {
             // The membership may have changed since the node counted the holders. If they are no
             // longer a majority, the node must recount.
             let holders = entry.members.count { new.holders.contains($0.id) }
-            guard !entry.version.supports(.holderRecount) || holders > entry.members.count / 2
+            guard entry.replays(.uncountedHolders) || holders > entry.members.count / 2
             else { return .otherEpoch(coordinator.epoch) }
             guard new.start == image.offset,
                 new.pieces.reduce(image.offset, { $0 + $1.length }) <= image.length

@@ -107,8 +107,6 @@ public enum Mark: UInt8, CaseIterable, Sendable {
     case proposalHeldBack
     case requestTimedOut
     case overloadRefused
-    case wipedNodeRefused
-    case foreignPeerRefused
     case bootstrapped
     case membershipAdopted
     case clusterVersionRaised

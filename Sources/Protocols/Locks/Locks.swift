@@ -37,7 +37,6 @@ public struct Locks: Service {
 
     public static let number: UInt8 = 3
     public static let name = "lock"
-    public static let since = ClusterFeature.services.version
     /// `complete` would answer `stale` for a lock that the same batch has granted and released.
     public static let canUndoInBatch = true
     public static let maxLease = Interval.seconds(24 * 3_600)
@@ -111,13 +110,12 @@ public struct Locks: Service {
             guard var holder = table[name]?.holders[fence] else { return .done(.stale) }
             let id = LockClaimID(name: name, number: fence)
             holder.expiresAt = entry.stamp + lease
-            if entry.version.supports(.renewalKeepsLock) {
+            if !entry.replays(.revocableRenewedLocks) {
                 // A renewal proves that the client knows about the lock. Detach the claim from its
                 // ticket, so that it is not revoked when the answer to the original command is
                 // lost, or along with a lock acquired in the same batch as this renewal.
                 claimsByTicket.removeValue(forKey: Pair(holder.ticket, id))
-                holder.ticket =
-                    entry.version.supports(.detachedRenewals) ? .noCommand : entry.ticket
+                holder.ticket = entry.replays(.renewalOwnsGrant) ? entry.ticket : .noCommand
                 claimsByTicket[Pair(holder.ticket, id)] = Nothing()
             }
             table.update(name) { $0.holders[fence] = holder }
@@ -144,7 +142,7 @@ public struct Locks: Service {
         guard options.wait > .zero else {
             return .done(.held(view(of: lock, at: entry.stamp, limit: commandViewLimit)))
         }
-        if let cycle = cycle(closedBy: claim, at: lock, name, entry.version, &entry.work) {
+        if let cycle = cycle(closedBy: claim, at: lock, name, &entry) {
             return .done(.deadlock(cycle))
         }
         claim.expiresAt = entry.stamp + options.wait
@@ -176,7 +174,7 @@ public struct Locks: Service {
         backlog[name] = nil
         while let (number, waiter) = table.read(name, { $0.grantable }) ?? nil {
             // A lock with waiters always has a holder.
-            if entry.settled.count >= entry.limits.grantsPerEntry, entry.version.supports(.slices),
+            if entry.settled.count >= entry.limits.grantsPerEntry, !entry.replays(.unslicedWork),
                 table[name]?.holders.isEmpty == false
             {
                 backlog[name] = Nothing()
@@ -278,8 +276,7 @@ public struct Locks: Service {
     /// Returns the owners that would deadlock if this claim waited for the lock, or nil. Searches
     /// the wait-for graph depth first.
     private func cycle(
-        closedBy claim: LockClaim, at lock: Lock, _ name: TextKey, _ version: UInt32,
-        _ work: inout Int
+        closedBy claim: LockClaim, at lock: Lock, _ name: TextKey, _ entry: inout AppliedEntry
     ) -> [String]? {
         guard !claim.owner.isEmpty, holdsOrWaits(claim.owner) else { return nil }
         let owner = TextKey(claim.owner)
@@ -287,7 +284,7 @@ public struct Locks: Service {
         var waiterOf = OrderedMap<TextKey, TextKey>()
         var stack: [TextKey] = []
         var budget = Locks.deadlockSearchLimit
-        defer { work += Locks.deadlockSearchLimit - budget }
+        defer { entry.work += Locks.deadlockSearchLimit - budget }
         /// The owner that waits for the requester, which closes the cycle.
         var last: TextKey?
         // A later waiter is blocked by the same claims as an earlier waiter of the same lock and
@@ -296,15 +293,15 @@ public struct Locks: Service {
         var seen = OrderedMap<Pair<TextKey, Int>, UInt64>()
         // An owner's own earlier wait for this lock is not a deadlock: the node that submitted it
         // may have died.
-        let onlyWaits =
-            version.supports(.repeatedLockWaits) && firstFence(of: owner, at: name) == nil
+        let isOld = entry.replays(.repeatedWaitIsDeadlock)
+        let onlyWaits = !isOld && firstFence(of: owner, at: name) == nil
         let requestedLock = name
         func find(
             _ lock: Lock, _ name: TextKey, _ claim: LockClaim, before number: UInt64,
             for waiter: TextKey
         ) {
             let lockAndMode = Pair(name, claim.isShared ? 1 : 0)
-            let start = version.supports(.repeatedLockWaits) ? seen[lockAndMode] : nil
+            let start = isOld ? nil : seen[lockAndMode]
             seen[lockAndMode] = max(start ?? 0, number)
             for blocker in lock.blockers(of: claim, from: start, before: number, &budget) {
                 if blocker == owner {

@@ -80,7 +80,6 @@ struct Agents: ServiceAgent {
 
     func describe(_ request: ClientRequest, in info: inout RequestInfo, _ node: AgentContext) {
         chat.describe(request, in: &info, node)
-        images.describe(request, in: &info, node)
         members.describe(request, in: &info, node)
         repacking.describe(request, in: &info, node)
         schedules.describe(request, in: &info, node)

@@ -36,7 +36,7 @@ package enum BackupDefect: Error, Equatable, CustomStringConvertible {
         case .unreadable:
             "has a format that this program cannot read: use the same parley as its cluster"
         case .unsupportedVersion(let version):
-            "has cluster version \(version), but this program supports \(NodeConfiguration.oldestVersion) "
+            "has cluster version \(version), but this program supports \(NodeConfiguration.foundingVersion) "
                 + "to \(NodeConfiguration.newestVersion): use the same parley as its cluster"
         }
     }
@@ -138,7 +138,7 @@ package struct BackupReplay: Sendable {
         guard !state.founders.isEmpty else { throw BackupDefect.unreadable }
         if state.clusterVersion == FirstVersion.number { FirstVersion.end(&state) }
         // The entries of a newer version would have been skipped silently.
-        let supported = NodeConfiguration.oldestVersion...NodeConfiguration.newestVersion
+        let supported = NodeConfiguration.foundingVersion...NodeConfiguration.newestVersion
         guard supported.contains(state.clusterVersion) else {
             throw BackupDefect.unsupportedVersion(state.clusterVersion)
         }

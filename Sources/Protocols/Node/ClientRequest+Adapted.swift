@@ -1,18 +1,10 @@
 // Rewrites a client's commands before they are proposed.
 extension ClientRequest {
-    /// Turns the request into what this node writes to the log. Adapting is idempotent.
-    mutating func adapt(to node: AgentContext) {
-        downgrade(for: node)
-        addImageQuota(of: node)
-    }
-
     /// On a closed node, the command for a new image carries the node's quota, so that uploads
     /// started at several nodes at once cannot exceed it together. So it does on any node if the
-    /// disks allow less than the quota.
-    private mutating func addImageQuota(of node: AgentContext) {
-        guard node.state.effectiveVersion.supports(.callers),
-            case .service(let message, let numbering) = self
-        else { return }
+    /// disks allow less than the quota. Adding it again changes nothing.
+    mutating func addImageQuota(of node: AgentContext) {
+        guard case .service(let message, let numbering) = self else { return }
         var quota = node.configuration.access == .closed ? node.configuration.limits.imageQuota : 0
         if message.imageRequest != nil, node.imageQuota != node.configuration.limits.imageQuota {
             quota = node.imageQuota

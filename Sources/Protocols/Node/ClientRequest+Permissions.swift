@@ -67,7 +67,7 @@ extension ClientRequest {
 }
 
 extension ClientRequest {
-    /// Session IDs are guessable, and sessions have no owner before cluster version 14. They are
+    /// Session IDs are guessable, and sessions that were opened without a token have no owner. They are
     /// meant for registers, so using one requires access to all registers. Other services support
     /// them only for tests.
     private static func session(of service: UInt8) -> Permission {

@@ -54,12 +54,7 @@ extension Node {
     ) -> Bool {
         guard requirements.hasUnknownRoom else { return false }
         let tokenError = core.refusal(of: requirements.permissions, from: connection)
-        if let error = tokenError ?? requirements.refusal?.requestError {
-            return error == .forbidden
-        }
-        // A moderator counts as one only once the node has learned the cluster's version.
-        return !core.state.effectiveVersion.supports(.roomCommands)
-            && requirements.permissions.contains { $0.kind == ChatRequest.moderationScope }
+        return (tokenError ?? requirements.refusal?.requestError) == .forbidden
     }
 
     /// Why the caller's token does not allow a request; nil if it may proceed.

@@ -28,7 +28,7 @@ extension Node {
         _ candidate: inout Candidate, from connection: ConnectionID, isCaughtUp: Bool
     ) {
         downgradeCall(of: &candidate.request, from: connection)
-        core.inspect { candidate.request.adapt(to: $0) }
+        core.inspect { candidate.request.addImageQuota(of: $0) }
         describe(candidate.request, in: &candidate.info)
         candidate.info.changedBlocks = core.state.changedBlocks(of: candidate.request)
         guard core.configuration.access != .open else { return }
@@ -124,8 +124,7 @@ extension Node {
         }
         // Without a leader, requests wait for the election.
         if core.lag.isOverdue, notReady == .behind { return .error(.unavailable) }
-        // Older members could not apply it. A node that has not applied the log yet assumes the
-        // oldest version, which every cluster supports.
+        // Members of the previous release could not apply it.
         if max(info.since, info.call == nil ? 0 : Calls.since) > core.state.effectiveVersion {
             return .error(.unavailable)
         }
@@ -184,7 +183,7 @@ extension Node {
         case .chat(let chat):
             info.chat = chat
             core.inspect { agents.describe(request, in: &info, $0) }
-        case .images: core.inspect { agents.describe(request, in: &info, $0) }
+        case .images: break
         }
     }
 }

@@ -5,13 +5,6 @@ extension Node {
     mutating func onBulk(
         _ bulk: Bulk, in message: ServiceMessage, from connection: ConnectionID, isCaughtUp: Bool
     ) {
-        guard core.state.effectiveVersion.supports(.bulks) else {
-            // A node without a session may not have applied the cluster's version yet.
-            guard core.session != nil else {
-                return core.refuse(message, .unavailable, to: connection)
-            }
-            return reply(.unsupported, to: message, connection)
-        }
         var total = RequestInfo(caller: core.caller(of: connection), size: 0)
         var candidates: [Candidate] = []
         candidates.reserveCapacity(bulk.items.count)
@@ -37,10 +30,6 @@ extension Node {
             }
             guard item.error != .unauthenticated else {
                 return core.refuse(message, .unauthenticated, to: connection)
-            }
-            // Refusals are logged, and older members cannot decode this one.
-            if item.error == .userRevoked, !core.state.effectiveVersion.supports(.actingUsers) {
-                item = .refused(.forbidden)
             }
             admitted.items[index] = item
             next += 1

@@ -15,7 +15,6 @@ extension Node {
 
     /// During an update from cluster version 28, a call's key is an ordinary idempotency key, as it
     /// is to the members that are not updated yet. If it was executed like that, so is its retry.
-    /// A new cluster has no keys yet, and refuses calls for the moment until its version rises.
     mutating func downgradeCall(of request: inout ClientRequest, from connection: ConnectionID) {
         guard case .service(var message, let numbering) = request, var call = message.call else {
             return
@@ -25,9 +24,8 @@ extension Node {
             call.position = 0
             guard isOrdinaryKey(call, of: core.caller(of: connection)) else { return }
         } else {
-            guard core.state.effectiveVersion.supports(.services),
-                core.inspect({ $0.clusterLacks(.calls) })
-            else { return }
+            // Without a session or a leader, it may have missed the raise. Admission refuses the call.
+            guard core.session != nil, core.raft.leader != nil else { return }
         }
         message.call = nil
         if !call.isAttempt {

@@ -79,7 +79,7 @@ extension Node {
 
     /// What this node knows to have no good copy, unless this absent member has one.
     package func data(dependingOn absent: NodeID, searchesLog: Bool = true) -> DependentData {
-        guard state.effectiveVersion.supports(.retirement), state.incarnation(of: absent) != nil,
+        guard state.incarnation(of: absent) != nil,
             absent != configuration.id, !core.peering.accepts(absent)
         else { return DependentData() }
         return DependentData(

@@ -214,6 +214,7 @@ public struct Node: Machine {
                     return core.halt(.outdated(version))
                 }
                 core.emit(.note(.clusterVersion(version)))
+                if core.session == nil { core.maintainSession() }
             }
             if entry.kind == .membership { onMembersChanged() }
             performEffects(charging: &report.charges)

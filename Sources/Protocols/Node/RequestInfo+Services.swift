@@ -24,7 +24,7 @@ extension RequestInfo {
     private mutating func describe(_ batch: Batch, bytes: Int, numbering: RequestNumbering?) {
         messages = batch.commands
         idempotencyKey = batch.key
-        since = max(Services.empty.since(batch), ClusterFeature.services.version)
+        since = Services.empty.since(batch)
         growth = idempotencyKey == nil ? .none : .transient
         size = bytes + messages.count * NodeCore.commandOverhead
         guard batch.isValid, numbering?.sequence != 0 else {
@@ -56,6 +56,7 @@ extension RequestInfo {
         maxWait = max(maxWait, traits.maxWait)
         since = max(since, traits.since)
         if traits.isList { isList = true }
+        if traits.needsResolving { needsResolving = true }
         if Services.administrative.contains(message.service) { isAdministrative = true }
         if traits.requiresWriteAccess { requiresWriteAccess = true }
         if traits.grantsResource {

@@ -86,11 +86,6 @@ public struct CronExpression: Equatable, Sendable {
         }
     }
 
-    /// True if the day of month has an `L`.
-    static func usesLastDay(_ text: String) -> Bool {
-        words(text).dropFirst(2).first?.contains(UInt8(ascii: "l")) == true
-    }
-
     /// The fields of an expression, in lowercase.
     private static func words(_ text: String) -> [Text] {
         text.utf8.map { (0x41...0x5A).contains($0) ? $0 | 0x20 : $0 }

@@ -1,4 +1,4 @@
-/// The optional behavior of a job. Anything but the default needs `Queues.jobsSince`.
+/// The optional behavior of a job.
 public struct JobOptions: Wire {
     /// How long the job stays after its acknowledgment, with its result.
     public var keep = Interval.zero

@@ -24,10 +24,6 @@ public enum ScheduleTiming: Wire {
         if case .cron(let text, _) = self, let zone { .cron(text, zone) } else { self }
     }
 
-    var usesLastDay: Bool {
-        if case .cron(let text, _) = self { CronExpression.usesLastDay(text) } else { false }
-    }
-
     /// The timing with only the name of its zone, whose rules may differ between nodes.
     var withoutZoneRules: ScheduleTiming {
         guard case .cron(let text, let zone) = self else { return self }

@@ -9,7 +9,7 @@ extension Queue {
     ) -> QueueAnswer {
         let namesakes = index.jobs(named: new.jobKey)
         if let last = namesakes.last, !new.replaces { return .sent(last, isRepeated: true) }
-        let replacesProvisional = entry.version.supports(.provisionalReplacement)
+        let replacesProvisional = !entry.replays(.irreplaceableProvisionalJobs)
         let waiting = namesakes.filter {
             !index.active.contains($0)
                 || replacesProvisional && messages.read($0) { $0.isProvisional } == true
@@ -21,7 +21,7 @@ extension Queue {
         var new = new
         var predecessor = namesakes.first(where: index.active.contains)
         if let running = predecessor,
-            new.options.group.isEmpty || !entry.version.supports(.successorGroups)
+            new.options.group.isEmpty || entry.replays(.inheritedGroups)
         {
             new.options.group = messages.read(running) { $0.details.options.group } ?? ""
             predecessor = nil

@@ -45,7 +45,7 @@ extension Queue {
     @inline(__always)
     func needsSealing(_ entry: borrowing AppliedEntry) -> Bool {
         unsealedBytes / Self.inlineBlocks > entry.limits.jobBlockBytes
-            && entry.version.supports(.jobBlocks)
+            && !entry.replays(.unsealedJobs)
     }
 
     /// Must follow the addition of a message to a table, or its removal.

@@ -275,7 +275,7 @@ struct Queue: Equatable, Sendable {
     ) {
         // The worker evidently has this message. Detach it from its ticket, so that it is not
         // revoked along with other messages that the same batch received.
-        let ticket = entry.version.supports(.detachedRenewals) ? Ticket.noCommand : entry.ticket
+        let ticket = entry.replays(.renewalOwnsGrant) ? entry.ticket : Ticket.noCommand
         let stamp = entry.stamp
         let end = entry.stamp + time
         updateMessage(receipt.message) { message in

@@ -73,8 +73,8 @@ public enum QueueCommand: Wire {
     /// The first byte of `putSource`.
     package static let putSourceKind: UInt8 = 21
 
-    /// The command without what a node may add or drop. A result, an error or progress are dropped
-    /// entirely, which gives the command that older cluster versions know.
+    /// The command without what a node may add or drop, such as a result, an error or progress. Stored
+    /// idempotency keys have its fingerprint, so this must not change for an existing command.
     public var plain: QueueCommand {
         switch self {
         case .complete(let receipt, _), .completeIfRoom(let receipt, _):
@@ -85,8 +85,12 @@ public enum QueueCommand: Wire {
             return .extend(receipt, time)
         case .schedule(let id, var definition, _, _):
             definition.timing = definition.timing.withoutZoneRules
-            return QueueCommand.schedule(id, definition).withoutOptionalFields
-        case .receive: return withoutOptionalFields
+            if definition.isPaused == false { definition.isPaused = nil }
+            return .schedule(id, definition)
+        case .receive(var options):
+            options.isProvisional = false
+            options.readBlocks = nil
+            return .receive(options)
         case .send(var new) where new.at != nil:
             new.delay = .zero
             return .send(new)
@@ -97,10 +101,6 @@ public enum QueueCommand: Wire {
             .cancelNamed, .releaseJobs, .runSource, .allowSourceJobs, .repack, .acknowledgeEach:
             return self
         }
-    }
-
-    var isReceiptList: Bool {
-        if case .acknowledgeEach = self { true } else { false }
     }
 
     public var encodedSizeHint: Int {
@@ -248,7 +248,6 @@ extension NewMessage {
     }
 
     var hasAddedFields: Bool { !jobKey.isEmpty || replaces || at != nil }
-    var needsSourcesVersion: Bool { hasAddedFields || delay > Queues.maxDelay }
 
     /// True for an encoded `send` whose message `hasAddedFields`. It does not copy the body.
     static func hasAddedFields(inCommand bytes: [UInt8]) -> Bool {

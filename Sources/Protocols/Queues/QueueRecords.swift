@@ -75,7 +75,7 @@ extension GroupHold: Wire {
 }
 
 /// The part of a queue's state that belongs to no message or client. It has its initial value
-/// before `Queues.jobsSince`.
+/// under `OldRule.plainMessages`.
 struct QueueControl: Wire {
     var throttle = Throttle()
     var totals = QueueTotals()
@@ -119,6 +119,6 @@ struct QueueWork {
 }
 
 extension AppliedEntry {
-    /// False while the state must stay exactly what older releases compute.
-    @inline(__always) var hasJobs: Bool { version.supports(.jobs) }
+    /// Queues record the times, failures and totals of their jobs.
+    @inline(__always) var hasJobs: Bool { !replays(.plainMessages) }
 }

@@ -7,7 +7,7 @@ struct QueuedMessage: Equatable, Sendable {
     let sentAt: ClusterTime
     /// Nil for a plain message that has never failed.
     private var boxedDetails: Box<JobDetails>?
-    /// When the latest delivery began. Not recorded before `Queues.jobsSince`.
+    /// When the latest delivery began. Not recorded under `OldRule.plainMessages`.
     var startedAt: ClusterTime?
     let priority: Int16
     let attempts: Int16
@@ -25,7 +25,7 @@ struct QueuedMessage: Equatable, Sendable {
     static let looseBytes = 104
 
     enum State: Wire {
-        /// Ready since it was sent. Before `Queues.jobsSince`, every ready message has this state.
+        /// Ready since it was sent. Under `OldRule.plainMessages`, every ready message is.
         case ready
         case delayed(until: ClusterTime)
         /// The delivery number and the command that received it; `noCommand` once the worker has

@@ -1,7 +1,7 @@
 /// The snapshot format of queues, their payload blocks, schedules and sources. Each item is a separate
 /// part, so that writing and restoring can be spread over many steps.
 extension Queues {
-    /// The first byte of a part. Those from `extendedMessage` on need `jobsSince`.
+    /// The first byte of a part.
     private enum PartKind: UInt8 {
         case lastNumber = 1
         case message
@@ -12,15 +12,11 @@ extension Queues {
         case hold
         case control
         case schedule
-        /// Needs `ClusterFeature.jobBlocks`.
         case nextBlock
-        /// Needs `ClusterFeature.jobBlocks`.
         case block
-        /// Needs `sourcesSince`.
         case source
         /// Belongs to the last source.
         case gap
-        /// This needs `ClusterFeature.sourceAllowance`.
         case allowance
     }
 

@@ -161,7 +161,6 @@ extension Queues {
         }
         source.jobs &+= 1
         if sources.allowance != 0 { sources.allowance? -= 1 }
-        entry.work +=
-            entry.version.supports(.sourceJobWork) ? Work.sourceJob : Work.operation + Work.item
+        entry.work += entry.replays(.cheapSourceJobs) ? Work.operation + Work.item : Work.sourceJob
     }
 }

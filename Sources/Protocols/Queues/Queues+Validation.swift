@@ -136,43 +136,26 @@ extension Queues {
     /// A delivery is revoked if the client disconnects before receiving it. Workers need no space,
     /// so queues can be drained while the state is full.
     public static func traits(of command: QueueCommand) -> CommandTraits {
-        var traits = CommandTraits(growsState: false)
         switch command {
-        case .send(let new):
-            traits = CommandTraits(since: new.options.isDefault ? 1 : jobsSince)
-            if new.limit > maxLength { traits.since = ClusterFeature.jobBlocks.version }
-            if new.needsSourcesVersion { traits.since = sourcesSince }
-            return traits
+        case .send(let new): CommandTraits(needsResolving: new.at != nil)
         case .receive(let options):
-            traits = CommandTraits(grantsResource: true, growsState: false, maxWait: options.wait)
-            if options.isProvisional { traits.since = provisionalSince }
-            if options.readBlocks.isSome { traits.since = ClusterFeature.checkedReceives.version }
-            return traits
-        case .putSource(_, let source, _, _):
-            return CommandTraits(
-                since: source.events.reduce(sourcesSince) { max($0, $1.feature.version) })
-        case .acknowledge, .extend, .revive, .purge: return traits
-        case .giveBack, .cancelNamed, .releaseJobs, .deleteSource: break
-        case .purgeDead: traits.since = purgeDeadSince
-        case .repack: traits.since = ClusterFeature.repacking.version
-        case .refund: traits.since = refundSince
-        case .acknowledgeEach: traits.since = ClusterFeature.receiptLists.version
-        case .extendBlocked: traits.since = ClusterFeature.blockedJobs.version
-        case .complete, .completeIfRoom, .fail, .report:
-            traits = CommandTraits(growsState: false, since: jobsSince, growsIfRoom: true)
-        case .cancelJob, .retryJob, .unschedule: traits.since = jobsSince
+            CommandTraits(
+                grantsResource: true, growsState: false, maxWait: options.wait,
+                needsResolving: options.isFinal)
         // The grant is the place among the watchers, which ends with the client's connection.
         case .awaitJob(_, let wait):
-            traits = CommandTraits(
-                grantsResource: true, growsState: false, maxWait: wait, since: jobsSince)
-        case .configure(let change):
-            traits = CommandTraits(growsState: !change.isReset, since: jobsSince)
-        case .schedule, .runSchedule: traits = CommandTraits(since: jobsSince)
-        case .runSource, .allowSourceJobs: traits = CommandTraits()
+            CommandTraits(grantsResource: true, growsState: false, maxWait: wait)
+        case .complete, .completeIfRoom, .fail, .report:
+            CommandTraits(growsState: false, growsIfRoom: true, needsResolving: true)
+        case .configure(let change): CommandTraits(growsState: !change.isReset)
+        case .schedule, .putSource: CommandTraits(needsResolving: true)
+        case .deleteSource: CommandTraits(growsState: false, needsResolving: true)
+        case .runSchedule, .runSource, .allowSourceJobs: CommandTraits()
+        case .acknowledge, .acknowledgeEach, .extend, .extendBlocked, .giveBack, .refund, .revive,
+            .purge, .purgeDead, .cancelJob, .cancelNamed, .retryJob, .releaseJobs, .unschedule,
+            .repack:
+            CommandTraits(growsState: false)
         }
-        if command.hasAddedFields { traits.since = provisionalSince }
-        if command.needsSourcesVersion { traits.since = sourcesSince }
-        return traits
     }
 
     /// The commands that remove other clients' messages stay apart, because a message that is

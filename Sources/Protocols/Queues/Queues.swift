@@ -44,12 +44,6 @@ public struct Queues: Service {
 
     public static let number: UInt8 = 4
     public static let name = "queue"
-    public static let since = ClusterFeature.services.version
-    public static let purgeDeadSince = ClusterFeature.deadLetterPurge.version
-    public static let refundSince = ClusterFeature.refunds.version
-    public static let jobsSince = ClusterFeature.jobs.version
-    public static let provisionalSince = ClusterFeature.provisionalDeliveries.version
-    public static let sourcesSince = ClusterFeature.sources.version
     /// A stale receipt may release a group, which must also happen with an idempotency key.
     public static let rollsBackSingleCommand = false
 
@@ -57,7 +51,7 @@ public struct Queues: Service {
     public static let minVisibility = Interval.milliseconds(100)
     /// How long a worker has to confirm a provisional delivery.
     public static let confirmationTimeout = Interval.seconds(1)
-    /// The default of `NewMessage.limit`, and its maximum before cluster version 16.
+    /// The default of `NewMessage.limit`.
     public static let maxLength = 1_000_000
     /// The maximum number of messages in a queue, not counting those that are done.
     public static let maxLimit = 100_000_000
@@ -103,13 +97,7 @@ public struct Queues: Service {
     public mutating func apply(
         _ command: QueueCommand, to name: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<QueueAnswer> {
-        guard Queues.isValid(command, for: name),
-            entry.version.supports(.provisionalDeliveries) || !command.hasAddedFields,
-            entry.version.supports(.jobBlocks) || !command.hasLargeLimit,
-            entry.version.supports(.sources) || !command.needsSourcesVersion,
-            entry.version.supports(.receiptLists) || !command.isReceiptList,
-            entry.hasJobs || Queues.traits(of: command).since < Queues.jobsSince
-        else { throw .malformed }
+        guard Queues.isValid(command, for: name) else { throw .malformed }
         let name = TextKey(name)
         var work = QueueWork(lastNumber: lastNumber, entry)
         defer { lastNumber = work.lastNumber }
@@ -129,11 +117,9 @@ public struct Queues: Service {
         case .deleteSource(let id, let moderated):
             return .done(deleteSource(Pair(name, TextKey(id)), moderated: moderated, &entry, &work))
         case .allowSourceJobs(let count):
-            guard entry.version.supports(.sourceAllowance) else { throw .malformed }
             if followsRooms { sources.allowance = count }
             return .done(.ran(job: nil))
         case .repack(let block, let moved):
-            guard entry.version.supports(.repacking) else { throw .malformed }
             repack(moved, from: block, of: name, &entry)
             return .done(.ran(job: nil))
         case .runSource(let id, let status):

@@ -113,7 +113,7 @@ extension Queues {
         let isPaused = definition.isPaused ?? old?.definition.isPaused ?? false
         schedule.definition.isPaused = isPaused ? true : nil
         schedule.isSuspended = false
-        if entry.version.supports(.provisionalDeliveries) {
+        if !entry.replays(.unlimitedSchedules) {
             if let refusal = schedules.rateRefusal(of: schedule, replacing: old) { return refusal }
             if !restarts, schedule.nextOffset == nil {
                 let oldZone = old?.definition.timing.zone

@@ -16,7 +16,6 @@ public struct Registers: Service {
 
     public static let number: UInt8 = 1
     public static let name = "register"
-    public static let since = ClusterFeature.chat.version
     /// Nodes answer queries from their local copy.
     public static let allowsLocalReads = true
     /// The maximum combined size of key and value, in bytes.

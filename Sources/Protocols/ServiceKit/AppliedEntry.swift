@@ -84,7 +84,7 @@ public struct AppliedEntry: Sendable {
     /// The ID of the session that this entry opens. It includes the epoch, because a client may
     /// still use a session that was opened after the backup from which the cluster was restored.
     package var newSession: SessionID {
-        SessionID(version.supports(.sessionEpochs) ? fence : index.rawValue)
+        SessionID(replays(.sessionIDsWithoutEpoch) ? index.rawValue : fence)
     }
 
     /// Encodes the answer to the current command.
@@ -104,7 +104,7 @@ public struct AppliedEntry: Sendable {
     /// Reports a change to the other services. It is not computed unless one may need it.
     @inline(__always)
     package mutating func report(_ kind: RoomChange.Kind, _ change: () -> RoomChange?) {
-        guard reportsAllRoomChanges || kind == .roomDeleted, version.supports(kind.feature),
+        guard reportsAllRoomChanges || kind == .roomDeleted, !replays(kind.silencingRule),
             let change = change()
         else { return }
         roomChanges.append(change)
@@ -124,7 +124,7 @@ public struct AppliedEntry: Sendable {
     }
 
     /// If true, whatever can wait must be left to a later entry.
-    public var isWorkSpent: Bool { work >= limits.workPerEntry && version.supports(.slices) }
+    public var isWorkSpent: Bool { work >= limits.workPerEntry && !replays(.unslicedWork) }
 
     /// Marks a point at which the entry may stop early or has forgotten something, and returns
     /// `condition`.

@@ -2,5 +2,4 @@
 public enum CommandLimits {
     /// The maximum number of commands in a batch.
     public static let batchCount = 64
-    public static let callerSince = ClusterFeature.callers.version
 }

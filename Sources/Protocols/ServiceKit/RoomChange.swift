@@ -31,15 +31,6 @@ public struct RoomChange: Equatable, Sendable {
             .message, .edited, .deleted, .users, .roomCreated, .roomDeleted,
         ]
 
-        /// The first cluster version that reports this kind.
-        public var feature: ClusterFeature {
-            switch self {
-            case .message, .edited, .deleted, .users, .roomCreated, .roomDeleted: .sources
-            case .roomUpdated, .roomClosed, .roomReopened: .roomUpdates
-            case .attachment, .image: .uploadEvents
-            case .restricted, .unrestricted: .restrictionRecords
-            }
-        }
     }
 
     public var kind: Kind

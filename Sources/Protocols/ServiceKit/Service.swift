@@ -21,7 +21,8 @@ public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     static var name: String { get }
     /// The name in tokens, as in `lock:report`. Defaults to `name`.
     static var scope: String { get }
-    /// The first cluster version that supports the service.
+    /// The first cluster version that supports the service. Only one that the previous release lacks
+    /// states it.
     static var since: UInt32 { get }
 
     /// Creates the state before the first command.
@@ -121,6 +122,7 @@ extension Service where Query == Nothing {
 
 extension Service {
     public static var scope: String { name }
+    public static var since: UInt32 { 0 }
     public var nominalByteCount: Int { byteCount }
     public var snapshotExcess: Int { 0 }
     public static var allowsLocalReads: Bool { false }
@@ -162,12 +164,14 @@ public struct CommandTraits: Equatable, Sendable {
     public var growsState = true
     /// How long the command may wait for its answer.
     public var maxWait = Interval.zero
-    /// The first cluster version that supports the command, if it is newer than its service.
-    public var since: UInt32 = 1
+    /// The first cluster version that supports the command, if the previous release lacks it.
+    public var since: UInt32 = 0
     /// The request lists all items of the service.
     package var isList = false
     /// The command has data that is stored if there is room, and that the node drops otherwise.
     package var growsIfRoom = false
+    /// The node completes the command before it proposes it: from its clock, its limits or the token.
+    package var needsResolving = false
     /// See `Service.requiresWriteAccess`.
     package var requiresWriteAccess = false
     /// See `Service.entrySharing`.
@@ -175,8 +179,8 @@ public struct CommandTraits: Equatable, Sendable {
 
     package init(
         isValid: Bool = true, grantsResource: Bool = false, growsState: Bool = true,
-        maxWait: Interval = Interval.zero, since: UInt32 = 1, isList: Bool = false,
-        growsIfRoom: Bool = false
+        maxWait: Interval = Interval.zero, since: UInt32 = 0, isList: Bool = false,
+        growsIfRoom: Bool = false, needsResolving: Bool = false
     ) {
         self.isValid = isValid
         self.grantsResource = grantsResource
@@ -184,6 +188,7 @@ public struct CommandTraits: Equatable, Sendable {
         self.maxWait = maxWait
         self.since = since
         self.isList = isList
+        self.needsResolving = needsResolving
         self.growsIfRoom = growsIfRoom
     }
 }

@@ -81,17 +81,16 @@ extension NodeStorage {
 
     /// A message from the storage of one member to that of another.
     public enum Message: Equatable, Sendable {
-        /// How much the sender's disk can hold. Sent from cluster version 14 on.
+        /// How much the sender's disk can hold.
         indirect case diskBudget(DiskBudget)
         /// The sender cannot go on from its state at this index. A receiver that is further answers
-        /// with `applied`, and a leader also sends a later snapshot. Sent from cluster version 19 on.
+        /// with `applied`, and a leader also sends a later snapshot.
         case snapshotRequest(after: LogIndex)
         case applied(LogIndex)
-        /// Asks for blocks. The receiver sends the first ones that its packs have, if any. Sent from
-        /// cluster version 15 on.
+        /// Asks for blocks. The receiver sends the first ones that its packs have, if any.
         case blockRequest([BlockName])
         case blocks([DataBlock])
-        /// The requested blocks that the sender cannot read. Sent from cluster version 19 on.
+        /// The requested blocks that the sender cannot read.
         case blocksUnavailable([BlockName])
         indirect case repairRequest(RepairRequest)
         indirect case repairReply(RepairReply)

@@ -42,7 +42,8 @@ package protocol StoredState {
 package struct StateSummary: Equatable, Sendable {
     package var applied = SnapshotPoint.zero
     package var stamp = ClusterTime.zero
-    package var version: UInt32 = 0
+    /// False while an old log is replayed, whose state has no place for packs.
+    package var mayEvict = true
     package var byteCount = 0
     package var snapshotExcess = 0
     /// The part of that which is the table of calls.
@@ -86,8 +87,6 @@ package struct StoragePeers: Equatable, Sendable {
     /// Both as of the end of the log.
     package var logged: [Member] = []
     package var connected: [NodeID] = []
-    /// The newest cluster version that each peer's program supports.
-    package var versions = SortedMap<NodeID, UInt32>()
 
     package init() {}
 }
@@ -95,7 +94,6 @@ package struct StoragePeers: Equatable, Sendable {
 /// The settings of the same names in `NodeConfiguration`.
 package struct StorageConfiguration: Equatable, Sendable {
     let id: NodeID
-    let newestVersion: UInt32
     package var electionLower = Interval.zero, electionUpper = Interval.zero
     package var requestTimeout = Interval.zero
     package var blockIdleTime = Interval.zero, erasureDelay = Interval.zero
@@ -103,8 +101,5 @@ package struct StorageConfiguration: Equatable, Sendable {
     package var blockCacheBytes = 0, historyBlockBytes = 0
     package var snapshotLogBytes = 0, snapshotPartBytes = 0
 
-    package init(id: NodeID, newestVersion: UInt32) {
-        self.id = id
-        self.newestVersion = newestVersion
-    }
+    package init(id: NodeID) { self.id = id }
 }

@@ -47,8 +47,6 @@ package struct AccessChecker: Checker {
         let before: Revocations
         let after: Revocations
 
-        var clusterVersion: UInt32 { node.withNode { $0.state.clusterVersion } }
-
         func needs(of request: ClientRequest, by caller: String) -> PermissionModel.Needs? {
             node.withNode { PermissionModel.needs(of: request, by: caller, $0) }
         }
@@ -326,8 +324,7 @@ package struct AccessChecker: Checker {
                     of: .service($0, request: nil), by: token.map(PermissionModel.caller) ?? "")
             }?.isUncertain == true
         }
-        guard step.isClosed, step.clusterVersion >= RequestRules.bulkVersion,
-            !isUncertain,
+        guard step.isClosed, !isUncertain,
             let errors = step.node.withNode({
                 $0.refusals(
                     ofBulkFrom: connection, count: bulk.items.count,
@@ -343,8 +340,6 @@ package struct AccessChecker: Checker {
                         by: PermissionModel.caller(of: token))
                 else { continue }
                 expected = needs.refusal(of: token, step.after)
-                let isOld = !step.clusterVersion.supports(.actingUsers)
-                if expected == .userRevoked, isOld { expected = .forbidden }
             }
             exercised += 1
             try Self.require(

@@ -41,8 +41,6 @@ package struct SingleNode {
             id: id, members: [id], incarnation: backup.newIncarnation(of: id), boot: Boot(1 << 30),
             seed: seed)
         configuration.limits = limits
-        // The state of an older release is restored with that release's cluster version.
-        configuration.limits.upgradeDelay = .zero
         let state = backup.restoredAsNewCluster(by: [id], images: [])
         let snapshot = Snapshot(point: state.applied, chunks: state.snapshotChunks())
         try self.init(

@@ -123,9 +123,6 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
         case .failed: isOpeningSession = false
         case .answered(let answer):
             guard let current = inFlight(answer.service, answer.key) else { return }
-            guard answer.bulkAnswer != .unsupported else {
-                return endAttempt(mayHaveExecuted: false, into: &out)
-            }
             guard let number = current.number, !current.reusesKey,
                 !current.mayStillExecute(after: answer)
             else { return abandon(into: &out) }

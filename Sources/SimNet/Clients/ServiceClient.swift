@@ -44,8 +44,6 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     let id: ClientID
     /// The number of the service.
     let service: UInt8
-    /// The lowest cluster version that supports the workload.
-    let minVersion: UInt32
     private(set) var options: WorkloadOptions
     var workload: any ServiceWorkload
     var prng: Prng
@@ -86,7 +84,6 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         self.options = options
         self.prng = prng
         service = simulation.service
-        minVersion = simulation.minVersion
         workload = simulation.workload.init(options, id)
         let start = Instant.zero + self.prng.interval(from: .milliseconds(100), to: .seconds(1))
         dialer = Dialer(nodes: nodes, firstAttemptAt: start, prng: &self.prng)
@@ -115,18 +112,8 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     package var handledJob: JobLease? { workload.handledJob }
     package var usesChat: Bool { service == Chat.number }
 
-    /// The cluster version that the client needs in order to make progress.
-    package var requiredVersion: UInt32 {
-        guard let request = pending?.request else { return minVersion }
-        let parts = request.operations.flatMap { [$0] + ($0.batch?.commands ?? []) }
-        // A batch belongs to no service.
-        let since = request.batch == nil ? Services.since(request.service) : Locks.since
-        // A new cluster refuses calls until its version rises.
-        let forCalls = pending?.named == nil ? 0 : ClusterFeature.services.version
-        return parts.reduce(max(minVersion, since, forCalls)) {
-            max($0, Services.traits(of: $1).since)
-        }
-    }
+    /// It acts as a library, whose changes are refused until the cluster has `Call`s.
+    package var needsCalls: Bool { pending?.named != nil }
 
     /// True when all goals after `quiesce` are reached.
     var isSatisfied: Bool { isQuiescing && workload.isSatisfied }
@@ -367,9 +354,6 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             && prng.chance(1, in: 2):
             dialer.disconnect(now, &prng, into: &out)
             onConnectionLost()
-        case .answered(let answer)
-        where inFlight?.request.service == Bulk.service && answer.bulkAnswer == .unsupported:
-            onFailure(.unavailable)
         // The workload must not act on an answer that the history does not have.
         case .answered(let answer)
         where inFlight?.named != nil && inFlight?.request.batch?.key == nil

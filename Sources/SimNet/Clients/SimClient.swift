@@ -96,13 +96,8 @@ public enum SimClient: Equatable, Sendable {
         if case .service(let client) = self { client.workload.remainingOperations } else { 0 }
     }
 
-    /// The lowest cluster version that can satisfy the client.
-    package var requiredVersion: UInt32 {
-        switch self {
-        case .service(let client): client.requiredVersion
-        case .images: Images.since
-        case .chat, .raw: 0
-        }
+    package var needsCalls: Bool {
+        if case .service(let client) = self { client.needsCalls } else { false }
     }
 
     /// The first answer that violated the protocol, if any.

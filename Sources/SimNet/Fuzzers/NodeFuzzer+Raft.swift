@@ -115,7 +115,7 @@ extension NodeFuzzer {
         }
         return MembershipPayload(
             members: voters.map { Member(id: $0, incarnation: Incarnation(1)) },
-            clusterVersion: NodeConfiguration.oldestVersion)
+            clusterVersion: NodeConfiguration.foundingVersion)
     }
 
     private mutating func fromFollower(

@@ -101,7 +101,7 @@ struct NodeFuzzer {
         if prng.chance(1, in: 3) {
             let oldest = own.oldestVersion
             let newest = own.newestVersion
-            hello.newestVersion = prng.pick([oldest - 1, oldest, Members.since, newest + 1])
+            hello.newestVersion = prng.pick([oldest - 1, oldest, newest, newest + 1])
             hello.oldestVersion = min(hello.newestVersion, prng.pick([oldest, newest, newest + 1]))
         }
         let sender = Member(id: peer, incarnation: hello.incarnation)

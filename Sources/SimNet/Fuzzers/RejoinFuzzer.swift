@@ -16,7 +16,7 @@ struct RejoinFuzzer {
         let rooms = backup.rooms.table.map(\.value).filter {
             $0.host == nil && $0.deletion == nil && !$0.isClosed
         }
-        guard backup.clusterVersion >= RoomCommand.since, !rooms.isEmpty else { return }
+        guard !rooms.isEmpty else { return }
         let room = prng.pick(rooms)
         var limits = NodeLimits()
         limits.historyBatch = prng.pick([3, limits.historyBatch])

@@ -1,7 +1,5 @@
 // Which operations of a bulk a node must reject, and a way to observe which ones it did reject.
 extension RequestRules {
-    package static let bulkVersion = ClusterFeature.bulks.version
-
     /// The validity of each operation of a bulk; nil where no rule covers it.
     package static func validity(ofOperationsIn bulk: Bulk, isQuery: Bool) -> [Bool?] {
         var grants = 0

@@ -2,20 +2,17 @@
 package struct ServiceSimulation: Sendable {
     /// The service's number.
     package let service: UInt8
-    /// The lowest cluster version that supports the workload.
-    package let minVersion: UInt32
     /// Whether clients may use the service over HTTP.
     package let speaksHTTP: Bool
     package var workload: any ServiceWorkload.Type
     package let makeChecker: @Sendable () -> any ServiceChecker
 
     public init<Workload: ServiceWorkload>(
-        _ service: UInt8, minVersion: UInt32? = nil, speaksHTTP: Bool = true,
+        _ service: UInt8, speaksHTTP: Bool = true,
         _ workload: Workload.Type,
         makeChecker: @escaping @Sendable () -> any ServiceChecker
     ) {
         self.service = service
-        self.minVersion = minVersion ?? Services.since(service)
         self.speaksHTTP = speaksHTTP
         self.workload = workload
         self.makeChecker = makeChecker

@@ -47,8 +47,7 @@ package struct FailoverChecker: Checker {
     private mutating func check(
         _ id: NodeID, _ node: Node, _ now: Instant
     ) throws(Violation) {
-        guard node.state.clusterVersion >= Operation.withdrawSince,
-            node.state.applied.index == node.raft.log.last.index
+        guard node.state.applied.index == node.raft.log.last.index
         else { return }
         let term = node.raft.term
         let raft = node.configuration.raft

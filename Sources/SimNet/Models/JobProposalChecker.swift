@@ -59,7 +59,7 @@ package struct JobProposalChecker: Checker {
     private mutating func checkRequest(
         _ message: ServiceMessage, _ id: NodeID, _ node: Node, _ now: Instant
     ) throws(Violation) {
-        guard var sent = message.command(to: Queues.self),
+        guard let sent = message.command(to: Queues.self),
             let (number, pending) = node.core.requests.commands.last,
             pending.deadline == now + node.configuration.limits.requestTimeout,
             case .service(let proposal) = pending.operation, proposal.key == message.key,
@@ -69,10 +69,6 @@ package struct JobProposalChecker: Checker {
         guard lastRequests[id] != (now, number) else { return }
         lastRequests[id] = (now, number)
         exercised += 1
-        // A node that is starting or has no leader may have missed an upgrade, so it drops nothing.
-        let version =
-            node.core.session != nil && node.raft.leader != nil ? node.state.effectiveVersion : .max
-        if !version.supports(.provisionalDeliveries) { sent = sent.withoutOptionalFields }
         var allowed = [sent]
         if case .schedule(let name, let definition, _, _) = sent {
             guard let dueTimes = DueTimes(definition.timing),
@@ -98,13 +94,9 @@ package struct JobProposalChecker: Checker {
             return try Self.require(
                 moderated != nil || node.configuration.access != .closed,
                 "\(id) deletes source \(name) whatever its rooms")
-        } else if !version.supports(.jobs) {
-            allowed = [sent.plain]
         } else if case .completeIfRoom(let receipt, let result) = sent {
             allowed = [.complete(receipt, result: result)]
-        } else if case .extendBlocked = sent {
-            allowed = [version.supports(.blockedJobs) ? sent : sent.plain]
-        } else if case .receive(var options) = sent, version.supports(.checkedReceives) {
+        } else if case .receive(var options) = sent {
             options.readBlocks = proposal.finalReceive?.readBlocks
             allowed = [.receive(options)]
         } else {
@@ -224,9 +216,7 @@ package struct JobProposalChecker: Checker {
             revision: run.revision,
             expected: isStateKnown ? schedule.nextRun ?? wall : run.expected,
             due: hasJob ? last : nil, skipped: hasJob ? count - 1 : count, next: next)
-        let suspends =
-            isRevoked == true && node.state.effectiveVersion.supports(.provisionalDeliveries)
-        expected.suspension = !isStateKnown ? run.suspension : suspends ? .begins : nil
+        expected.suspension = !isStateKnown ? run.suspension : isRevoked == true ? .begins : nil
         try Self.require(
             run == expected && run.expected <= wall,
             "at \(wall.milliseconds), \(id) proposes \(run) instead of \(expected) for "

@@ -7,8 +7,7 @@ extension RestoreChecker {
     }
 
     private func checkInvalidCommands(_ id: NodeID, _ state: ReplicatedState) throws(Violation) {
-        guard let session = state.sessions.table.first?.key, state.clusterVersion >= Cache.since
-        else { return }
+        guard let session = state.sessions.table.first?.key else { return }
         let valid = ServiceMessage.cache("valid", .put([0x30], ifVersion: nil, life: nil))
         let commands: [ServiceMessage] = [
             .lock("invalid", .renew(fence: 1, lease: .zero)),

@@ -8,7 +8,7 @@ package let serviceSimulations = [
     ServiceSimulation(Locks.number, LockWorkload.self) { LockChecker() },
     ServiceSimulation(Queues.number, QueueWorkload.self) { QueueChecker() },
     ServiceSimulation(Cache.number, CacheWorkload.self) { CacheChecker() },
-    ServiceSimulation(Batch.service, minVersion: Cache.since, BatchWorkload.self) {
+    ServiceSimulation(Batch.service, BatchWorkload.self) {
         BatchAtomicityChecker()
     },
     ServiceSimulation(Bulk.service, BulkWorkload.self) { BulkOrderChecker() },
@@ -31,8 +31,8 @@ extension ServiceSimulation {
     /// A further workload, which the checkers of `makeServiceCheckers` judge. The `WaiterChecker()` is
     /// only a placeholder: `makeChecker` is called only for the entries of `serviceSimulations`.
     package init(
-        _ service: UInt8, minVersion: UInt32? = nil, _ workload: (some ServiceWorkload).Type
+        _ service: UInt8, _ workload: (some ServiceWorkload).Type
     ) {
-        self.init(service, minVersion: minVersion, workload) { WaiterChecker() }
+        self.init(service, workload) { WaiterChecker() }
     }
 }

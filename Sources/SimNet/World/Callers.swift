@@ -35,7 +35,6 @@ extension Workload {
             // With a session, no revocation can take effect after the command that lifts it.
             $0.usesSession = true
             $0.keysOutlastRun = false
-            if run.upgrades { $0.repeatsWithChanges = false }
             if run.load.combinesRequests { $0.keys += ["user0", "user3", "user5", "application"] }
             if run.load.usesSources { $0.keys += workers }
         }

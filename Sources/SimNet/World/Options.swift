@@ -147,10 +147,8 @@ public struct Options: Equatable, Sendable {
     public var shortHistory = 0
     /// How long these nodes keep a message; zero means forever.
     public var shortHistoryAge = Interval.zero
-    /// All nodes begin with the same older version and are upgraded one by one.
+    /// All nodes begin with the previous release's version, and are upgraded one by one.
     public var upgrades = false
-    /// That version; 0 derives one from the seed.
-    var upgradesFrom: UInt32 = 0
     /// From then on, every node that starts has the new version; zero for when the faults stop.
     package var rolloutAt = Interval.zero
     /// Byte mode: peers and clients use the real codecs.
@@ -328,7 +326,7 @@ extension Options: CustomStringConvertible {
         add("work-per-entry", "slice", "work-unit", "caller-work")
         add("rate", "short-history", "hot-spot", "sources", "combined", "lag", "link-delay")
         add("libraries")
-        add("archive", "stream", "backlog-jobs", "fill", "replacement", "upgrades-from", "rollout")
+        add("archive", "stream", "backlog-jobs", "fill", "replacement", "rollout")
         add("capacity", "large-disk", "page", "outage", "ends-full", "backups")
         if load.pipelines > 0 { add("pipelines", "state-limit") }
         for fault in Fault.allCases where self[fault] > .zero {

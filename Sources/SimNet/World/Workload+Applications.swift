@@ -3,9 +3,7 @@ extension Workload {
     static func pipelines(
         from first: Int, _ run: Options, _ nodes: [NodeID], _ seed: UInt64
     ) -> [SimClient] {
-        let feature: ClusterFeature = run.disks.areSmall ? .repacking : .jobs
-        let simulation = ServiceSimulation(
-            Queues.number, minVersion: feature.version, PipelineWorkload.self)
+        let simulation = ServiceSimulation(Queues.number, PipelineWorkload.self)
         return (first..<first + run.load.pipelines).map { number in
             var options = WorkloadOptions()
             options.keys = ["pipeline \(number)", "successors \(number)"]
@@ -27,9 +25,9 @@ extension Workload {
         from first: Int, _ run: Options, _ nodes: [NodeID], _ seed: UInt64
     ) -> [SimClient] {
         let load = run.load
-        let rooms = ServiceSimulation(Chat.number, minVersion: Bulk.since, ArchiveWorkload.self)
-        let jobs = ServiceSimulation(Queues.number, minVersion: Bulk.since, BacklogWorkload.self)
-        let values = ServiceSimulation(Cache.number, minVersion: Bulk.since, FillWorkload.self)
+        let rooms = ServiceSimulation(Chat.number, ArchiveWorkload.self)
+        let jobs = ServiceSimulation(Queues.number, BacklogWorkload.self)
+        let values = ServiceSimulation(Cache.number, FillWorkload.self)
         var kinds = [
             (name: "archive", bytes: load.archiveBytes, simulation: rooms),
             (name: "bot", bytes: load.streamBytes, simulation: rooms),

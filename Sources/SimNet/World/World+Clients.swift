@@ -100,6 +100,15 @@ extension World {
     mutating func deliver(_ host: Int, _ event: NodeEvent) {
         sendWallClock(host)
         guard environment.hosts[host].status == .up else { return }
+        // A library's request names the cluster version that it needs, which the node's routes check.
+        if case .request(let client, .service(let message, _)) = event,
+            !nodes[host].core.state.effectiveVersion.supports(.calls),
+            message.operations.contains(where: { $0.call?.position == 0 })
+        {
+            let refusal = ServerMessage.serviceFailed(
+                service: message.service, key: message.key, .unavailable)
+            return deliver(client, refusal, host)
+        }
         guard
             case .request(let client, .watch(let query, WorkloadOptions.currentIndex, let wait)) =
                 event

@@ -247,12 +247,7 @@ extension World {
                 hosts[host].unreachableUntil = .max
             }
             emptyDirectory(host, downtime: .milliseconds(500))
-        case .wiped:
-            crash(host, .nothing)
-            environment.hosts[host].status = .lost
-            if !hosts[host].isWiped {
-                fail("halt", "\(hosts[host].id) considers itself wiped but never was")
-            }
+        case .wiped: fail("halt", "\(hosts[host].id) has founded a second cluster")
         case .outdated where isReplacedDuringUpgrade(host),
             .snapshotUnreadable where isReplacedDuringUpgrade(host):
             // The new directory was started with the old binary during the upgrade.

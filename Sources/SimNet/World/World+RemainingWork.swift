@@ -25,11 +25,12 @@ extension World {
             let hasLostVoter = !voters.ids.allSatisfy(hosts.map(\.id).contains)
             return hasLostQuorum && (hasLostDisk || hasLostVoter) || awaitsAbsentHolder
         case .serving(let client):
-            // Its service needs an upgrade of members that never return.
+            // The version cannot rise without members that never return.
             guard case let core = coreHosts, core.count < hosts.count, let host = core.first else {
                 return false
             }
-            return clients[client].requiredVersion > nodes[host].core.state.clusterVersion
+            return clients[client].needsCalls
+                && !nodes[host].core.state.clusterVersion.supports(.calls)
         case .removals(let leader):
             switch nodes[leader].memberObstacle {
             case .learner(let id)?: return !isLeaving(id, at: leader) && !coreIDs.contains(id)
@@ -152,7 +153,7 @@ extension World {
         }
         // Once all members are healthy, the one with the highest ID must become the coordinator.
         let isElecting =
-            members.count == hosts.count && nodes[0].core.state.effectiveVersion >= Images.since
+            members.count == hosts.count
             && nodes[0].core.state.images.coordinator?.node != nodes[0].members.max()
         return (unfinishedImageWork(on: members) + missing).flatMap { work($0, 1) }
             + work("elections of the image coordinator", isElecting ? 1 : 0)

@@ -231,13 +231,6 @@ public struct World: Sendable {
         }
     }
 
-    /// The version of all members before the first upgrade: any but the newest.
-    private var firstVersion: UInt32 {
-        guard options.upgradesFrom == 0 else { return options.upgradesFrom }
-        let older = NodeConfiguration.newestVersion - NodeConfiguration.oldestVersion
-        return NodeConfiguration.oldestVersion + UInt32(seed % UInt64(older))
-    }
-
     private mutating func begin() {
         digest.combine(seed)
         for host in hosts.indices where options.imageCapacity > 0 {
@@ -254,7 +247,7 @@ public struct World: Sendable {
             hosts[prng.int(in: 0..<hosts.count)].isUndersized = true
         }
         for host in hosts.indices {
-            if options.upgrades { hosts[host].version = firstVersion }
+            if options.upgrades { hosts[host].version = NodeConfiguration.oldestVersion }
             environment.hosts[host].disk = options.disks.emptyDisk(host)
             environment.scheduleStart(host)
         }

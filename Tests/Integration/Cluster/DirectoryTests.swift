@@ -15,8 +15,6 @@ enum OldDirectories {
     /// A federated cluster, with guests in its rooms and with users in rooms of the other cluster.
     static let federated = "1-federated.tgz"
     static let all = archives(in: "").filter { $0 != federated }
-    /// Whether two of three members raise an old cluster version without the third.
-    static let pairsRaiseVersion = false
     /// The format of the previous release, which the changelog names, and all newer ones.
     static let recent: [String] = {
         let changelog = String(decoding: contents(of: package + "/CHANGELOG.md"), as: UTF8.self)
@@ -97,7 +95,6 @@ extension Live {
             for node in pair {
                 try node.waitUntilReady()
                 #expect(try OldDirectories.expected(in: "1.tgz").missing(in: node) == [])
-                guard OldDirectories.pairsRaiseVersion else { continue }
                 #expect(
                     try sendRequest("POST", node, "/cache/opened", #"{"data": 1}"#).status < 300)
             }
@@ -204,7 +201,7 @@ extension Live {
             #expect(state.rollingDigest == states[0].rollingDigest)
             #expect(state.byteCount == states[0].byteCount)
         }
-        #expect(states[0].clusterVersion == NodeConfiguration.oldestVersion)
+        #expect(states[0].clusterVersion == NodeConfiguration.foundingVersion)
         #expect(states[0].founders.count == 3)
         let messages = states[0].rooms.table.map(\.value.history.lastSequence)
         // The count includes the messages of guests from the other cluster.

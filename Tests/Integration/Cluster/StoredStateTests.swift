@@ -82,7 +82,6 @@ import Testing
                 let found = try cluster.pins().map(\.description)
                 #expect(found == nodes.map { _ in pin }, "nodes \(nodes)")
             }
-            guard nodes.count == 3 || OldDirectories.pairsRaiseVersion else { continue }
             try cluster.serve(atLeast: 28)
         }
     }

@@ -209,7 +209,7 @@ struct BaseStorageTests {
         let opened = try Storage.open(loop: loop, path: path, node: node)
         let member = Protocols.Member(id: node, incarnation: opened.identity.incarnation)
         let members = MembershipPayload(
-            members: [member], clusterVersion: NodeConfiguration.oldestVersion)
+            members: [member], clusterVersion: NodeConfiguration.foundingVersion)
         let founding = Entry(
             index: LogIndex(1), term: Term(1), stamp: .zero, kind: .membership,
             payload: members.encoded())

@@ -103,7 +103,7 @@ struct CacheTests {
 
     @Test("an isolated node serves local reads until its lease expires")
     func localReads() {
-        var net = NodeNet.newest {
+        var net = NodeNet.ready {
             $0.raft.readLease = .milliseconds(200)
         }
         let id = net.followers[0]

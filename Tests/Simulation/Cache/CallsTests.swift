@@ -203,7 +203,7 @@ struct CallsTests {
 
     @Test("a full cluster deletes for a call, and answers the retry of a write")
     func fullCluster() {
-        var net = NodeNet.newest(1) { $0.limits.stateBytes = 8 << 10 }
+        var net = NodeNet.ready(1) { $0.limits.stateBytes = 8 << 10 }
         let client = net.connectClient(1)
         func error(of message: ServiceMessage) -> RequestError? {
             guard

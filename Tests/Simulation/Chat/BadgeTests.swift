@@ -5,7 +5,8 @@ import Testing
 @testable import SimulationSupport
 
 private let post = RoomCommand.Action.publish(content: "hello", data: nil, clientMessageID: nil)
-private let version = ClusterFeature.badges.version
+/// The first one without `OldRule.untrackedDeletions`.
+private let version: UInt32 = 23
 
 extension EvictingReplica {
     /// Ann's entry, after loading only the blocks that it asks for.

@@ -29,7 +29,7 @@ extension NodeNet {
 struct LiveInboxTests {
     @Test("a listener hears of its own private rooms only, from their creation to their deletion")
     func life() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let clients = [net.listen(as: "ben", at: 2), net.listen(as: "eve", at: 2)]
         let (deal, tea) = (
             try net.createRoom("deal", users: ["ann", "ben"]), try net.createRoom("tea", users: nil)
@@ -53,7 +53,7 @@ struct LiveInboxTests {
 
     @Test("changes are coalesced, and a user who is removed meanwhile gets none of them")
     func coalescing() throws {
-        var net = NodeNet.newest(1)
+        var net = NodeNet.ready(1)
         let room = try net.createRoom("deal", users: ["ann", "ben"])
         let clients = [net.listen(as: "ann"), net.listen(as: "ben")]
         net.runAtOnce(
@@ -63,7 +63,7 @@ struct LiveInboxTests {
 
     @Test("the notices for a large room are spread over time, and each listener gets one")
     func pacing() throws {
-        var net = NodeNet.newest(1) { $0.state.itemsPerSlice = 7 }
+        var net = NodeNet.ready(1) { $0.state.itemsPerSlice = 7 }
         let users = (0..<100).map { "u\($0)" }
         let room = try net.createRoom("all", users: users + (0..<50).map { "u\($0) is away" })
         let small = try net.createRoom("pair", users: ["eve"])
@@ -84,7 +84,7 @@ struct LiveInboxTests {
         "followers and listeners learn of changes, even within a snapshot",
         arguments: [false, true])
     func roomChanges(isInSnapshot: Bool) throws {
-        var net = NodeNet.newest {
+        var net = NodeNet.ready {
             $0.limits.snapshotLogBytes = 1_000
             $0.raft.trailingBytes = 0
         }
@@ -115,11 +115,10 @@ struct LiveInboxTests {
             ])
     }
 
-    @Test("only a moderator updates a room, from cluster version 21 on")
+    @Test("only a moderator updates a room")
     func updates() throws {
         let update = RoomCommand.Action.update(RoomEdit(description: "sold", data: .set([55])))
-        var (old, room) = (RoomDriver(version: 20), RoomDriver(users: ["ann"], version: 21))
-        #expect(old.apply(.service(old.message(update, by: nil))) == .refused(.malformed))
+        var room = RoomDriver(users: ["ann"], version: 21)
         #expect(room.run(update) == .failed(.unauthorized))
         room.run(update, by: nil)
         room.run(.update(RoomEdit(description: "gone")), by: nil)

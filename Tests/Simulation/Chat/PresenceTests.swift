@@ -108,7 +108,7 @@ struct PresenceTests {
         "a client that disconnects while its join is pending does not stay a member",
         arguments: [false, true])
     func disconnectDuringJoin(isJoinLost: Bool) {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let id = net.followers[0]
         let client = net.connectClient(id)
         let room = net.createRoom(id, client, "tea")

@@ -54,7 +54,7 @@ struct PublicRoomDeliveryTests {
 
     @Test("a mute and a ban are named, even within a snapshot", arguments: [false, true])
     func restrictions(isInSnapshot: Bool) throws {
-        var net = NodeNet.newest {
+        var net = NodeNet.ready {
             $0.limits.snapshotLogBytes = 1_000
             $0.raft.trailingBytes = 0
         }
@@ -87,7 +87,7 @@ struct PublicRoomDeliveryTests {
 
     @Test("a node drops a muted user's signal that a lagging node has let through")
     func lateSignal() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (room, watcher) = (try net.createRoom("tea", users: nil), net.connectClient(2))
         _ = net.send(2, watcher, .watchRoom(room: room, user: "ann", DeliveryStart()))
         net.run(.restrict("ben", .muted), in: room, by: nil)
@@ -100,7 +100,7 @@ struct PublicRoomDeliveryTests {
 
     @Test("a guest from another cluster learns of a mute and a ban, and is not told to retry")
     func guest() throws {
-        var net = FederationNet.ready([1, 1]) { $0.supportAllVersions() }
+        var net = FederationNet.ready([1, 1])
         let (room, _, bob) = net.shareRoom()
         net.nets[0].run(.restrict("bob", .muted), in: room, by: nil)
         #expect(

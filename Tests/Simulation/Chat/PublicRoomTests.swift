@@ -158,9 +158,6 @@ struct PublicRoomTests {
     func preconditions(action: RoomCommand.Action) {
         #expect(room.failures([action], by: "ann") == [.unauthorized])
         #expect(RoomDriver(users: [], version: 23).failures([action], by: nil) == [.invalidState])
-        var old = RoomDriver(version: 22)
-        let message = old.message(action, by: nil)
-        #expect(old.apply(.service(message)) == .refused(.malformed))
     }
 
     @Test("subscribing takes the right to read, and unsubscribing only that to act as the user")

@@ -52,7 +52,6 @@ struct RestrictionEndTests {
     mutating func olderRestriction() throws {
         room = RoomDriver(version: 27)
         #expect(impose(.muted) == .done)
-        #expect(impose(.banned, for: 2) == nil)
         room.driver.setClusterVersion(28)
         impose(.banned, for: 2)
         #expect(try restrictions(at: [1, 2]) == [.banned, .muted])

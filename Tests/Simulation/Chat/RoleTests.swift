@@ -48,16 +48,14 @@ struct RoleTests {
         try room.expectSnapshotRestores()
     }
 
-    @Test(
-        "a room is created with roles from cluster version 18 on", arguments: [17, 18] as [UInt32])
-    func initialRoles(version: UInt32) throws {
-        var room = RoomDriver(version: version)
+    @Test("a room is created with roles")
+    func initialRoles() throws {
+        var room = RoomDriver(version: NodeConfiguration.newestVersion)
         var command = RoomCommand.creation(
             description: "", users: ["cat"],
             roles: [("ben", .editor), ("ben", .reader), ("ann", .poster)], by: "ann")
         (command.requester.role, command.origin.id) = (.moderator, roomID(2))
-        let outcome = room.apply(.service(.room("desk", command)))
-        guard version == 18 else { return #expect(outcome == .refused(.malformed)) }
+        _ = room.apply(.service(.room("desk", command)))
         let (created, users) = (try #require(room.state.room(roomID(2))), ["ann", "ben", "cat"])
         #expect(users.allSatisfy { created.lists($0) })
         #expect(users.map { created.role(of: $0) } == [.poster, .reader, .editor])
@@ -115,17 +113,9 @@ struct RoleTests {
         #expect(room.state.rooms == restricted)
     }
 
-    @Test("an older cluster version has neither the commands nor events for read positions")
+    @Test("an old entry has no event for a read position")
     func olderVersion() {
         var room = RoomDriver.withMessage(version: 16)
-        var marking = RoomCommand(post(), by: "ann")
-        marking.draft?.marksRead = true
-        let messages = [
-            room.message(.setClosed(true), by: nil),
-            room.message(.setRole("ann", .reader), by: nil),
-            .room(room.room.description, marking),
-        ]
-        for message in messages { #expect(room.apply(.service(message)) == .refused(.malformed)) }
         room.run(.markRead(sequence: 1))
         #expect(room.events == [])
     }

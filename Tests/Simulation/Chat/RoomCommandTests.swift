@@ -266,13 +266,6 @@ struct RoomCommandTests {
         }
     }
 
-    @Test("an older cluster version refuses the commands as its members would")
-    func olderVersion() {
-        var room = RoomDriver(version: 12)
-        #expect(room.state.rooms.table.isEmpty)
-        #expect(room.apply(.service(room.message(.deleteRoom, by: nil))) == .refused(.malformed))
-    }
-
     @Test("data is one JSON value of limited size and depth")
     func data() {
         func nested(_ depth: Int) -> String {

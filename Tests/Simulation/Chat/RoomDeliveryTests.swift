@@ -15,7 +15,7 @@ private func edit(_ sequence: UInt64, _ content: String) -> RoomCommand.Action {
 struct RoomDeliveryTests {
     @Test("changes and signals reach only those who asked, on all nodes")
     func followers() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let room = try net.createRoom("tea", users: nil)
         let (old, new, watcher) = (net.connectClient(1), net.connectClient(2), net.connectClient(3))
         _ = net.send(1, old, .joinRoom(room: room, user: "ann", since: nil))
@@ -34,7 +34,7 @@ struct RoomDeliveryTests {
 
     @Test("a rejoin brings the missed messages, then the latest changes", arguments: [1, 128])
     func rejoin(batch: Int) throws {
-        var net = NodeNet.newest(1) { $0.limits.historyBatch = batch }
+        var net = NodeNet.ready(1) { $0.limits.historyBatch = batch }
         let room = try net.createRoom("tea", users: nil)
         let actions = [
             publish("a"), publish("b"), edit(1, "known"), edit(2, "interim"), publish("c"),
@@ -52,7 +52,7 @@ struct RoomDeliveryTests {
 
     @Test("an unwatch that follows its watch at once still ends it, but not a membership")
     func unwatch() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let room = try net.createRoom("tea", users: nil)
         let (watcher, member) = (net.connectClient(2), net.connectClient(2))
         _ = net.send(2, member, .joinRoom(room: room, user: "ann", since: nil))
@@ -67,7 +67,7 @@ struct RoomDeliveryTests {
 
     @Test("a user's signal arrives once per connection")
     func userSignals() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let room = try net.createRoom("tea", users: nil)
         let (both, other) = (net.connectClient(2), net.connectClient(3))
         _ = net.send(2, both, .listen(user: "ben"))
@@ -82,7 +82,7 @@ struct RoomDeliveryTests {
 
     @Test("a node holds a signal until it has applied what its sender had")
     func heldSignal() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let room = try net.createRoom("tea", users: ["ann", "ben"])
         let ben = net.connectClient(2)
         _ = net.send(
@@ -93,18 +93,9 @@ struct RoomDeliveryTests {
         #expect(net.events(2, ben) == ["joined", "a", "signal typing"])
     }
 
-    @Test("older members get no signal")
-    func olderVersion() {
-        var net = NodeNet.ready()
-        let signal = Signal(to: .user("ben"), from: "ann", name: "hi")
-        #expect(
-            net.send(1, net.connectClient(1), .signal(signal))
-                == [.chat(.requestFailed(.signal(.user("ben")), .unavailable))])
-    }
-
     @Test("nothing reaches a removed user, even within a snapshot", arguments: [false, true])
     func removal(isInSnapshot: Bool) throws {
-        var net = NodeNet.newest {
+        var net = NodeNet.ready {
             $0.limits.snapshotLogBytes = 1_000
             $0.raft.trailingBytes = 0
         }
@@ -143,7 +134,7 @@ struct RoomDeliveryTests {
         "a new read position reaches only those who asked, even within a snapshot",
         arguments: [false, true])
     func readPositions(isInSnapshot: Bool) throws {
-        var net = NodeNet.newest {
+        var net = NodeNet.ready {
             $0.limits.snapshotLogBytes = 1_000
             $0.raft.trailingBytes = 0
         }
@@ -177,7 +168,7 @@ struct RoomDeliveryTests {
 
     @Test("a closed room refuses a guest for good, and signals too")
     func closedToGuests() throws {
-        var net = FederationNet.ready([1, 1]) { $0.supportAllVersions() }
+        var net = FederationNet.ready([1, 1])
         let (room, ann, bob) = net.shareRoom()
         #expect(net.nets[0].run(.setClosed(true), in: room, by: nil) == .success(.done))
         #expect(
@@ -191,7 +182,7 @@ struct RoomDeliveryTests {
 
     @Test("other clusters get only texts, and cannot see private rooms")
     func federation() throws {
-        var net = FederationNet.ready([1, 1]) { $0.supportAllVersions() }
+        var net = FederationNet.ready([1, 1])
         let (room, ann, bob) = net.shareRoom()
         let secret = try net.nets[0].createRoom("secret", users: ["bob"])
         func send(as user: String) -> ChatRequest {

@@ -149,7 +149,7 @@ struct RoomPageTests {
 
     @Test("a room can be deleted when the state is full")
     func deletionWhenFull() {
-        var net = NodeNet.newest { if $0.id == NodeID(2) { $0.limits.stateBytes = 1 } }
+        var net = NodeNet.ready { if $0.id == NodeID(2) { $0.limits.stateBytes = 1 } }
         let room = net.createRoom(1, net.connectClient(1), "tea")
         _ = net.send(2, net.connectClient(2), .deleteRoom(room: room, user: "ann"))
         #expect(net[2].state.room(room) == nil)

@@ -15,7 +15,8 @@ private func edit(_ sequence: UInt64, length: Int) -> RoomCommand.Action {
 
 @Suite("Changes of stored chat history")
 struct StoredChangeTests {
-    private let version = ClusterFeature.editsInBlocks.version
+    /// The first one without `OldRule.editsInMemory`.
+    private let version: UInt32 = 19
 
     @Test("a cold edited message takes only a few bytes more than a plain one")
     func coldEdits() {

@@ -288,7 +288,7 @@ struct FederationTests {
 
     @Test("a mirror is reset when a host restored from a backup reuses sequence numbers")
     func restoredHost() {
-        var net = FederationNet.ready([1, 1], legacy: [0]) { $0.supportAllVersions() }
+        var net = FederationNet.ready([1, 1], legacy: [0])
         let (tea, ann, bob) = net.shareRoom()
         _ = net.send(0, ann, sendMessage(tea, "ann", "one"))
         // Messages that the host broadcast and then lost in the restore.
@@ -315,7 +315,7 @@ struct FederationTests {
 
     @Test("pending member events survive when a cluster rejoins the room twice")
     func rejoinsTwice() {
-        var net = FederationNet.ready([1, 1]) { $0.supportAllVersions() }
+        var net = FederationNet.ready([1, 1])
         let (ann, cat) = (net.client(0), net.client(0))
         let tea = room(&net, ann)
         for (client, user) in [(ann, "ann"), (cat, "cat")] {

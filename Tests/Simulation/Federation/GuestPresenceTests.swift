@@ -82,7 +82,7 @@ struct GuestPresenceTests {
         "a banned guest receives nothing more, with or without other guests",
         arguments: [false, true])
     func ban(isAlone: Bool) {
-        var net = FederationNet.ready([1, 1]) { $0.supportAllVersions() }
+        var net = FederationNet.ready([1, 1])
         let (tea, ann, bob) = net.shareRoom()
         let (cat, join) = (net.client(1), ChatRequest.joinRoom(room: tea, user: "cat", since: nil))
         if !isAlone { _ = net.send(1, cat, join) }
@@ -98,7 +98,7 @@ struct GuestPresenceTests {
 
     @Test("a ban is not discarded along with the guest's undelivered events")
     func undeliveredBan() {
-        var net = FederationNet.ready([1, 1]) { $0.supportAllVersions() }
+        var net = FederationNet.ready([1, 1])
         net.refused = [(0, 1)]
         let (tea, cat) = (net.shareRoom().room, net.client(1))
         #expect(net.state(1).members(of: tea) == ["ann", "bob"])

@@ -15,7 +15,6 @@ struct GuestTests {
         memberLimit: Int = 0, legacy: [Int] = []
     ) -> (net: FederationNet, room: UniqueID, ann: ConnectionID, bob: ConnectionID) {
         var net = FederationNet.ready([1, 1], legacy: legacy) {
-            $0.supportAllVersions()
             $0.limits.memberLimit = memberLimit
         }
         let (room, ann, bob) = net.shareRoom()

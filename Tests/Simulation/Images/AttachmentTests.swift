@@ -140,15 +140,6 @@ struct AttachmentTests {
         #expect(counts.starts(with: [6, 4, 2, 1]) && state.images.nextExpiry == nil)
     }
 
-    @Test("an attachment is refused until the cluster version supports it")
-    func olderCluster() {
-        var net = NodeNet.newest(1) { $0.versions = 2...Images.roomsSince - 1 }
-        let client = net.connectClient(1)
-        let room = net.createRoom(1, client, "r")
-        #expect(net.error(of: make("a", in: room), client) == .unavailable)
-        #expect(net.error(of: make("a", in: nil), client) == nil)
-    }
-
     @Test(
         "a download has its name (RFC 6266, appendix D; RFC 8187, 3.2)",
         arguments: [

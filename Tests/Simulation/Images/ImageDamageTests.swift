@@ -8,7 +8,7 @@ import Testing
 @Suite("Images: damage is found, repaired and named")
 struct ImageDamageTests {
     private func cluster(with ids: [String] = ["a"]) -> NodeNet {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         net.storeImages(ids)
         return net
     }
@@ -82,7 +82,7 @@ struct ImageDamageTests {
 
     @Test("lost images do not keep a node from fetching the others")
     func manyLost() {
-        var net = NodeNet.newest { $0.limits.imageCopies = 2 }
+        var net = NodeNet.ready { $0.limits.imageCopies = 2 }
         net.storeImages(["a", "b", "c", "d"])
         for id in ["a", "b", "c"] { net.damageImage(id, on: [1, 2]) }
         net.images[2].files = OrderedMap()
@@ -94,7 +94,7 @@ struct ImageDamageTests {
     @Test("the scrub finds damage in its next pass, and not while it rests")
     func scrub() {
         // It rests for 7.2 seconds.
-        var net = NodeNet.newest { $0.limits.blockIdleTime = .milliseconds(5) }
+        var net = NodeNet.ready { $0.limits.blockIdleTime = .milliseconds(5) }
         net.storeImages(["a"])
         net.damageImage("a", at: 99, on: [2])
         net.run(5_000)

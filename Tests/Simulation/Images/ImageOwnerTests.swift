@@ -102,7 +102,7 @@ struct ImageOwnerTests {
 
     @Test("an open cluster lets one upload use the whole quota, and sums those of a batch")
     func openQuota() {
-        var net = NodeNet.newest(1) { $0.limits.imageQuota = 10_000 }
+        var net = NodeNet.ready(1) { $0.limits.imageQuota = 10_000 }
         let client = net.connectClient(1)
         let both = Batch([make("a", length: 6_000), make("b", length: 6_000)])
         #expect(net.error(of: ServiceMessage(both), client) == .stateFull)

@@ -11,7 +11,7 @@ import Testing
 @Suite("Images: from pieces to files on a majority")
 struct ImagesTests {
     private func ready(_ count: UInt32 = 3, imageBytes: Int = 32 << 20) -> NodeNet {
-        NodeNet.newest(count) {
+        NodeNet.ready(count) {
             $0.limits.imageBytes = imageBytes
         }
     }
@@ -95,7 +95,7 @@ struct ImagesTests {
 
     @Test("when the state is full, an upload cannot continue in tiny pieces")
     func smallPieces() {
-        var net = NodeNet.newest {
+        var net = NodeNet.ready {
             if $0.id == node(2) { $0.limits.stateBytes = 1 }
         }
         make(&net, "a")
@@ -373,7 +373,7 @@ struct ImagesTests {
 
     @Test("a leader appoints itself if the winner of the first election does not")
     func deafWinner() {
-        var net = NodeNet(3) { $0.supportAllVersions() }
+        var net = NodeNet(3)
         net.connectAll()
         net.isolate(3)
         for round in 0..<60 {

@@ -33,7 +33,7 @@ struct ShortUploadTests {
 
     @Test("an upload takes two entries, and the slowest member reports several images in one")
     func entryCount() {
-        var net = NodeNet.newest(3) { $0.limits.commandsPerEntry = 64 }
+        var net = NodeNet.ready(3) { $0.limits.commandsPerEntry = 64 }
         let (client, start) = (net.connectClient(1), net[1].state.applied.index)
         let ids = ["a", "b", "c", "d"]
         for id in ids {
@@ -60,7 +60,7 @@ struct ShortUploadTests {
 
     @Test("a member whose disk is behind fetches nothing when the next request takes a lease")
     func slowMember() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let client = net.connectClient(1)
         _ = net.send(1, client, begin("a"))
         net.slowDisk = 3
@@ -79,7 +79,7 @@ struct ShortUploadTests {
 
     @Test("a repetition with the same key gets the first image, at any node")
     func repetition() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let first = answer(net.send(1, net.connectClient(1), begin("a", key: "k")))
         let second = answer(net.send(2, net.connectClient(2), begin("b", key: "k")))
         #expect(first?.key == "a" && second == first && net[3].state.images.count == 1)
@@ -87,7 +87,7 @@ struct ShortUploadTests {
 
     @Test("a repetition needs no room in the quota")
     func repetitionNearQuota() {
-        var net = NodeNet.newest(1) { $0.limits.imageQuota = 150 }
+        var net = NodeNet.ready(1) { $0.limits.imageQuota = 150 }
         let client = net.connectClient(1)
         let keys = [("a", "k"), ("b", "k"), ("c", "other")]
         #expect(
@@ -96,7 +96,7 @@ struct ShortUploadTests {
 
     @Test("concurrent requests with keys reserve no more than the disks hold")
     func diskQuota() {
-        var net = NodeNet.newest(1)
+        var net = NodeNet.ready(1)
         var usage = DiskUsage(capacity: 100 << 20, free: 100 << 20)
         usage.holdsImages = true
         net.step(1, .diskUsage(usage))
@@ -107,17 +107,5 @@ struct ShortUploadTests {
         }
         net.run(100)
         #expect((1...2).contains(net[1].state.images.count))
-    }
-
-    @Test("an older cluster makes the image without a lease, and refuses a key")
-    func olderCluster() {
-        var net = NodeNet.newest(3) {
-            $0.versions = $0.versions.lowerBound...ClusterFeature.shortUploads.version - 1
-        }
-        let client = net.connectClient(1)
-        #expect(answer(net.send(1, client, begin("a")))?.answer(of: Images.self) == .made)
-        #expect(
-            net.send(1, client, begin("b", key: "k"))
-                == [.reply(.serviceFailed(service: 0, key: "", .unavailable))])
     }
 }

@@ -43,7 +43,7 @@ struct UploadAttemptTests {
 
     @Test("a repetition with other bytes is refused, and changes nothing", arguments: [60, 100])
     func differentRepetition(safeCount: Int) {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         makeImage([0..<30, 30..<safeCount], &net)
         let pieces = [piece(bytes[..<30]), piece(other[30..<safeCount])]
         #expect(send([repetition] + pieces, to: 2, &net) == reply(.failed(.invalidContent)))
@@ -52,7 +52,7 @@ struct UploadAttemptTests {
 
     @Test("a repetition is cut into the safe pieces, and adds the bytes that follow them")
     func longerRepetition() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         makeImage([0..<30, 30..<50], &net)
         let client = net.connectClient(2)
         #expect(send([repetition], to: 2, on: client, &net) == reply(.readyForPiece(30)))
@@ -65,7 +65,7 @@ struct UploadAttemptTests {
 
     @Test("a repetition is told only of the bytes that it has, or of all if it has none")
     func shorterRepetition() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         makeImage([0..<30, 30..<100], &net)
         #expect(
             send([repetition, piece(bytes[..<30]), .finish], to: 2, &net)
@@ -76,7 +76,7 @@ struct UploadAttemptTests {
     @Test(
         "an overtaken attempt succeeds only if the winner has its bytes", arguments: [true, false])
     func overtakenAttempt(isSame: Bool) {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         makeImage([], &net)
         let client = net.connectClient(1)
         send([repetition], to: 1, on: client, &net)
@@ -91,7 +91,7 @@ struct UploadAttemptTests {
         "an overtaken attempt is answered with the winner, or after a second without one",
         arguments: [true, false])
     func waitingAttempt(hasWinner: Bool) {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         makeImage([], &net)
         let (client, winner) = (net.connectClient(1), net.connectClient(2))
         send([repetition], to: 1, on: client, &net)
@@ -137,7 +137,7 @@ struct UploadAttemptTests {
 
     @Test("a node that has missed a lease overwrites nothing in a shared directory")
     func latePiece() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         for slot in net.images.indices { net.images[slot].isShared = true }
         makeImage([], &net)
         let (leader, late) = (net.leader, net.followers[0])
@@ -153,7 +153,7 @@ struct UploadAttemptTests {
 
     @Test("a node does not offer an old image's bytes for a new one with the same ID")
     func reusedID() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         makeImage([0..<50], &net)
         net.run(7_000)
         let (leader, late) = (net.leader, net.followers[0])

@@ -8,7 +8,7 @@ import Testing
     func supersededLease() throws {
         var log = ServiceLog<Images>()
         // This log has no members, whose majority later versions would ask for.
-        log.version = ClusterFeature.holderRecount.version - 1
+        log.version = 7
         _ = log.apply(.appoint(node(1)))
         let new = NewImage(length: 100, name: "a.png", metadata: "", at: WallTime(milliseconds: 0))
         #expect(log.apply(.make(new)) == .made)

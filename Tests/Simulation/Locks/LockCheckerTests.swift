@@ -68,7 +68,7 @@ struct LockCheckerTests {
 
     @Test("a lease overstated because of a node's stale cluster time is a violation")
     func overstatedLease() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let options = AcquireOptions(owner: "", isShared: false, lease: .seconds(10), wait: .zero)
         let lock = ServiceMessage(Locks.self, "a", command: .acquire(options))
         let replies = net.send(1, net.connectClient(1), .service(lock, request: nil))

@@ -1,6 +1,7 @@
 import Protocols
 import Testing
 
+@testable import ParleyCore
 @testable import ParleyLocks
 @testable import SimulationSupport
 
@@ -146,7 +147,7 @@ struct LocksTests {
 
     @Test("a client is not granted a lock that has passed to another owner by then")
     func cutOff() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (leader, away) = (net.leader, net.followers[0])
         func acquire(_ owner: String, _ lease: Int64) -> ClientRequest {
             let options = AcquireOptions(
@@ -174,7 +175,7 @@ struct LocksTests {
 
     @Test("a grant that expired before the client's node learned of it is reported stale")
     func grantedWhileAway() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (leader, away) = (net.leader, net.followers[0])
         let (bob, cat) = (net.connectClient(away), net.connectClient(leader))
         func acquire(_ lease: Int64, wait: Int64) -> ClientRequest {
@@ -199,7 +200,7 @@ struct LocksTests {
 
     @Test("a node that has just restarted does not report an old grant as a fresh one")
     func repeatedAfterStart() {
-        var net = NodeNet.newest {
+        var net = NodeNet.ready {
             // So that the node has a snapshot when it restarts.
             $0.limits.snapshotLogBytes = 256
         }
@@ -311,7 +312,7 @@ struct LocksTests {
 
     @Test("a waiting client is answered by its node; one that disconnects is skipped")
     func node() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (here, there) = (net.followers[0], net.followers[1])
         let (ann, bob, cat) = (
             net.connectClient(here), net.connectClient(there), net.connectClient(there)
@@ -354,7 +355,7 @@ struct LocksTests {
 
     @Test("a lock can be released when the state is full")
     func fullState() {
-        var net = NodeNet.newest {
+        var net = NodeNet.ready {
             if $0.id == NodeID(3) { $0.limits.stateBytes = 1 }
         }
         let (ann, bob) = (net.connectClient(1), net.connectClient(3))
@@ -368,10 +369,8 @@ struct LocksTests {
 
     @Test("a waiter that disconnects without a leader is dequeued once there is one")
     func leftWithoutLeader() {
-        var net = NodeNet.newest {
+        var net = NodeNet.ready {
             $0.state.nodeSessionLife = .seconds(60)
-            // From that version on, the leader would withdraw the wait by itself.
-            $0.versions = NodeConfiguration.oldestVersion...Operation.withdrawSince - 1
         }
         let (leader, id) = (net.leader, net.followers[0])
         let (ann, bob) = (net.connectClient(leader), net.connectClient(id))
@@ -379,14 +378,19 @@ struct LocksTests {
             owner: "", isShared: false, lease: .seconds(60), wait: .seconds(60))
         _ = net.send(leader, ann, .lock("a", .acquire(options)))
         _ = net.send(id, bob, .lock("a", .acquire(options)))
-        net.isolate(id)
+        // No leader is left that could withdraw the wait by itself.
+        for id in net.followers { net.isolate(id) }
         net.run(3_000)
         net.step(id, .disconnected(bob))
         // Longer than the timeout of other requests.
         net.run(8_000)
         #expect(!net.hasSpun)
-        let before = net[net.leader].state.services.state(of: Locks.self)!.table
+        let before = net[leader].state.services.state(of: Locks.self)!.table
         #expect(before[TextKey("a")]?.waiters.count == 1)
+        let isCanceling = net[id].core.requests.commands.contains {
+            if case .cancel = $0.value.operation { true } else { false }
+        }
+        #expect(isCanceling)
         net.heal()
         net.run(4_000)
         let after = net[net.leader].state.services.state(of: Locks.self)!.table
@@ -395,7 +399,7 @@ struct LocksTests {
 
     @Test("a duplicate of a waiting command does not end the wait")
     func duplicateCommand() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (leader, id) = (net.leader, net.followers[0])
         let (ann, bob) = (net.connectClient(leader), net.connectClient(id))
         let options = AcquireOptions(

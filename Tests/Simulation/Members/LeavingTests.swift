@@ -69,7 +69,7 @@ struct LeavingTests {
     @Test("paused uploads keep their bytes when a node leaves", .long)
     func pausedUploads() {
         for leaver in UInt32(1)...3 {
-            var net = NodeNet.newest()
+            var net = NodeNet.ready()
             for number in UInt32(1)...5 { pause(&net, "u\(number)", at: number % 3 + 1) }
             let other = leaver % 3 + 1
             #expect(submit(&net, other, "node\(leaver)", .remove) == .accepted)
@@ -81,7 +81,7 @@ struct LeavingTests {
 
     @Test("the leader and another node can be removed at the same time")
     func twoAtOnce() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (leader, other, last) = (net.leader, net.followers[0], net.followers[1])
         #expect(submit(&net, last, "node\(leader)", .remove) == .accepted)
         #expect(submit(&net, last, "node\(other)", .remove) == .accepted)
@@ -91,7 +91,7 @@ struct LeavingTests {
 
     @Test("an upload continues while one node is leaving and another stores nothing")
     func slowRemainingNode() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (leader, leaver, away) = (net.leader, net.followers[0], net.followers[1])
         net.cuts = [(away, leader)]
         net.run(3_000)
@@ -119,7 +119,7 @@ struct LeavingTests {
 
     @Test("a removal and a replacement both finish if a disk is lost during the removal")
     func lostMeanwhile() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (leader, leaver, lost) = (net.leader, net.followers[0], net.followers[1])
         // The leader cannot hear the node whose disk will be lost. The leaving node is unaware.
         net.cuts = [(lost, leader)]
@@ -137,40 +137,9 @@ struct LeavingTests {
         #expect(net[leader].memberObstacle == nil)
     }
 
-    @Test(
-        "without retirement, a member with the last copy of an upload has a minute to return",
-        .long,
-        arguments: [true, false])
-    func lastCopy(returns: Bool) {
-        let version = ClusterFeature.retirement.version - 1
-        var net = NodeNet.newest { $0.versions = NodeConfiguration.oldestVersion...version }
-        let (leader, leaver, lost) = (net.leader, net.followers[0], net.followers[1])
-        net.images[Int(leader) - 1].fullUntil = .max
-        pause(&net, "a", at: leaver)
-        let new = replaceDisk(&net, lost)
-        net.images[Int(lost) - 1].fullUntil = .max
-        #expect(submit(&net, leader, "\(new)", .add(replacing: node(lost))) == .accepted)
-        net.run(3_000)
-        #expect(submit(&net, leader, "node\(leaver)", .remove) == .accepted)
-        net.isolate(leaver)
-        for id in [leader, lost] {
-            net.step(id, .peerDown(node(leaver)))
-            net.images[Int(id) - 1].fullUntil = 0
-        }
-        net.run(50_000, by: 50)
-        #expect(net[leader].memberObstacle == .images(leaver: node(leaver), count: 1))
-        if returns {
-            net.heal()
-            net.restart(leaver)
-        }
-        net.run(15_000, by: 50)
-        #expect(Set(net[leader].members) == [node(leader), new])
-        #expect(finish(&net, "a", at: leader) == returns)
-    }
-
     @Test("an operator can cancel a pending removal, but not a completed one")
     func canceledRemoval() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (leader, leaver, away) = (net.leader, net.followers[0], net.followers[1])
         net.cuts = [(away, leader)]
         net.run(3_000)
@@ -189,7 +158,7 @@ struct LeavingTests {
 
     @Test("all disks can be replaced in turn, each after the previous one has caught up")
     func allDisksReplaced() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         for number in UInt32(1)...3 { pause(&net, "u\(number)", at: number) }
         for id in UInt32(1)...3 {
             let other = id % 3 + 1
@@ -211,7 +180,7 @@ struct LeavingTests {
 
     @Test("a node with a hung disk refuses requests at once, and closes waiting clients")
     func hungDisk() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let id = net.followers[0]
         let waiting = net.connectClient(id)
         var options = ReceiveOptions()

@@ -33,7 +33,7 @@ struct MembersTests {
 
     @Test("a node with an empty disk gets a new name, and replaces its former identity")
     func replaced() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         net.restart(3, incarnation: 999, isBlank: true)
         let new = try #require(NodeID(name: "node3.2"))
         #expect(net[3].halted == .renamed(new))
@@ -63,7 +63,7 @@ struct MembersTests {
         "a node that loses its disk again gets a third name, even from a just restarted peer"
     )
     func replacedTwice() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let second = try #require(NodeID(name: "node3.2"))
         net.restart(3, incarnation: 999, isBlank: true)
         net.restart(3, incarnation: 999, isBlank: true, name: second)
@@ -81,7 +81,7 @@ struct MembersTests {
 
     @Test("a peer accepted as a newcomer is rejected once the log names another directory")
     func mistaken() {
-        var net = NodeNet(4) { $0.supportAllVersions() }
+        var net = NodeNet(4)
         net.step(1, .found)
         net.run(1_000)
         for (newcomer, cut) in [(UInt32(2), UInt32(4)), (3, 4), (4, 2)] {
@@ -105,7 +105,7 @@ struct MembersTests {
 
     @Test("a removed node halts, even the leader, and the others continue without it")
     func removed() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let leader = net.leader
         _ = submit(&net, leader, "node\(leader)", .remove)
         #expect(net[leader].halted == .removed)
@@ -131,7 +131,7 @@ struct MembersTests {
 
     @Test("a node whose responses are lost does not count toward the remaining majority")
     func lostResponses() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (leader, leaver, other) = (net.leader, net.followers[0], net.followers[1])
         net.cuts = [(other, leader)]
         net.run(3_000)
@@ -153,7 +153,7 @@ struct MembersTests {
 
     @Test("an operator founds a cluster with one node; the others join it")
     func created() throws {
-        var net = NodeNet(3) { $0.supportAllVersions() }
+        var net = NodeNet(3)
         net.connect(1, 2)
         net.deliver()
         #expect(net[1].missingMembers == [node(3)])
@@ -169,7 +169,7 @@ struct MembersTests {
 
     /// Node 1 has founded a cluster, and node 2 asks to join it.
     private func foundedByOne() -> NodeNet {
-        var net = NodeNet(2) { $0.supportAllVersions() }
+        var net = NodeNet(2)
         net.step(1, .found)
         net.run(1_000)
         net.connect(1, 2)
@@ -198,7 +198,6 @@ struct MembersTests {
     @Test("a node that does not know its own address keeps the recorded one")
     func withoutAddress() {
         var net = NodeNet(1) {
-            $0.supportAllVersions()
             if $0.boot == Boot(1) { $0.address = "10.0.0.1:7000" }
         }
         net.run(3_000)
@@ -240,7 +239,7 @@ struct MembersTests {
 
     @Test("a leadership transfer can be requested through any node")
     func leadershipTransfer() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let next = net.followers[0]
         _ = submit(&net, net.followers[1], "node\(next)", .lead)
         #expect(net.leader == next && net.marks.contains(.leaderReplaced))

@@ -17,13 +17,23 @@ struct RecoveryMistakeTests {
 
     // MARK: A restored node
 
+    @Test("a restored node presumes that a peer's cluster is live if that peer is too old to say")
+    func restoredBesideOlderCluster() {
+        var net = NodeNet.ready()
+        var hello = net[2].core.peering.hello
+        (hello.oldestVersion, hello.newestVersion) = (2, NodeConfiguration.oldestVersion - 1)
+        net.isolate(1)
+        net.restore(net[1].state)
+        net.step(1, .peer(node(2), .hello(hello)))
+        net.run(4_000, by: 20)
+        #expect(net[1].notReady == .secondCluster([node(2)]))
+    }
+
     @Test(
-        "a node that is restored beside its live cluster never serves, even if the others fall silent",
-        arguments: [ClusterFeature.clusterStatus.version - 1, NodeConfiguration.newestVersion])
-    func restoredBesideCluster(peerVersion: UInt32) {
-        var net = NodeNet.newest {
-            if $0.id != node(1) { $0.versions = NodeConfiguration.oldestVersion...peerVersion }
-        }
+        "a node that is restored beside its live cluster never serves, even if the others fall silent"
+    )
+    func restoredBesideCluster() {
+        var net = NodeNet.ready()
         net.isolate(1)
         net.restore(net[1].state)
         net.run(2_000, by: 20)
@@ -43,7 +53,7 @@ struct RecoveryMistakeTests {
         "a restored node serves beside silent peers, and beside one without a quorum, until that has one"
     )
     func restoredBesideRemains() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         for id in UInt32(1)...3 { net.isolate(id) }
         net.step(2, .peerDown(node(3)))
         net.restore(net[1].state)
@@ -62,7 +72,7 @@ struct RecoveryMistakeTests {
 
     @Test("a restored node serves once the other members have been emptied")
     func emptiedPeers() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         net.restore(net[1].state)
         #expect(net[1].notReady == .secondCluster([node(2), node(3)]))
         net.cuts = [(2, 3), (3, 2)]
@@ -77,7 +87,7 @@ struct RecoveryMistakeTests {
         "a copy of a member withdraws, and the original returns", .long, arguments: [1, 2],
         [false, true])
     func clone(laterBoots: Int, needsSnapshot: Bool) {
-        var net = NodeNet.newest {
+        var net = NodeNet.ready {
             if needsSnapshot { ($0.limits.snapshotLogBytes, $0.raft.trailingBytes) = (64, 0) }
         }
         let id = net.followers[0]
@@ -107,7 +117,7 @@ struct RecoveryMistakeTests {
 
     @Test("a removal waits for a member that failed just before it was requested")
     func removalDuringFailure() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (leader, failed, leaver) = (net.leader, net.followers[0], node(net.followers[1]))
         net.isolate(failed)
         #expect(

@@ -12,7 +12,7 @@ struct RetirementTests {
 
     /// Only the leaver has a good copy of an image, and nobody knows that.
     init() {
-        net = NodeNet.newest()
+        net = NodeNet.ready()
         (leader, other, leaver) = (net.leader, net.followers[0], net.followers[1])
         net.storeImages(["a"])
         net.damageImage("a", on: [leader, other])
@@ -119,7 +119,7 @@ struct RetirementTests {
 
     @Test("a member stays for a later piece of an image, if only an absent member has the first")
     func laterPiece() {
-        var net = NodeNet.newest(4)
+        var net = NodeNet.ready(4)
         let (leader, other) = (net.leader, net.followers[0])
         let (leaver, absent) = (net.followers[1], net.followers[2])
         net.storeImages(["a"])
@@ -138,7 +138,7 @@ struct RetirementTests {
 
     @Test("if the leader fails while it demotes one of four voters, the others elect a new one")
     func leaderFails() {
-        var net = NodeNet.newest(4)
+        var net = NodeNet.ready(4)
         let (leader, followers) = (net.leader, net.followers)
         let removal = ServiceMessage.member(node(followers[0]), .remove)
         _ = net.send(leader, net.connectClient(leader), .service(removal, request: nil), for: 5)

@@ -12,11 +12,11 @@ import Testing
         private let session: SessionID
         private var sequence: UInt64 = 0
 
-        init(version: UInt32 = NodeConfiguration.newestVersion) {
+        init() {
             var limits = StateLimits()
             limits.jobBlockBytes = 400
             driver = StateDriver(limits: limits)
-            driver.setClusterVersion(version)
+            driver.setClusterVersion(NodeConfiguration.newestVersion)
             session = driver.openNode()
             for number in 0..<30 {
                 var job = NewMessage([UInt8](repeating: UInt8(ascii: "1"), count: 100))
@@ -60,12 +60,6 @@ import Testing
             case .received(let jobs) = try QueueAnswer(decoding: answer)
         else { throw DecodeError.malformed }
         #expect(jobs.map(\.receipt.message) == [5])
-    }
-
-    @Test("an older cluster version gives nothing up")
-    func olderVersion() {
-        var fixture = Fixture(version: ClusterFeature.blockLoss.version - 1)
-        #expect(fixture.run(.giveUp(.payloads(block: 0))) == .refused(.malformed))
     }
 
     @Test("the messages of a repair survive their encoding, and truncated ones are refused")

@@ -50,7 +50,7 @@ extension NodeNet {
 struct BulkTests {
     @Test("operations share one entry, run in order and fail alone")
     func independence() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let client = net.connectClient(1)
         let before = net[1].state.applied.index
         let results = try net.results(
@@ -68,7 +68,7 @@ struct BulkTests {
 
     @Test("no two writes of a key get the same version, even across a removal")
     func versions() throws {
-        var net = NodeNet.newest(1)
+        var net = NodeNet.ready(1)
         let client = net.connectClient(1)
         let removal = ServiceMessage.cache("a", .remove(ifVersion: nil))
         let results =
@@ -98,7 +98,7 @@ struct BulkTests {
 
     @Test("waits, a ninth grant, reads among changes and operators' commands are invalid")
     func rules() throws {
-        var net = NodeNet.newest(1)
+        var net = NodeNet.ready(1)
         let client = net.connectClient(1)
         let revocation = ServiceMessage(
             Revocations.self, "web/a", command: RevocationCommand.revoke)
@@ -141,7 +141,7 @@ struct BulkTests {
 
     @Test("a full state refuses sends, and serves the operations that drain it")
     func fullState() throws {
-        var net = NodeNet.newest(1) { $0.limits.stateBytes = 50_000 }
+        var net = NodeNet.ready(1) { $0.limits.stateBytes = 50_000 }
         let client = net.connectClient(1)
         #expect(try net.errors(of: [send(60_000)], client) == [nil])
         #expect(
@@ -161,7 +161,7 @@ struct BulkTests {
 
     @Test("a disconnect revokes only the grants without a key")
     func revocation() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (client, other) = (net.connectClient(1), net.connectClient(1))
         #expect(try net.errors(of: [send(), send()], other) == [nil, nil])
         let operations = [keyed(receive, "k"), receive, acquire("a"), keyed(acquire("b"), "l")]
@@ -183,19 +183,12 @@ struct BulkTests {
 
     @Test("operations beyond the size limit of the answer are refused")
     func answerSize() throws {
-        var net = NodeNet.newest(1)
+        var net = NodeNet.ready(1)
         let client = net.connectClient(1)
         #expect(net.error(of: put("a", size: 1_000_000), client) == nil)
         #expect(
             try net.errors(of: (0..<7).map { _ in .cached("a") }, client)
                 == [nil, nil, nil, nil, nil, .overloaded, .overloaded])
-    }
-
-    @Test("an older cluster says that it does not support bulks")
-    func olderCluster() throws {
-        var net = NodeNet.ready(1) { $0.versions = NodeConfiguration.oldestVersion...12 }
-        let client = net.connectClient(1)
-        #expect(try net.result(of: bulk([send()]), client).get().bulkAnswer == .unsupported)
     }
 }
 

@@ -8,7 +8,7 @@ import Testing
 struct DiskSpaceTests {
     @Test("a leader with a full disk hands over, if a majority is healthy", arguments: [1, 2])
     func fullLeader(fullDisks: UInt32) throws {
-        var net = NodeNet.newest(3)
+        var net = NodeNet.ready(3)
         let leader = try #require(net[1].raft.leader).number
         for offset in (UInt32(0)..<3).reversed() {
             let usage = DiskUsage(capacity: 1 << 30, free: offset < fullDisks ? 0 : 1 << 30)
@@ -22,7 +22,7 @@ struct DiskSpaceTests {
 
     @Test("a node whose snapshot waits for space is stalled, although its log is idle")
     func blockedSnapshot() {
-        var net = NodeNet.newest(3)
+        var net = NodeNet.ready(3)
         let id = net.followers[0]
         for other in [net.leader, net.followers[1]] {
             net.step(other, .diskUsage(DiskUsage(capacity: 1 << 30, free: 1 << 30)))
@@ -42,7 +42,7 @@ struct DiskSpaceTests {
 
     @Test("a restarted node knows a smaller disk until that member has been absent for a minute")
     func recordedDisk() {
-        var net = NodeNet.newest(3)
+        var net = NodeNet.ready(3)
         let (leader, small, restarted) = (net.leader, net.followers[0], net.followers[1])
         func measure(_ ids: [UInt32], seconds: Int) {
             for _ in 0..<seconds {
@@ -82,7 +82,7 @@ struct DiskSpaceTests {
 
     @Test("a full leader hands over to a member that is not full", .long, arguments: [0, 3])
     func fullSuccessor(position: Int) {
-        var net = NodeNet.newest(5)
+        var net = NodeNet.ready(5)
         let full = [net.leader, net.followers[position]]
         let leaders = leaders(&net, full: full, seconds: 3)
         #expect(leaders.count == 2 && !full.contains(leaders[1]))
@@ -90,7 +90,7 @@ struct DiskSpaceTests {
 
     @Test("a full leader tries again after a transfer has failed")
     func failedHandover() {
-        var net = NodeNet.newest(3)
+        var net = NodeNet.ready(3)
         let (leader, followers) = (net.leader, net.followers)
         _ = leaders(&net, full: [], seconds: 1)
         net.cuts = [(leader, followers[0])]
@@ -99,7 +99,7 @@ struct DiskSpaceTests {
 
     @Test("one full disk limits no healthy node, even before the third member has reported")
     func unreportedMember() {
-        var net = NodeNet.newest(3)
+        var net = NodeNet.ready(3)
         let unlimited = net[1].core.stateLimit
         let full = DiskUsage(capacity: 1 << 30, free: 0)
         net.step(1, .diskUsage(DiskUsage(capacity: 1 << 40, free: 1 << 40)))
@@ -113,7 +113,7 @@ struct DiskSpaceTests {
 
     @Test("the smallest disk limits a node that is new or restarted, before any other measurement")
     func earlyBudgets() {
-        var net = NodeNet(3) { $0.supportAllVersions() }
+        var net = NodeNet(3)
         let (small, large) = (8 << 20, 1 << 40)
         net.step(1, .diskUsage(DiskUsage(capacity: large, free: large)))
         net.step(2, .diskUsage(DiskUsage(capacity: small, free: small)))

@@ -26,7 +26,7 @@ struct DrainTests {
 
     @Test("a node that halts in a tick does none of its periodic work afterward")
     func nothingAfterHalt() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let id = net.followers[0]
         _ = net.connectClient(id)
         net.step(id, .drain)

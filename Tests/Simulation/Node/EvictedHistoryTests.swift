@@ -70,7 +70,6 @@ struct EvictedHistoryTests {
         let state = old.restoredAsNewCluster(by: [id], images: [])
         var configuration = NodeConfiguration(
             id: id, members: [id], incarnation: old.newIncarnation(of: id), boot: Boot(1), seed: 1)
-        configuration.supportAllVersions()
         configuration.limits.logTailBytes = 1 << 20
         configuration.limits.erasureDelay = .seconds(60)
         let durable = DurableState(

@@ -110,7 +110,7 @@ struct HealthTests {
 
     @Test("two followers that cannot reach each other both say so")
     func followersApart() {
-        var net = NodeNet.newest(3)
+        var net = NodeNet.ready(3)
         let (one, other) = (net.followers[0], net.followers[1])
         net.step(one, .peerDown(NodeID(other)))
         net.step(other, .peerDown(NodeID(one)))

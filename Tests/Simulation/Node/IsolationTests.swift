@@ -11,7 +11,7 @@ private struct ClosedNet {
     var net: NodeNet
 
     init(stateBytes: Int = 1 << 30, pendingRequests: Int = 4_096) {
-        net = NodeNet.newest {
+        net = NodeNet.ready {
             $0.access = .closed
             $0.limits.stateBytes = stateBytes
             $0.limits.pendingRequests = pendingRequests
@@ -222,7 +222,7 @@ struct IsolationTests {
     @Test("a state over its limit still accepts commands that do not grow it")
     func recovery() throws {
         var cluster = ClosedNet()
-        cluster.net = NodeNet.newest {
+        cluster.net = NodeNet.ready {
             $0.access = .closed
             if $0.id == NodeID(1) { $0.limits.stateBytes = 50_000 }
         }
@@ -292,7 +292,7 @@ struct IsolationTests {
 
     @Test("an open cluster can use the whole state for one queue")
     func openCluster() {
-        var net = NodeNet.newest { $0.limits.stateBytes = 1 << 20 }
+        var net = NodeNet.ready { $0.limits.stateBytes = 1 << 20 }
         let client = net.connectClient(1)
         for _ in 0..<110 {
             _ = net.send(1, client, .service(job("q", size: 10_000), request: nil), for: 5)

@@ -18,8 +18,8 @@ struct NodeRequestTests {
         #expect(net[id].raft.leader == nil)
         net.step(id, .request(client, write("k", [2], as: nil)))
         net.step(id, .request(client, .chat(.discoverRooms)))
-        // The fourth is the probe with which the node tests its link to the leader.
-        #expect(net[id].pendingCount == 4)
+        // The node itself adds a probe of its link to the leader, and a bid to coordinate images.
+        #expect(net[id].pendingCount == 5)
         net.run(5_000)
         // Without a leader, the node lists the rooms from its local state.
         var known = Reach()
@@ -30,7 +30,7 @@ struct NodeRequestTests {
                 .reply(.registerFailed(key: "k", .unavailable)),
                 .chat(.globalRoomsList([], known)),
             ])
-        #expect(net[id].pendingCount == 1 && net[id].pendingBytes == 0 && !net.hasSpun)
+        #expect(!net[id].core.requests.isWaiting(client) && !net.hasSpun)
         #expect(net.marks.contains(.requestTimedOut))
     }
 
@@ -135,7 +135,7 @@ struct NodeRequestTests {
 
     @Test("while the state is full, users can rejoin and retries get their original answer")
     func stateFullLater() {
-        var net = NodeNet.newest(1) { $0.limits.stateBytes = 200_000 }
+        var net = NodeNet.ready(1) { $0.limits.stateBytes = 200_000 }
         let client = net.connectClient(1)
         let room = net.createRoom(1, client, "tea")
         let join = ClientRequest.chat(.joinRoom(room: room, user: "ann", since: nil))

@@ -89,17 +89,6 @@ struct PeeringTests {
         #expect(peering.handleHello(other.hello, from: node(3), state) == .waiting)
     }
 
-    @Test("a blank node counts as wiped if its version cannot add members")
-    func wiped() {
-        var old = configuration(3, incarnation: 99)
-        old.versions = 2...4
-        var peering = Peering(old, founders: [])
-        #expect(
-            peering.handleHello(bootstrapped(1).hello, from: node(1), state)
-                == .wiped(ClusterID(founders: founders)))
-        #expect(!peering.accepts(node(1)))
-    }
-
     @Test("members do not accept a wiped node (planted 32)")
     func wipedIsRefused() {
         var peering = bootstrapped(1)
@@ -134,44 +123,48 @@ struct PeeringTests {
         hello = bootstrapped(2).hello
         hello.oldestVersion = NodeConfiguration.newestVersion + 1
         hello.newestVersion = hello.oldestVersion
-        #expect(peering.handleHello(hello, from: node(2), state) == .refused(.versions))
+        #expect(peering.handleHello(hello, from: node(2), state) == .refused(.tooNew))
+        (hello.oldestVersion, hello.newestVersion) = (2, NodeConfiguration.oldestVersion - 1)
+        #expect(peering.handleHello(hello, from: node(2), state) == .refused(.tooOld))
         #expect(peering.accepted == [])
     }
 
     @Test("the common version is the newest that all support, once all hellos have arrived")
     func commonVersion() {
         var configured = configuration(1)
-        configured.versions = 1...4
+        configured.versions = 28...34
         var peering = Peering(configured, founders: founders)
         var hello = bootstrapped(2).hello
-        hello.newestVersion = 3
+        hello.newestVersion = 33
         _ = peering.handleHello(hello, from: node(2), state)
         #expect(peering.commonVersion(of: founders) == nil)
         hello = bootstrapped(3).hello
-        hello.newestVersion = 9
+        hello.newestVersion = 39
         _ = peering.handleHello(hello, from: node(3), state)
-        #expect(peering.commonVersion(of: founders) == 3)
+        #expect(peering.commonVersion(of: founders) == 33)
     }
 
     @Test("a member with a lost disk counts with the version of its replacement")
     func versionOfSuccessor() {
-        var peering = bootstrapped(1)
-        _ = peering.handleHello(bootstrapped(2).hello, from: node(2), state)
+        var configured = configuration(1)
+        configured.versions = 28...39
+        var peering = Peering(configured, founders: founders)
+        _ = peering.handleHello(peering.hello(as: member(2)), from: node(2), state)
         let new = node(3).nextDirectory
         var hello = Peering(configuration(3, incarnation: 99), founders: []).hello
-        hello.newestVersion = 6
+        hello.newestVersion = 36
         #expect(peering.handleHello(hello, from: node(3), state) == .needsNewID)
         #expect(peering.commonVersion(of: founders) == nil)
         #expect(peering.handleHello(hello, from: new, state) == .accepted)
-        #expect(peering.commonVersion(of: founders) == 6)
+        #expect(peering.commonVersion(of: founders) == 36)
         // While the old member is connected, its own version counts.
         hello = bootstrapped(3).hello
-        hello.newestVersion = 5
+        hello.newestVersion = 35
         #expect(peering.handleHello(hello, from: node(3), state) == .accepted)
-        hello.newestVersion = 7
+        hello.newestVersion = 37
         hello.incarnation = Incarnation(99)
         #expect(peering.handleHello(hello, from: new, state) == .accepted)
-        #expect(peering.commonVersion(of: founders) == 5)
+        #expect(peering.commonVersion(of: founders) == 35)
     }
 
     @Test("a member with a lost disk does not keep its own replacement from raising the version")
@@ -180,17 +173,17 @@ struct PeeringTests {
         var configured = NodeConfiguration(
             id: new.id, members: [node(1), node(2), node(3)], incarnation: new.incarnation,
             boot: Boot(1), seed: 1)
-        configured.versions = 1...6
+        configured.versions = 28...36
         var peering = Peering(configured, founders: founders)
-        _ = peering.handleHello(bootstrapped(1).hello, from: node(1), state)
+        _ = peering.handleHello(peering.hello(as: member(1)), from: node(1), state)
         #expect(peering.commonVersion(of: founders + [new]) == nil)
-        _ = peering.handleHello(bootstrapped(2).hello, from: node(2), state)
-        #expect(peering.commonVersion(of: founders + [new]) == 6)
+        _ = peering.handleHello(peering.hello(as: member(2)), from: node(2), state)
+        #expect(peering.commonVersion(of: founders + [new]) == 36)
         // While the old member is connected, its own version counts.
         var hello = bootstrapped(3).hello
-        hello.newestVersion = 5
+        hello.newestVersion = 35
         #expect(peering.handleHello(hello, from: node(3), state) == .accepted)
-        #expect(peering.commonVersion(of: founders + [new]) == 5)
+        #expect(peering.commonVersion(of: founders + [new]) == 35)
     }
 
     @Test("a node that founded a second cluster alone counts as wiped by its original one")
@@ -223,5 +216,14 @@ struct PeeringTests {
         #expect(
             ClusterID(founders: founders)
                 != ClusterID(founders: [member(1), member(2), member(3, 99)]))
+    }
+}
+
+extension Peering {
+    /// The hello of another member that runs the same program.
+    fileprivate func hello(as member: Member) -> PeerHello {
+        var other = hello
+        other.incarnation = member.incarnation
+        return other
     }
 }

@@ -48,7 +48,7 @@ extension NodeNet {
 struct ReadinessTests {
     @Test("a follower is out before a request times out, and for longer after a relapse")
     func behind() {
-        var net = NodeNet.newest(3)
+        var net = NodeNet.ready(3)
         let id = net.followers[0]
         #expect((5...7).contains(net.fallBehindAndRecover(id)))
         #expect(net.marks.contains(.fellBehind))
@@ -57,7 +57,7 @@ struct ReadinessTests {
 
     @Test("a full disk takes its node out only while a majority has space", arguments: [1, 2, 3])
     func fullDisks(count: Int) {
-        var net = NodeNet.newest(3)
+        var net = NodeNet.ready(3)
         let nodes = net.followers + [net.leader]
         for (position, id) in nodes.enumerated() {
             net.step(

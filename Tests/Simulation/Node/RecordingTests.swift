@@ -234,31 +234,6 @@ struct RecordingTests {
         }
     }
 
-    @Test("a configuration in format 7 is read, and later fields keep their defaults")
-    func olderConfiguration() throws {
-        var expected = NodeConfiguration(
-            id: node(1), members: [node(1)], incarnation: Incarnation(5), boot: Boot(1), seed: 9)
-        expected.limits.callerConnections = 7
-        var writer = ByteWriter()
-        writer.write(
-            kind: 7, expected.id, expected.members, expected.incarnation, "", expected.boot)
-        writer.write(fixed64: expected.seed)
-        func write<Group: FieldGroup>(_ group: Group, _ count: Int) throws {
-            for field in Group.fields.prefix(count) {
-                try #require(group[keyPath: field] as? any Wire).write(to: &writer)
-            }
-        }
-        try write(expected.raft, 10)
-        try write(expected.state, 10)
-        try write(expected.limits, 24)
-        writer.write(fields: expected.federation.name, expected.federation.peers)
-        try write(expected.federation, 6)
-        let versions = expected.versions
-        writer.write(fields: versions.lowerBound, versions.upperBound, false, expected.access)
-        var reader = ByteReader(writer.bytes)
-        #expect(try NodeConfiguration(from: &reader) == expected)
-    }
-
     @Test("effects that differ in one field have different digests")
     func effectDigests() {
         let connection = ConnectionID(slot: 1, generation: 1)

@@ -14,7 +14,7 @@ private struct Fixture {
 
     init(access: AccessMode = .closed, _ configure: @escaping (inout NodeLimits) -> Void = { _ in })
     {
-        net = NodeNet.newest(1) {
+        net = NodeNet.ready(1) {
             $0.access = access
             configure(&$0.limits)
         }

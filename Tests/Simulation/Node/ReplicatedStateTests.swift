@@ -80,7 +80,7 @@ struct ReplicatedStateTests {
     func malformedSharedEntry() {
         var driver = StateDriver()
         let session = driver.openNode()
-        driver.setClusterVersion(Command.sharingSince)
+        driver.setClusterVersion(NodeConfiguration.newestVersion)
         let write = ServiceMessage(Registers.self, "k", command: .set(value: [1]))
         var (short, long, query) = (write, write, write)
         short.body.removeLast()
@@ -121,22 +121,24 @@ struct ReplicatedStateTests {
         }
     }
 
-    @Test("a service newer than the cluster version is refused by old and new members alike")
+    @Test("a command newer than the cluster version is refused by old and new members alike")
     func unknownService() {
-        let options = AcquireOptions(owner: "", isShared: false, lease: .seconds(9), wait: .zero)
-        let lock = Operation.service(ServiceMessage(Locks.self, "a", command: .acquire(options)))
+        var put = ServiceMessage.cache("a", .put([0x31], ifVersion: nil, life: nil))
+        put.call = Call(slot: 1, number: 1, position: 1)
         var driver = StateDriver()
         var old = driver
         old.state = ReplicatedState(newestVersion: NodeConfiguration.oldestVersion)
+        driver.setClusterVersion(NodeConfiguration.oldestVersion)
+        old.setClusterVersion(NodeConfiguration.oldestVersion)
         let session = driver.openNode()
         #expect(session == old.openNode())
         let refused = [StateEffect.outcome(session: session, sequence: 1, .refused(.malformed))]
-        #expect(driver.run(session, 1, lock) == refused)
-        #expect(old.run(session, 1, lock) == refused)
+        #expect(driver.run(session, 1, .service(put)) == refused)
+        #expect(old.run(session, 1, .service(put)) == refused)
         #expect(old.state.rollingDigest == driver.state.rollingDigest)
-        driver.apply(.clusterVersion, ClusterVersionPayload(clusterVersion: Locks.since).encoded())
-        #expect(driver.run(session, 2, lock) != refused)
-        #expect(driver.state.services.state(of: Locks.self)!.byteCount > 0)
+        driver.setClusterVersion(ClusterFeature.calls.version)
+        driver.run(session, 2, .service(put))
+        #expect(driver.state.services.state(of: Cache.self)?.count == 1)
     }
 
     @Test("a restored cluster does not reuse the IDs of sessions opened after the backup")

@@ -42,14 +42,13 @@ struct RevocationTests {
         #expect(!log.service.isRevoked(token("https://a.org.uk/", issued: 1)))
     }
 
-    @Test("a full state accepts all revocation commands, and only revokeIssued needs version 11")
+    @Test("a full state accepts all revocation commands")
     func traits() {
         let commands: [RevocationCommand] = [.revoke, .allow, .revokeIssued(before: time(1))]
         let infos = commands.map {
             RequestInfo(ServiceMessage(Revocations.self, "web", command: $0))
         }
         #expect(infos.map(\.growth) == [.none, .none, .none])
-        #expect(infos.map(\.since) == [9, 9, 11])
     }
 
     @Test("without an issue time, snapshots and recordings keep the format of version 10")

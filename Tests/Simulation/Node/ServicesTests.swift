@@ -195,7 +195,7 @@ struct ServicesTests {
         #expect(
             taking.validationError == nil && taking.grants == [acquire(wait: 0)]
                 && taking.idempotencyKey == "17")
-        #expect(taking.since == Locks.since && taking.growth == .full)
+        #expect(taking.growth == .full)
         #expect(RequestInfo(acquire(wait: 7)).maxWait == .seconds(7))
         let many = Array(repeating: acquire(wait: 0), count: Batch.maxGrants)
         #expect(

@@ -15,11 +15,9 @@ struct SharedEntryTests {
     /// Delivers the commands to one node before its next tick, and returns how many commands each
     /// of the resulting entries has.
     private func entrySizes(
-        _ commands: [ServiceMessage], atLeader: Bool = false, limit: Int = 64,
-        version: UInt32 = NodeConfiguration.newestVersion
+        _ commands: [ServiceMessage], atLeader: Bool = false, limit: Int = 64
     ) -> [Int] {
         var net = NodeNet.ready {
-            $0.versions = NodeConfiguration.oldestVersion...version
             $0.limits.commandsPerEntry = limit
         }
         let id = atLeader ? net.leader : net.followers[0]
@@ -65,9 +63,6 @@ struct SharedEntryTests {
         #expect(entrySizes(Array(repeating: receive, count: 10)) == [8, 2])
     }
 
-    @Test("an older cluster version gets one entry for each command")
-    func oldVersion() { #expect(entrySizes([job, job], version: 12) == [1, 1]) }
-
     @Test("a shared entry executes each command once, and ends at anything but a service command")
     func applying() {
         var driver = StateDriver()
@@ -80,8 +75,7 @@ struct SharedEntryTests {
                 }
         }
         let send = Operation.service(job)
-        #expect(driver.apply(.command, entry((1, send), (2, send))).isEmpty)
-        driver.setClusterVersion(Command.sharingSince)
+        driver.setClusterVersion(NodeConfiguration.newestVersion)
         var separate = driver
         let expected = [1, 2, 1].flatMap { separate.run(session, $0, send) }
         let payload = entry((1, send), (2, send), (1, send), (3, .openClientSession), (4, send))

@@ -20,7 +20,7 @@ struct SnapshotSpaceTests {
 
     @Test("a disk that is too tight for the estimate of a snapshot is judged by its real size")
     func measuredSize() {
-        var net = NodeNet.newest(1) { $0.limits.snapshotPartBytes = 512 }
+        var net = NodeNet.ready(1) { $0.limits.snapshotPartBytes = 512 }
         let sends = (0..<Batch.maximumCount).map {
             ServiceMessage.queue("\($0)", .send(NewMessage(Array("{}".utf8))))
         }
@@ -37,7 +37,7 @@ struct SnapshotSpaceTests {
 
     @Test("evicted blocks leave the space of a snapshot that still contains them")
     func evictionDuringSnapshot() throws {
-        var net = NodeNet.newest(1) {
+        var net = NodeNet.ready(1) {
             ($0.limits.snapshotLogBytes, $0.limits.snapshotPartBytes) = (110_000, 1_024)
             ($0.limits.blockCacheBytes, $0.state.historyBlockBytes) = (1 << 20, 4_096)
         }

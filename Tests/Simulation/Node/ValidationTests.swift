@@ -221,17 +221,16 @@ struct ValidationTests {
         let body = #"{"receipt":"8-9"}"#
         #expect(try route(.post, "/queue/a/nack?refund=true", body).message == refund)
         #expect(
-            try route(.post, "/queue/a/nack?refund=false", body).message == refund.withoutRefund)
+            try route(.post, "/queue/a/nack?refund=false", body).message
+                == .queue("a", .giveBack(receipt, delay: .zero)))
         let operation = #"{"method":"POST","path":"/queue/a/nack","body":\#(body),"refund":true}"#
         let batch = try route(.post, "/batch", #"{"operations":[\#(operation)]}"#).message.batch
         #expect(batch?.commands == [refund])
     }
 
-    @Test(
-        "a refund restores the last attempt; an older cluster treats it as a plain nack",
-        arguments: [10, 11, 12] as [UInt32], [false, true])
-    func refund(_ version: UInt32, _ isBatch: Bool) throws {
-        var net = NodeNet.ready(1) { $0.versions = NodeConfiguration.oldestVersion...version }
+    @Test("a refund restores the last attempt", arguments: [false, true])
+    func refund(_ isBatch: Bool) throws {
+        var net = NodeNet.ready(1)
         let client = net.connectClient(1)
         var message = NewMessage(Array("{}".utf8))
         message.attempts = 1
@@ -249,6 +248,6 @@ struct ValidationTests {
         again.details = DeliveryDetails(attempts: 1)
         #expect(
             try net.result(of: receive(), client).get().answer(of: Queues.self)
-                == (version >= 11 ? .received([again]) : .empty))
+                == .received([again]))
     }
 }

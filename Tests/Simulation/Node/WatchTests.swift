@@ -26,7 +26,7 @@ struct WatchTests {
 
     @Test("a watch fires when a command or an expiring lease changes the answer")
     func changes() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (watcher, other) = (net.connectClient(2), net.connectClient(3))
         func known() -> UInt64 { net[2].state.fingerprint(of: lock) }
         #expect(
@@ -50,7 +50,7 @@ struct WatchTests {
 
     @Test("the remaining time of a lease decreases even when nobody writes")
     func timeLeft() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         _ = net.send(3, net.connectClient(3), acquire("ann", lease: 30))
         net.run(2_500)
         for node: UInt32 in 1...3 {
@@ -68,7 +68,7 @@ struct WatchTests {
 
     @Test("watches beyond the limit are refused, and other requests are still served", .long)
     func watchLimit() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let known = net[1].state.fingerprint(of: lock)
         let watch = ClientRequest.watch(lock, known: known, wait: .seconds(60))
         for _ in 0..<WaitingCommands.limit { net.step(1, .request(net.connectClient(1), watch)) }
@@ -87,7 +87,7 @@ struct WatchTests {
 
     @Test("the byte limit on waiting commands blocks only further waiting commands")
     func bytes() {
-        var net = NodeNet.newest {
+        var net = NodeNet.ready {
             $0.limits.pendingBytes = 1_000
         }
         let client = net.connectClient(1)
@@ -111,7 +111,7 @@ struct WatchTests {
     @Test(
         "a watch ends on timeout, on disconnect and on drain")
     func ends() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let known = net[1].state.fingerprint(of: lock)
         let (patient, gone, last) = (
             net.connectClient(1), net.connectClient(1), net.connectClient(1)
@@ -132,7 +132,7 @@ struct WatchTests {
 
     @Test("waiters on a node that stays without a leader are closed once, so that they fail over")
     func leaderless() {
-        var net = NodeNet.newest { $0.state.nodeSessionLife = .seconds(10) }
+        var net = NodeNet.ready { $0.state.nodeSessionLife = .seconds(10) }
         let cut = net.followers[0]
         let (holder, waiter, watcher) = (
             net.connectClient(net.leader), net.connectClient(cut), net.connectClient(cut)

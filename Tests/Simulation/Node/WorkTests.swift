@@ -51,17 +51,16 @@ extension NodeNet {
 
 @Suite("Work")
 struct WorkTests {
-    @Test("an expensive bulk takes several entries from version 14 on", arguments: [13, 14])
-    func slices(version: UInt32) throws {
-        var net = NodeNet.newest {
+    @Test("an expensive bulk takes several entries")
+    func slices() throws {
+        var net = NodeNet.ready {
             $0.state.workPerEntry = 10
-            $0.versions = NodeConfiguration.oldestVersion...version
         }
         let (client, before) = (net.connectClient(1), net[1].state.applied.index.rawValue)
         net.start(bulk(Array(repeating: send(), count: 20)), client)
         net.run(50)
         #expect(net.errors(client) == Array(repeating: nil, count: 20))
-        #expect(net[1].state.applied.index.rawValue - before == (version == 13 ? 1 : 4))
+        #expect(net[1].state.applied.index.rawValue - before == 4)
         #expect(try net.jobs().ready == 20)
     }
 
@@ -69,7 +68,7 @@ struct WorkTests {
         "each operation runs once, wherever the leader fails", .long,
         arguments: [1, 5, 9, 14, 22, 31])
     func failover(afterMessages count: Int) throws {
-        var net = NodeNet.newest { $0.state.workPerEntry = 1 }
+        var net = NodeNet.ready { $0.state.workPerEntry = 1 }
         let id = net.followers[0]
         let client = net.connectClient(id)
         net.start(bulk(Array(repeating: send(), count: 30)), client, at: id)
@@ -87,7 +86,7 @@ struct WorkTests {
 
     @Test("the batches that a shared entry has no time for follow at once")
     func sharedEntry() throws {
-        var net = NodeNet.newest { ($0.state.workPerEntry, $0.limits.commandsPerEntry) = (10, 64) }
+        var net = NodeNet.ready { ($0.state.workPerEntry, $0.limits.commandsPerEntry) = (10, 64) }
         let (client, before) = (net.connectClient(1), net[1].state.applied.index.rawValue)
         for _ in 0..<3 { net.start(batch(send(), times: 2), client) }
         net.run(50)
@@ -98,7 +97,7 @@ struct WorkTests {
 
     @Test("a batch retries fewer dead letters once its work is spent")
     func deadLetters() throws {
-        var net = NodeNet.newest(1) {
+        var net = NodeNet.ready(1) {
             ($0.state.workPerEntry, $0.state.queueWorkPerEntry) = (9, 30)
         }
         let client = net.connectClient(1)
@@ -111,7 +110,7 @@ struct WorkTests {
 
     @Test("a watcher gets the result of a job that ends after the entry's work is spent")
     func watchers() throws {
-        var net = NodeNet.newest(1) { $0.state.workPerEntry = 1 }
+        var net = NodeNet.ready(1) { $0.state.workPerEntry = 1 }
         let (worker, watcher) = (net.connectClient(1), net.connectClient(1))
         net.start(send(), worker)
         net.run(50)
@@ -129,7 +128,7 @@ struct WorkTests {
 
     @Test("the estimate of a snapshot covers tiny jobs in a queue with a long name")
     func snapshotSize() {
-        var net = NodeNet.newest(1)
+        var net = NodeNet.ready(1)
         let (client, name) = (net.connectClient(1), String(repeating: "q", count: 250))
         let job = ServiceMessage.queue(name, .send(NewMessage(Array("{}".utf8))))
         for _ in 0..<8 { net.start(batch(job, times: 64), client) }
@@ -140,7 +139,7 @@ struct WorkTests {
 
     @Test("repeated purges keep the groups of running jobs blocked until their leases end")
     func purges() throws {
-        var net = NodeNet.newest(1)
+        var net = NodeNet.ready(1)
         let client = net.connectClient(1)
         let sends = (0..<50).map { send(group: "g\($0)") }
         let purges = batch(.queue("jobs", .purge), times: 3)

@@ -8,7 +8,7 @@ import Testing
 struct FinalReceiveTests {
     /// Each job has a block of its own.
     private func backlog(delay: Interval = .zero) -> NodeNet {
-        var net = NodeNet.newest { $0.state.jobBlockBytes = 1 }
+        var net = NodeNet.ready { $0.state.jobBlockBytes = 1 }
         var job = NewMessage(Array(#"{"a":1}"#.utf8))
         job.delay = delay
         let batch = Batch(Array(repeating: .queue("a", .send(job)), count: 9))

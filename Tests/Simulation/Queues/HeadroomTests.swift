@@ -14,7 +14,7 @@ private struct FullNode {
 
     init(_ kind: Kind) {
         self.kind = kind
-        net = NodeNet.newest(1) {
+        net = NodeNet.ready(1) {
             if kind != .disk { $0.limits.stateBytes = 100_000 }
             if kind == .closed { $0.access = .closed }
         }
@@ -186,7 +186,7 @@ private struct HeadroomTests {
 
     @Test("a pipeline drains a disk whose headroom another program has taken")
     func shrunkDisk() throws {
-        var net = NodeNet.newest(1) {
+        var net = NodeNet.ready(1) {
             ($0.limits.stateBytes, $0.state.jobBlockBytes) = (.max, 1_024)
         }
         let client = net.connectClient(1)
@@ -212,7 +212,7 @@ private struct HeadroomTests {
     @Test("a backlog that is replayed under a lower limit is not charged to its workers")
     func loweredLimit() throws {
         var node = FullNode(.open)
-        node.net = NodeNet.newest(1) {
+        node.net = NodeNet.ready(1) {
             $0.limits.stateBytes = $0.boot == Boot(1) ? 150_000 : 100_000
         }
         while node.error(FullNode.send(4_000, to: "a")) == nil {}

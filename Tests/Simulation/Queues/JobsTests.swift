@@ -277,8 +277,6 @@ struct JobsTests {
     func olderVersion() throws {
         var table = Table()
         table.version = 11
-        #expect(table.send("{}") { $0.options.group = "a" } == nil)
-        #expect(table.apply(.cancelJob(1)) == nil)
         #expect(
             QueueCommand.send(NewMessage([7])).encoded() == [0, 1, 7, 0, 0, 10, 128, 137, 122, 0])
         table.send("x")

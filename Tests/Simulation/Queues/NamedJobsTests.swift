@@ -91,7 +91,7 @@ struct NamedJobsTests {
         [false, true])
     func provisional(isConfirmed: Bool, isOlder: Bool) {
         var (log, options) = (ServiceLog<Queues>(), ReceiveOptions())
-        if isOlder { log.version = ClusterFeature.provisionalReplacement.version - 1 }
+        if isOlder { log.version = 19 }
         (options.wait, options.isProvisional) = (.seconds(5), true)
         _ = log.apply(.receive(options))
         _ = log.apply(job())
@@ -131,21 +131,9 @@ struct NamedJobsTests {
         #expect(log.service.contains(1, in: "a") == isTaken)
     }
 
-    @Test("names, times and long delays need their cluster version")
-    func olderVersion() {
-        let year = job("") { $0.delay = .seconds(366 * 24 * 3_600) }
-        for command in [job(), job("") { $0.at = wall(1) }, year] {
-            var log = ServiceLog<Queues>()
-            log.version = Queues.sourcesSince - 1
-            #expect(log.apply(command) == nil)
-            log.version = Queues.sourcesSince
-            #expect(log.apply(command) == .sent(1, isRepeated: false))
-        }
-    }
-
     @Test("an absolute time follows the wall clock, and can be sent again with an idempotency key")
     func absoluteTime() throws {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let client = net.connectClient(1)
         let at = wall(net.wall.milliseconds + 3_600_000)
         let batch = ServiceMessage(Batch([.queue("a", job { $0.at = at })], key: "once"))

@@ -125,7 +125,7 @@ struct QueuesTests {
 
     @Test("a queue can be drained when the state is full, directly and in batches")
     func fullState() {
-        var net = NodeNet.newest {
+        var net = NodeNet.ready {
             if $0.id == NodeID(3) { $0.limits.stateBytes = 1 }
         }
         let (ann, bob) = (net.connectClient(1), net.connectClient(3))
@@ -196,14 +196,6 @@ struct QueuesTests {
         #expect(table.service.deadCount == 0)
         let rest = table.receive()
         #expect(table.texts(rest) == ["lives"])
-    }
-
-    @Test("purging dead letters requires cluster version 10, also in a batch")
-    func deadPurgedSince() {
-        let purge = ServiceMessage.queue("a", .purgeDead)
-        #expect(RequestInfo(purge).since == 10)
-        #expect(RequestInfo(ServiceMessage(Batch([.queue("a", .revive), purge]))).since == 10)
-        #expect(RequestInfo(.queue("a", .purge)).since == 3)
     }
 
     @Test("keys deduplicate for five minutes, a full queue refuses, and a purge keeps waiters")

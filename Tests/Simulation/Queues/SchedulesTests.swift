@@ -109,7 +109,7 @@ struct SchedulesTests {
 
     @Test("each due time gets one job, across a failover and a clock that is set back")
     func failover() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let client = net.connectClient(1)
         _ = net.ask(.queue("a", .schedule("s", everySecond)), client)
         net.run(2_500)
@@ -175,26 +175,6 @@ struct SchedulesTests {
         #expect(served[0] >= 6 && served[0] + 6 <= served[1])
     }
 
-    @Test("below cluster version 14, workers are served as before and new schedules refused")
-    func beforeProvisionalDeliveries() {
-        var net = NodeNet.newest { $0.versions = NodeConfiguration.oldestVersion...13 }
-        let client = net.connectClient(1)
-        var failure = JobFailure(error: "no")
-        failure.trace = "line 1"
-        let receipt = net.takeJob(JobOptions(), client)
-        #expect(net.ask(.queue("a", .fail(receipt, failure)), client) == .givenBack)
-        #expect(net.jobs(.ready).flatMap(\.history).map { [$0.error, $0.trace] } == [["no", nil]])
-        var options = ReceiveOptions()
-        (options.wait, options.isProvisional) = (.seconds(1), true)
-        #expect(net.error(of: .queue("a", .receive(options)), client) == nil)
-        let errors = [("0 0 1 jul *", false), ("0 0 1 * *", true), ("0 0 L * *", false)].map {
-            var definition = ScheduleDefinition(everySecond.body, .cron($0, .utc))
-            definition.isPaused = $1
-            return net.error(of: .queue("a", .schedule("s", definition)), client)
-        }
-        #expect(errors == [nil, .unavailable, .unavailable])
-    }
-
     @Test("reading a queue does not show its jobs or schedules")
     func permissions() {
         var net = NodeNet.closed()
@@ -212,7 +192,7 @@ struct SchedulesTests {
 
     @Test("a full state skips due times, and drops results and errors without failing the worker")
     func fullState() {
-        var net = NodeNet.newest { $0.limits.stateBytes = 20_000 }
+        var net = NodeNet.ready { $0.limits.stateBytes = 20_000 }
         let client = net.connectClient(1)
         var options = JobOptions()
         options.keep = .seconds(60)
@@ -235,7 +215,7 @@ struct SchedulesTests {
 
     @Test("large jobs that are due together do not overrun the state")
     func runsInFlight() {
-        var net = NodeNet.newest { $0.limits.stateBytes = 700_000 }
+        var net = NodeNet.ready { $0.limits.stateBytes = 700_000 }
         let client = net.connectClient(1)
         var definition = everySecond
         definition.body = Array(#"{"a":"\#(String(repeating: "x", count: 60_000))"}"#.utf8)
@@ -245,68 +225,9 @@ struct SchedulesTests {
         #expect((1...3).contains(net.jobs(.ready).count))
     }
 
-    @Test("below cluster version 12, a worker's details are dropped and new features refused")
-    func olderVersion() {
-        var net = NodeNet.newest { $0.versions = NodeConfiguration.oldestVersion...11 }
-        let client = net.connectClient(1)
-        let receipt = net.takeJob(JobOptions(), client)
-        #expect(net.ask(.queue("a", .complete(receipt, result: [0x31])), client) == .acknowledged)
-        #expect(net.error(of: .queue("a", .schedule("s", everySecond)), client) == .unavailable)
-        #expect(net.error(of: .cache("a", .increment(by: 1, life: nil)), client) == .unavailable)
-    }
-
-    @Test(
-        "a node that may have missed an upgrade refuses a worker's details instead of dropping them",
-        .long,
-        arguments: [10, 13] as [UInt32], [false, true])
-    func missedUpgrade(from version: UInt32, restarts: Bool) throws {
-        var net = NodeNet.newest {
-            if $0.boot == Boot(1) { $0.versions = NodeConfiguration.oldestVersion...version }
-            $0.limits.upgradeDelay = .seconds(5)
-        }
-        let receipt = net.takeJob(JobOptions(), net.connectClient(1))
-        let old = net[1].state
-        net.disks[0].snapshot = Snapshot(point: old.applied, chunks: old.snapshotChunks())
-        net.disks[0].entries.removeAll { $0.index <= old.applied.index }
-        net.run(5_000)
-        for id: UInt32 in 1...3 { net.restart(id) }
-        net.run(3_000)
-        net.isolate(1)
-        net.run(8_000)
-        if restarts {
-            // It hears from the leader, but gets no entries.
-            net.restart(1)
-            net.heal()
-            net.connect(1, net.leader)
-            while net[1].raft.leader == nil, !net.inFlight.isEmpty {
-                let next = net.inFlight.removeFirst()
-                net.step(next.to, .peer(node(next.from), next.message))
-            }
-            net.inFlight = []
-            net.isolate(1)
-        }
-        try #require(net[1].notReady == (restarts ? .noSession : .noLeader))
-        try #require(net[1].state.clusterVersion == version)
-        try #require(net[2].state.clusterVersion == NodeConfiguration.newestVersion)
-
-        var failure = JobFailure(isFinal: true)
-        failure.trace = "line 1"
-        var commands: [QueueCommand] = [.fail(receipt, failure)]
-        if version == 10 {
-            commands += [.refund(receipt, delay: .zero), .complete(receipt, result: [0x31])]
-        }
-        for command in commands {
-            #expect(net.error(of: .queue("a", command), net.connectClient(1)) == .unavailable)
-        }
-        net.heal()
-        net.run(2_000)
-        #expect(net.ask(.queue("a", commands[0]), net.connectClient(1)) == .givenBack)
-        #expect(net.jobs(.dead).flatMap(\.history).map(\.trace) == ["line 1"])
-    }
-
     @Test("with an idempotency key, a schedule can be sent again and a stale receipt frees a group")
     func idempotencyKeys() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let client = net.connectClient(1)
         func keyed(_ command: QueueCommand, _ key: String, to queue: String) -> BatchAnswer? {
             let batch = ServiceMessage(Batch([.queue(queue, command)], key: key))

@@ -175,16 +175,14 @@ struct SealedJobsTests {
         #expect(backlog.loads == 17)
     }
 
-    @Test("before cluster version 16 nothing is sealed, and a limit is at most a million")
+    @Test("before cluster version 16 nothing is sealed")
     func olderVersion() {
         var backlog = Backlog()
         backlog.log.version = 15
         backlog.send(1_000)
-        var message = NewMessage(Backlog.body(0))
-        message.limit = Queues.maxLength + 1
-        #expect(backlog.log.apply(.send(message)) == nil)
         #expect(backlog.blockCount == 0)
         backlog.log.version = 16
+        let message = NewMessage(Backlog.body(0))
         #expect(backlog.log.apply(.send(message)) == .sent(1_001, isRepeated: false))
         #expect(backlog.blockCount == 2)
     }

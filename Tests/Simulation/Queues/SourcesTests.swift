@@ -177,7 +177,7 @@ struct SourcesTests {
 
     @Test("a batch causes jobs only if it succeeds, and they wake a waiting worker")
     func batches() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let (client, worker) = (net.connectClient(1), net.connectClient(1))
         let room = net.makeRoom(client)
         net.ask(put("s", "t/", limit: 2), client)
@@ -195,7 +195,7 @@ struct SourcesTests {
 
     @Test("a source stops before it fills the state, and the leader sends the gap later", .long)
     func fullState() {
-        var net = NodeNet.newest { $0.limits.stateBytes = 100_000 }
+        var net = NodeNet.ready { $0.limits.stateBytes = 100_000 }
         let client = net.connectClient(1)
         let room = net.makeRoom(client)
         net.ask(put("s", ""), client)
@@ -259,7 +259,7 @@ struct SourcesTests {
 
     @Test("the first source gets an allowance at once, because a burst may follow it")
     func firstAllowance() {
-        var net = NodeNet.newest()
+        var net = NodeNet.ready()
         let client = net.connectClient(1)
         // The rounds begin at different points between two periodic reviews.
         for _ in 0..<3 {

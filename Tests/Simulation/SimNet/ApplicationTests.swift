@@ -45,7 +45,7 @@ struct ApplicationTests {
     func rollout() {
         let newest = NodeConfiguration.newestVersion
         let world = run {
-            ($0.upgrades, $0.upgradesFrom, $0.rolloutAt) = (true, newest - 1, .seconds(3))
+            ($0.upgrades, $0.rolloutAt) = (true, .seconds(3))
             $0.limits.upgradeDelay = .seconds(1)
         } until: {
             $0.nodes[0].state.clusterVersion == newest

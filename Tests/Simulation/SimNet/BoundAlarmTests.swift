@@ -13,7 +13,7 @@ struct BoundAlarmTests {
         "pending bytes may exceed their limit by one request, if a client has sent it",
         arguments: [1, 200])
     func largeRequest(operations: Int) {
-        var net = NodeNet.newest(3) { $0.limits.pendingBytes = 512 }
+        var net = NodeNet.ready(3) { $0.limits.pendingBytes = 512 }
         let leader = net.leader
         let client = net.connectClient(leader)
         // One operation is large because of its value, and 200 are because of their overhead.

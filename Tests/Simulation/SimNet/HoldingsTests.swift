@@ -8,7 +8,7 @@ import Testing
 struct HoldingsTests {
     @Test("reflection finds the tables that hold a request, and nothing in a new node")
     func holdings() throws {
-        var net = NodeNet.newest(3)
+        var net = NodeNet.ready(3)
         let leader = net.leader
         let client = net.connectClient(leader)
         net.step(leader, .request(client, write("k", [0x31], as: nil)))

@@ -80,16 +80,6 @@ struct OptionsTests {
         #expect(kinds.count { $0 > 5 } > kinds.count / 7)
     }
 
-    @Test("half of the upgrades start from the previous release")
-    func upgrades() {
-        // Runs with small disks or damaged packs need a recent version anyway.
-        let all = Self.drawn.filter {
-            $0.upgrades && !$0.disks.areSmall && $0[.packDamaged] + $0[.blockDestroyed] == .zero
-        }
-        let recent = all.count { $0.upgradesFrom == NodeConfiguration.newestVersion - 1 }
-        #expect((40...60).contains(recent * 100 / all.count))
-    }
-
     @Test("every further kind of client meets lag, learners, upgrades and real codecs", .long)
     func combinations() {
         let clients: [(Load) -> Bool] = [

@@ -39,7 +39,7 @@ struct FakeState: StoredState {
             resident: copy(of: reference)?.name.length ?? 0,
             evicted: location == .pack ? block.name.length : 0,
             stored: storedBlocks.count * block.name.length)
-        (summary.applied, summary.version, summary.history) = (point, .max, summary.blocks)
+        (summary.applied, summary.history) = (point, summary.blocks)
         summary.blocks.replace(with: otherBlocks)
         summary.byteCount = otherBytes + summary.blocks.resident
         return summary
@@ -100,7 +100,7 @@ struct StorageHarness {
     var now = Instant.zero
 
     init(blockIn location: FakeState.Location = .nowhere) {
-        var settings = StorageConfiguration(id: node1, newestVersion: .max)
+        var settings = StorageConfiguration(id: node1)
         (settings.electionLower, settings.electionUpper) = (.seconds(1), .seconds(2))
         (settings.requestTimeout, settings.erasureDelay) = (.seconds(5), .seconds(10))
         (settings.stateBytes, settings.blockCacheBytes) = (1 << 30, 1 << 20)
@@ -110,7 +110,7 @@ struct StorageHarness {
         (log.term, log.leader, log.quorum) = (Term(1), node2, Quorum([node1, node2, node3]))
         (log.commitIndex, log.durableIndex) = (applied, applied)
         peers.voters = log.quorum.voters.map { Member(id: $0, incarnation: Incarnation(1)) }
-        (peers.connected, peers.versions) = ([node2, node3], [node2: .max, node3: .max])
+        peers.connected = [node2, node3]
         // The scan and the survey get no answer, which keeps them out of later effects.
         state.location = .pack
         expect(.run(.retries), [.packs(.scan(bytes: 256 << 10))])

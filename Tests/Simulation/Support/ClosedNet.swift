@@ -5,7 +5,7 @@ extension NodeNet {
     static func closed(
         _ count: UInt32 = 3, configure: @escaping (inout NodeConfiguration) -> Void = { _ in }
     ) -> NodeNet {
-        newest(count) {
+        ready(count) {
             $0.access = .closed
             configure(&$0)
         }

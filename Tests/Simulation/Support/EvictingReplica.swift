@@ -7,8 +7,7 @@ struct EvictingReplica {
     private var number: UInt64 = 0
     private(set) var packs: [BlockName: DataBlock] = [:]
 
-    init(version: UInt32 = ClusterFeature.packs.version, blockBytes: Int = 300, count: Int = 10_000)
-    {
+    init(version: UInt32 = 15, blockBytes: Int = 300, count: Int = 10_000) {
         var limits = StateLimits()
         (limits.historyBlockBytes, limits.historyCount) = (blockBytes, count)
         var driver = StateDriver(limits: limits)

@@ -88,25 +88,11 @@ struct NodeNet {
         return net
     }
 
-    /// Like `ready`, with nodes that support the newest cluster version and thus all services.
-    static func newest(
-        _ count: UInt32 = 3, configure: @escaping (inout NodeConfiguration) -> Void = { _ in }
-    ) -> NodeNet {
-        ready(count) {
-            $0.supportAllVersions()
-            configure(&$0)
-        }
-    }
-
     private func make(_ id: UInt32, incarnation: UInt64? = nil) -> Node {
         var configuration = NodeConfiguration(
             id: nodeIDs[Int(id) - 1], members: nodeIDs,
             incarnation: Incarnation(incarnation ?? UInt64(id) * 11),
             boot: Boot(boots[Int(id) - 1]), seed: UInt64(id) * 100 + boots[Int(id) - 1])
-        // At the oldest version, nodes append no extra entries of their own. Tests that need a
-        // later version use `newest`.
-        let oldest = NodeConfiguration.oldestVersion
-        configuration.versions = oldest...oldest
         configure(&configuration)
         guard
             let made = try? Node(configuration, durable: disks[Int(id) - 1], now: now)
@@ -384,11 +370,4 @@ func write(
         key: key,
         version.map { .compareAndSet(expectedVersion: $0, value: value) } ?? .set(value: value),
         request: request)
-}
-
-extension NodeConfiguration {
-    /// Enables all cluster versions, and thus all services.
-    mutating func supportAllVersions() {
-        versions = NodeConfiguration.oldestVersion...NodeConfiguration.newestVersion
-    }
 }

@@ -150,6 +150,13 @@ import Testing
         }
     }
 
+    @Test("only code that applies an entry, or the folders of old rules, can ask for one")
+    func oldRules() {
+        for source in sources("Sources") where !source.path.contains("/OldRules/") {
+            #expect(!source.code.contains { $0.contains("holds(atVersion:") }, "\(source.path)")
+        }
+    }
+
     @Test("no file exceeds the length limit")
     func lengths() {
         #expect(sources("Sources", "Tests").flatMap(TidyRules.length) == [])

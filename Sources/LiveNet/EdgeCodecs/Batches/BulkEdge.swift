@@ -107,11 +107,6 @@ public enum BulkEdge: ServiceEdge {
         switch answer.bulkAnswer {
         case .results(let results)? where results.items.count == operations.count:
             return responses.response((results, operations, context))
-        case .unsupported?:
-            return HTTPProblem(
-                HTTPStatus(501), "Not supported yet",
-                "Bulks need cluster version \(Bulk.since). Send the operations one by one."
-            ).response
         case .results?, nil: return HTTPProblem(.outcomeUnknown).response
         }
     }

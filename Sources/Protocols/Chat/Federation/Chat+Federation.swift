@@ -125,7 +125,7 @@ extension Chat {
         for case .memberEvent(_, var event) in removed ?? [] {
             let user = TextKey(event.user)
             let isMember = members.contains(user)
-            guard entry.version.supports(.mirrorRepair) || isMember != (event.kind == .joined),
+            guard !entry.replays(.unrepairedMirrors) || isMember != (event.kind == .joined),
                 !corrected.contains(user)
             else { continue }
             corrected[user] = Nothing()
@@ -161,8 +161,7 @@ extension Chat {
     ) {
         guard clusters.table.contains(name) else { return }
         var removed: [OutboxItem] = []
-        var keptEvents =
-            entry.version.supports(.keptMemberEvents) ? entry.limits.outboxItems / 2 : 0
+        var keptEvents = entry.replays(.droppedMemberEvents) ? 0 : entry.limits.outboxItems / 2
         clusters.table.update(name) { cluster in
             cluster.isAway = true
             removed = cluster.outbox.removeAll { _, item in
@@ -258,7 +257,7 @@ extension Chat {
     /// Marks a cluster whose outbox is full as away, and drops its oldest items.
     private mutating func boundOutboxes(_ entry: inout AppliedEntry) {
         // Allow for the burst of joins when a cluster returns and all users of its rooms rejoin.
-        let joins = entry.version.supports(.federatedRejoins) ? rooms.membershipCount : 0
+        let joins = entry.replays(.plainRejoins) ? 0 : rooms.membershipCount
         let limit = entry.limits.outboxItems + joins
         for (name, cluster) in clusters.table where cluster.outbox.items.count > limit {
             entry.marks.insert(.clusterOutboxFull)
@@ -342,12 +341,12 @@ extension Chat {
             // ask again.
             return clusters.push(item, to: name)
         }
-        if entry.version.supports(.mirrorRepair), let last = hosted.lastSequence, last < since {
+        if !entry.replays(.unrepairedMirrors), let last = hosted.lastSequence, last < since {
             // The host was restored from a backup that lacks the mirror's newest messages.
             rooms.discardHistory(of: room, &entry)
             return clusters.push(item, to: name)
         }
-        if entry.version.supports(.federatedRejoins), hosted.lastSequence == nil {
+        if !entry.replays(.plainRejoins), hosted.lastSequence == nil {
             // A legacy system has replaced the cluster. It does not number its calls, so stop
             // expecting numbers.
             clusters.table.update(name) {
@@ -397,7 +396,7 @@ extension Chat {
         if case .refused(.roomNotFound, _) = answer { refusal = .roomNotFound }
         if case .refused(.invalidRequest, _) = answer { refusal = .malformed }
         if case .refused(.invalidRequest, FederationRefusal.bannedText) = answer,
-            entry.version.supports(.subscriptions)
+            !entry.replays(.mirrorsIgnoreBans)
         {
             refusal = .banned
         }
@@ -408,7 +407,7 @@ extension Chat {
         if refusal == .roomNotFound { return endMirror(of: room, UniqueID.minimum, &entry) }
         // A legacy system, which does not number visits, may refuse a user who is already in the
         // room.
-        guard requester == nil, entry.version.supports(.federatedRejoins),
+        guard requester == nil, !entry.replays(.plainRejoins),
             clusters.table[host]?.outgoingVisit ?? 0 > 0
         else { return }
         // The host refused to readmit a member, who would receive no more events. End the
@@ -465,7 +464,7 @@ extension Chat {
     /// time that copy is applied, the mirror may have been recreated, and the copy would undo the
     /// answer to the new join.
     private mutating func markDone(_ position: CallPosition?, _ entry: AppliedEntry) {
-        guard entry.version.supports(.federatedRejoins), let position else { return }
+        guard !entry.replays(.plainRejoins), let position else { return }
         clusters.table.update(position.caller) { $0.markDone(position) }
     }
 

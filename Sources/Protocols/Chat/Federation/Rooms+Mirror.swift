@@ -51,7 +51,7 @@ extension Rooms {
         _ message: ChatMessage, in id: UniqueID, canSkip: Bool, limits: StateLimits,
         _ entry: inout AppliedEntry
     ) -> Bool {
-        if entry.version.supports(.mirrorRepair), isDiverged(message, in: id) {
+        if !entry.replays(.unrepairedMirrors), isDiverged(message, in: id) {
             discardHistory(of: id, &entry)
         }
         let last = table.read(id) { $0.history.lastSequence } ?? 0
@@ -62,7 +62,7 @@ extension Rooms {
         guard canSkip || !isGap else { return false }
         guard History.fits(message) else { return true }
         var limits = limits
-        if entry.version.supports(.packs) {
+        if !entry.replays(.unlimitedMirrors) {
             // A mirror stays in memory, so it keeps the default limits instead of none.
             let none = HistoryLimits.unlimited
             let defaults = StateLimits()
@@ -101,7 +101,7 @@ extension Rooms {
         switch event.kind {
         case .joined: addMember(user, to: id, at: event.at, &entry)
         case .left:
-            if event.reason == .removed, entry.version.supports(.subscriptions) {
+            if event.reason == .removed, !entry.replays(.mirrorsIgnoreBans) {
                 expel(event.user, from: id, at: event.at, &entry)
             }
             guard let connectionCount = table.read(id, { $0.members[user] }) ?? nil,

@@ -10,7 +10,6 @@ public struct Revocations: TableService {
     public static let name = "revocation"
     /// Revoking is part of cluster administration.
     public static let scope = Permission.node
-    public static let since = ClusterFeature.revocations.version
     /// The maximum number of revocations. A cluster that needs more should use shorter-lived
     /// tokens.
     static let limit = 100_000
@@ -21,8 +20,7 @@ public struct Revocations: TableService {
 
     /// An operator must be able to revoke the caller who has filled the state. `limit` bounds the growth.
     public static func traits(of command: RevocationCommand) -> CommandTraits {
-        guard case .revokeIssued = command else { return CommandTraits(growsState: false) }
-        return CommandTraits(growsState: false, since: ClusterFeature.revocationByTime.version)
+        CommandTraits(growsState: false)
     }
 
     public func isRevoked(_ access: Access) -> Bool {
@@ -53,7 +51,6 @@ public struct Revocations: TableService {
             guard table[name] != nil || count < Self.limit else { return .done(.full) }
             table.set(name, Revocation(at: table[name]?.at ?? entry.stamp))
         case .revokeIssued(let time):
-            guard entry.version.supports(.revocationByTime) else { throw .malformed }
             guard table[name] != nil || count < Self.limit else { return .done(.full) }
             var revocation = table[name] ?? Revocation(at: entry.stamp, issuedBefore: time)
             revocation.issuedBefore = revocation.issuedBefore.map { max($0, time) }

@@ -104,7 +104,7 @@ package struct Admission: Equatable, Sendable {
         // Workers must be able to wait for messages however full the state is.
         let isWait = info.growth == .transient && info.idempotencyKey == nil
         guard used < limit || isWait else { return used >= maxStateBytes ? .state : .disk }
-        guard isClosed, let caller = info.caller, load.knowsCallers else { return nil }
+        guard isClosed, let caller = info.caller else { return nil }
         // The caller may send as much to each of the other nodes at the same time.
         let own = load.caller
         let members = load.members

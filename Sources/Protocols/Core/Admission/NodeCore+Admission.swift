@@ -13,8 +13,7 @@ extension NodeCore {
     package func load(of caller: TextKey?, agentRequests: Int = 0) -> NodeLoad {
         var load = NodeLoad(
             stateBytes: state.byteCount, members: state.members.count,
-            knowsCallers: state.effectiveVersion.supports(.callers), hasJobs: state.services.hasJobs
-        )
+            hasJobs: state.services.hasJobs)
         load.all = CallerLoads.Load(
             pending: requests.count + agentRequests - requests.endingWaits,
             pendingBytes: requests.bytes,

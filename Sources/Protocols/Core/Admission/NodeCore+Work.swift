@@ -28,9 +28,7 @@ extension NodeCore {
                 guard item.deliveries > Work.ordinary else { continue }
                 charge(deliveries: item.deliveries, to: item.caller)
                 // The sender's node does not know how many clients this one has.
-                guard item.deliveries >= workPerTick / 5,
-                    state.effectiveVersion.supports(.deliveryCharges)
-                else { continue }
+                guard item.deliveries >= workPerTick / 5 else { continue }
                 for peer in peering.accepted {
                     emit(
                         .send(

@@ -2,8 +2,6 @@
 package struct NodeLoad: Sendable {
     var stateBytes = 0
     var members = 1
-    /// False while the log does not say whose data an entry adds.
-    var knowsCallers = true
     var hasJobs = false
     /// The requests of all callers, and of this one.
     var all = CallerLoads.Load()

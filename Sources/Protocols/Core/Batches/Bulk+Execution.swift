@@ -63,9 +63,7 @@ extension ReplicatedState {
     mutating func execute(
         bulk message: ServiceMessage, after earlier: [Bulk.Item] = [], _ entry: inout AppliedEntry
     ) -> Outcome {
-        guard entry.version.supports(.bulks), let bulk = message.bulk else {
-            return .refused(.malformed)
-        }
+        guard let bulk = message.bulk else { return .refused(.malformed) }
         let ticket = entry.ticket
         let results = bulk.answer(after: earlier) { command in
             if entry.stopsIfWorkIsSpent() { return nil }

@@ -43,7 +43,6 @@ public struct Bulk: Wire {
 
     /// The service number of bulks and their answers.
     public static let service = UInt8.max
-    public static let since = ClusterFeature.bulks.version
     public static let maximumCount = 256
     /// The maximum number of commands that grant something, including those in batches.
     public static let maxGrants = Batch.maxGrants
@@ -78,20 +77,16 @@ public struct Bulk: Wire {
 public enum BulkAnswer: Wire {
     /// One item for each operation, in order.
     case results(Bulk)
-    /// Nothing was done, because the cluster version does not support bulks.
-    case unsupported
 
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .results(let results): writer.write(kind: 0, results)
-        case .unsupported: writer.write(byte: 1)
         }
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .results(try reader.read())
-        case 1: self = .unsupported
         default: throw .malformed
         }
     }

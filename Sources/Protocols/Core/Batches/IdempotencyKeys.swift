@@ -23,7 +23,6 @@ public struct IdempotencyKeys: TableService {
     public static let name = "idempotency_key"
     /// Clients never address this service directly.
     public static let scope = Permission.everything
-    public static let since = ClusterFeature.services.version
 
     public init() {}
 
@@ -66,7 +65,7 @@ public struct IdempotencyKeys: TableService {
     /// `fingerprint` identifies the request's commands.
     func lookUp(_ key: TextKey, fingerprint: UInt64, _ entry: borrowing AppliedEntry) -> Lookup {
         var earlier: [TextKey] = []
-        if entry.version.supports(.idempotencySlots), let slot = IdempotencySlot(key.text) {
+        if !entry.replays(.slotsAsPlainKeys), let slot = IdempotencySlot(key.text) {
             let prefix = key.text.withSpan { $0.extracting(first: slot.prefixLength).text }
             var isOvertaken = false
             for (other, stored) in table.values.elements(from: TextKey(prefix)) {

@@ -3,7 +3,7 @@
 extension ServiceTable {
     /// The first cluster version that supports all services used in the batch.
     package func since(_ batch: Batch) -> UInt32 {
-        batch.commands.reduce(1) { max($0, since($1.service)) }
+        batch.commands.reduce(0) { max($0, since($1.service)) }
     }
 
     /// Applies `Service.finalize` to the answer of a command, or to each answer of a batch or bulk.
@@ -53,7 +53,7 @@ extension ServiceTable {
         let isSingle =
             commands.count == 1 && type(of: commands[0].service)?.rollsBackSingleCommand == false
         // The state is a value, so restoring this copy rolls everything back.
-        let before = isSingle || cannotFail(commands, version: entry.version) ? nil : self
+        let before = isSingle || cannotFail(commands) ? nil : self
         let effects = entry.effects.list.count
         let settled = entry.settled.count
         let stateChanges = entry.stateChanges.count
@@ -90,11 +90,8 @@ extension ServiceTable {
         return .done(answers)
     }
 
-    private func cannotFail(_ commands: [ServiceMessage], version: UInt32) -> Bool {
-        guard commands.count <= Batch.maximumCount,
-            version >= NodeConfiguration.newestVersion
-                || commands.allSatisfy({ traits(of: $0).since <= version })
-        else { return false }
+    private func cannotFail(_ commands: [ServiceMessage]) -> Bool {
+        guard commands.count <= Batch.maximumCount else { return false }
         var seen = OrderedMap<ServiceKey, Nothing>()
         for command in commands {
             let seenCount = seen.count

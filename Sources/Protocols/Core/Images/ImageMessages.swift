@@ -11,7 +11,7 @@ public enum ImageMessage: Wire {
     case fetch(id: String, offset: UInt64, count: UInt64)
     /// The requested bytes; empty if the sender does not know the piece, or is not to send `lacking`.
     case fetched(id: String, offset: UInt64, bytes: [UInt8])
-    /// The requested piece is missing or damaged in the sender's file. Sent from cluster version 24 on.
+    /// The requested piece is missing or damaged in the sender's file.
     case lacking(id: String, offset: UInt64)
 
     public func write(to writer: inout ByteWriter) {

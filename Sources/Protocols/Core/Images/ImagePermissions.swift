@@ -232,7 +232,7 @@ extension ServiceTable {
     func refusal(ofAttachment command: EncodedCommand, _ entry: inout AppliedEntry)
         -> ServiceReply?
     {
-        guard entry.version.supports(.attachments),
+        guard !entry.replays(.unattachedImages),
             let room = (try? command.decoded() as ImageCommand)?.newImage?.room
         else { return nil }
         let moderator = RoomRequester(nil, role: .moderator)

@@ -16,7 +16,6 @@ public struct Members: TableService {
     public static let number: UInt8 = 8
     public static let name = "member"
     public static let scope = Permission.node
-    public static let since = ClusterFeature.membershipChanges.version
     /// The maximum number of rows.
     static let limit = 1_000
 
@@ -36,10 +35,7 @@ public struct Members: TableService {
 
     /// Members must be replaceable even when the state is full.
     public static func traits(of command: MemberCommand) -> CommandTraits {
-        var traits = CommandTraits(growsState: false)
-        if command == .removeAcceptingLoss { traits.since = ClusterFeature.retirement.version }
-        if case .recordDisk = command { traits.since = ClusterFeature.recordedDisks.version }
-        return traits
+        CommandTraits(growsState: false)
     }
 
     public mutating func apply(
@@ -49,12 +45,12 @@ public struct Members: TableService {
         let member = entry.members.first { $0.id == id }
         // A founder may not have announced itself yet.
         let implicitRow =
-            entry.version.supports(.canceledRemovals)
-            ? member.map { MemberRow(id: id, incarnation: $0.incarnation) } : nil
+            entry.replays(.irrevocableRemovals)
+            ? nil : member.map { MemberRow(id: id, incarnation: $0.incarnation) }
         let known = self[id] ?? implicitRow
         switch command {
         case .announce(let incarnation, let address):
-            if known == nil, count >= Members.limit, entry.version.supports(.candidateEviction) {
+            if known == nil, count >= Members.limit, !entry.replays(.fullNodeTableRefuses) {
                 evictCandidate()
             }
             guard known != nil || count < Members.limit else { return .done(.refused) }
@@ -66,7 +62,7 @@ public struct Members: TableService {
         case .add(let replaced):
             // Adding a member whose removal is still pending cancels the removal.
             let mayStay =
-                entry.version.supports(.canceledRemovals) && member != nil
+                !entry.replays(.irrevocableRemovals) && member != nil
                 || known?.isDemoted == true
             guard var row = known, row.desiredState != .leaves || mayStay else {
                 return .done(.unknown)
@@ -81,11 +77,9 @@ public struct Members: TableService {
         case .remove:
             markForRemoval(id)
         case .removeAcceptingLoss:
-            guard entry.version.supports(.retirement) else { throw .malformed }
             markForRemoval(id)
             update(id) { $0.acceptsLoss = true }
         case .recordDisk(let budget):
-            guard entry.version.supports(.recordedDisks) else { throw .malformed }
             guard var row = known else { return .done(.unknown) }
             row.disk = budget
             set(row)

@@ -163,9 +163,7 @@ struct MembershipView {
     /// True if data may depend on a member that is marked for removal. One that was down from the
     /// start does not hold up its removal for damage that nobody knows of.
     private func mustRetire(_ leaver: NodeID) -> Bool {
-        guard state.effectiveVersion.supports(.retirement), let row = desiredMembers?[leaver],
-            !row.acceptsLoss
-        else { return false }
+        guard let row = desiredMembers?[leaver], !row.acceptsLoss else { return false }
         return row.isDemoted || peering.accepts(leaver) || lastHolders.contains(leaver)
     }
 
@@ -190,19 +188,9 @@ struct MembershipView {
         guard desiredMembers?[leaver]?.acceptsLoss != true else { return nil }
         // It keeps voting while the log shows that the others lack its images. One of them may have
         // a failing disk, which the fewer voters could not tolerate.
-        if peering.accepts(leaver) || leaver == raft.id {
-            return state.services.obstacle(toLeaving: leaver, others: remaining)
-        }
-        // Without retirement: it may only be restarting, which must not cost the last copy of an image.
-        guard !state.effectiveVersion.supports(.retirement),
-            let contact = raft.progress[leaver]?.lastContact, now - contact < Self.leaverTimeout,
-            state.images.hasLastCopy(leaver, others: remaining)
-        else { return nil }
-        return .images(leaver: leaver, count: 0)
+        guard peering.accepts(leaver) || leaver == raft.id else { return nil }
+        return state.services.obstacle(toLeaving: leaver, others: remaining)
     }
-
-    /// A member that has been silent for this long leaves, even with the last copy of an image.
-    private static let leaverTimeout = Interval.seconds(60)
 
     /// True if a majority of the remaining members is reachable. An open link may work in one
     /// direction only, so a leader counts the members that respond.

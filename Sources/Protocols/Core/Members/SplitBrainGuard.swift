@@ -50,7 +50,8 @@ extension NodeCore {
         if !peering.isForeign(hello) {
             splitBrain.livePeers.removeAll { $0.number == peer.number }
             onClusterStatus(isLive: false, from: peer)
-        } else if !hello.newestVersion.supports(.clusterStatus) {
+        } else if peering.versionRefusal(of: hello) != nil {
+            // It refuses this node too, so it will never say whether its cluster is live.
             onClusterStatus(isLive: true, from: peer)
         } else {
             sendClusterStatus()
@@ -71,8 +72,7 @@ extension NodeCore {
 
     /// Call it periodically.
     package mutating func sendClusterStatus() {
-        for (peer, hello) in peering.hellos
-        where peering.isForeign(hello) && hello.newestVersion.supports(.clusterStatus) {
+        for (peer, hello) in peering.hellos where peering.isForeign(hello) {
             let voters = raft.quorum.voters
             let connected = voters.count { $0 == configuration.id || peering.accepts($0) }
             let hasQuorum = raft.leader != nil || connected > voters.count / 2

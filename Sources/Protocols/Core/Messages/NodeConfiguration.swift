@@ -21,13 +21,17 @@ public struct NodeConfiguration: Equatable, Sendable {
     public var limits = NodeLimits()
     public var federation = FederationConfiguration()
     public var access = AccessMode.open
-    /// The cluster versions that this program supports. It refuses newer ones.
+    /// The cluster versions at which this program serves. It refuses a peer that has none of them.
     public var versions: ClosedRange<UInt32> = oldestVersion...newestVersion
 
-    /// The oldest cluster version that this program can take part in.
-    public static let oldestVersion: UInt32 = 2
+    /// The version in the first entry of every log. It can never change: a node that joins writes
+    /// that entry itself, and would replay an older cluster's log by the wrong rules.
+    public static let foundingVersion: UInt32 = 2
+    /// The cluster version of the previous release. A node replays earlier entries, but serves only
+    /// once the cluster has this version.
+    public static let oldestVersion: UInt32 = 28
     /// The newest cluster version. A release that adds a service or changes the result of an entry
-    /// raises it; `AppliedEntry.version` distinguishes old entries from new ones.
+    /// raises it; see `ClusterFeature`.
     public static let newestVersion: UInt32 = 29
 
     /// Uses the default timeouts and limits.

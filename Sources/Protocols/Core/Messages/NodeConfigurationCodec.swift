@@ -17,10 +17,7 @@ extension NodeConfiguration {
 
     /// Rejects a configuration from which no node could be created.
     package init(from reader: inout ByteReader) throws(DecodeError) {
-        let version = try reader.byte()
-        guard (7...NodeConfiguration.formatVersion).contains(version) else { throw .malformed }
-        // Version 7 does not store the number of fields in each group.
-        func count(inVersion7 count: Int) -> Int? { version == 7 ? count : nil }
+        guard try reader.byte() == NodeConfiguration.formatVersion else { throw .malformed }
         let id: NodeID = try reader.read()
         let members: [NodeID] = try reader.ascending(limit: NodeConfiguration.maximumMembers)
         guard members.contains(id) else { throw .malformed }
@@ -30,13 +27,13 @@ extension NodeConfiguration {
             id: id, members: members, incarnation: incarnation, boot: Boot(try reader.number()),
             seed: try reader.fixed64())
         self.address = address
-        try raft.read(count(inVersion7: 10), from: &reader)
-        try state.read(count(inVersion7: 10), from: &reader)
-        try limits.read(count(inVersion7: 24), from: &reader)
+        try raft.read(from: &reader)
+        try state.read(from: &reader)
+        try limits.read(from: &reader)
         guard limits.snapshotPartBytes > 0, limits.checkpointEntries > 0 else { throw .malformed }
         federation.name = try reader.read()
         federation.peers = try reader.ascending(limit: NodeConfiguration.maximumMembers)
-        try federation.read(count(inVersion7: 6), from: &reader)
+        try federation.read(from: &reader)
         let oldest: UInt32 = try reader.read()
         let newest: UInt32 = try reader.read()
         guard oldest <= newest else { throw .malformed }
@@ -121,12 +118,8 @@ extension FieldGroup {
         }
     }
 
-    /// Reads `count` fields or, if that is nil, as many as were written.
-    fileprivate mutating func read(_ count: Int?, from reader: inout ByteReader)
-        throws(DecodeError)
-    {
-        let stored = if let count { count } else { try reader.count(limit: Self.fields.count) }
-        for field in Self.fields.prefix(stored) {
+    fileprivate mutating func read(from reader: inout ByteReader) throws(DecodeError) {
+        for field in Self.fields.prefix(try reader.count(limit: Self.fields.count)) {
             switch field {
             case let field as WritableKeyPath<Self, Interval>:
                 self[keyPath: field] = try reader.read()

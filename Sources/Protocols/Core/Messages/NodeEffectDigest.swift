@@ -138,10 +138,10 @@ extension PeerRefusal: Writable {
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .foreignCluster(let cluster): writer.write(kind: 1, cluster)
-        case .foreignIncarnation: writer.write(kind: 2)
         case .notMember: writer.write(kind: 3)
         case .membersDiffer: writer.write(kind: 4)
-        case .versions: writer.write(kind: 5)
+        case .tooOld: writer.write(kind: 2)
+        case .tooNew: writer.write(kind: 5)
         case .removed: writer.write(kind: 6)
         }
     }

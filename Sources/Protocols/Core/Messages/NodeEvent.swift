@@ -133,8 +133,8 @@ public enum CloseReason: Equatable, Sendable {
 public enum HaltReason: Equatable, Sendable {
     /// Its state differs from the leader's at this index.
     case diverged(at: LogIndex)
-    /// The cluster knows this node under another incarnation. Either the cluster's version is too
-    /// old to accept a new one, or this node has bootstrapped a cluster of its own.
+    /// The cluster knows this node under another incarnation, and this node has bootstrapped a
+    /// cluster of its own.
     case wiped(cluster: ClusterID)
     /// The node has a new data directory and must use this ID from now on.
     case renamed(NodeID)
@@ -238,14 +238,14 @@ public enum Note: Equatable, Sendable {
 public enum PeerRefusal: Equatable, Sendable {
     /// It belongs to another cluster.
     case foreignCluster(ClusterID)
-    /// Its incarnation differs from the one in the membership.
-    case foreignIncarnation
     case notMember
     case removed
     /// It was configured with other members.
     case membersDiffer
-    /// It has no cluster version in common with this node.
-    case versions
+    /// Its program lacks the oldest cluster version at which this node serves.
+    case tooOld
+    /// Its program serves only at cluster versions that this node lacks.
+    case tooNew
 }
 
 /// The first message on every link. It describes the sender and its view of the cluster.
@@ -286,11 +286,11 @@ public enum PeerMessage: Equatable, Sendable {
     /// For a receiver of another cluster: whether the sender's cluster can serve clients.
     case clusterStatus(isLive: Bool)
     /// A chat signal for the receiver's clients, who must not get it before the receiver has
-    /// applied the log up to `after`. Sent from cluster version 13 on.
+    /// applied the log up to `after`.
     indirect case signal(Signal, after: LogIndex)
     case storage(NodeStorage.Message)
     /// The `Work` that the sender has had with delivering a caller's messages to its clients.
     indirect case deliveries(caller: String, work: UInt32)
-    /// From a voter to its leader, while a member is retiring. Sent from cluster version 24 on.
+    /// From a voter to its leader, while a member is retiring.
     indirect case retirementReport(RetirementReport)
 }

@@ -13,8 +13,6 @@ public struct Command: Equatable, Sendable {
     /// Its node has admitted it as `JobWork`, so what it adds counts against the `Headroom`.
     package var isJobWork = false
 
-    public static let callerSince = ClusterFeature.callers.version
-
     public init(
         session: SessionID, sequence: UInt64, acknowledgedBelow: UInt64, operation: Operation,
         caller: String? = nil
@@ -49,6 +47,4 @@ public enum Operation: Equatable, Sendable {
     case withdrawWaits(of: SessionID)
     /// An operator accepts that a block is damaged on all members.
     indirect case giveUp(BlockLoss)
-
-    public static let withdrawSince = ClusterFeature.withdrawnWaits.version
 }

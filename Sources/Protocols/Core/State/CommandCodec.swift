@@ -13,7 +13,6 @@ extension Command {
     public static let formatVersion: UInt8 = 2
     /// The first byte of a shared entry.
     package static let sharedFormat: UInt8 = 3
-    public static let sharingSince = ClusterFeature.sharedEntries.version
     /// No operation has these kinds.
     private static let callerTag: UInt8 = 6
     private static let jobWorkTag: UInt8 = 9

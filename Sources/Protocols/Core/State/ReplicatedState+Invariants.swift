@@ -22,7 +22,7 @@ extension ReplicatedState {
         check(
             "the idempotency keys are within their limit", table.count <= limits.idempotencyKeyCount
         )
-        guard effectiveVersion.supports(.idempotencySlots) else { return }
+        guard hasKeySlots else { return }
         var previous: (slot: [UInt8], expiresAt: ClusterTime)?
         for (key, answer) in table.values {
             guard let length = IdempotencySlot(key.text)?.prefixLength else { continue }

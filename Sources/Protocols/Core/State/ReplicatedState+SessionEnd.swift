@@ -30,7 +30,7 @@ extension ReplicatedState {
         of session: SessionID, as outcome: Outcome?, isSliced: Bool, _ entry: inout AppliedEntry
     ) -> Bool {
         let maxWork =
-            isSliced && entry.version.supports(.slices)
+            isSliced && !entry.replays(.unslicedWork)
             ? entry.work + limits.itemsPerSlice * Work.lateAnswer : .max
         for (ticket, held) in sessions.tickets.held(by: session) where held.answer == nil {
             if entry.stops(if: entry.work >= maxWork) { return false }

@@ -88,9 +88,9 @@ public struct ReplicatedState: Equatable, Sendable {
     /// An estimate of the memory in use, for the budget of the whole state.
     public var byteCount: Int { sessions.byteCount + services.byteCount }
 
-    /// The cluster version, clamped to what this program supports. Entries may use its features.
+    /// The cluster version, clamped to what this program can apply. It decides the rules for entries.
     public var effectiveVersion: UInt32 {
-        min(max(clusterVersion, NodeConfiguration.oldestVersion), newestVersion)
+        min(max(clusterVersion, NodeConfiguration.foundingVersion), newestVersion)
     }
 
     /// The rolling digest after an entry, if it was remembered.
@@ -148,13 +148,13 @@ public struct ReplicatedState: Equatable, Sendable {
 
     private mutating func applyMembership(_ payload: [UInt8], _ entry: inout AppliedEntry) {
         guard let membership = try? MembershipPayload(decoding: payload) else { return }
-        if effectiveVersion.supports(.retirement) {
+        if !entry.replays(.immediateRemovals) {
             let voters = members
             let learners = learners
             services.change(Members.self) {
                 $0.follow(membership, after: voters, learners: learners)
             }
-        } else if effectiveVersion.supports(.canceledRemovals) {
+        } else if !entry.replays(.irrevocableRemovals) {
             // Keep the row consistent if the removal was canceled while this entry was in flight.
             for member in members where !membership.members.contains(member) {
                 services.change(Members.self) { $0.markForRemoval(member.id) }
@@ -210,17 +210,15 @@ public struct ReplicatedState: Equatable, Sendable {
         var reader = ByteReader(payload)
         guard let header = try? RequestNumbering(ofCommand: &reader) else { return }
         entry.ticket = header.ticket
-        if entry.version.supports(.callers) {
-            entry.caller = try? Command.caller(from: &reader)
-        }
-        entry.isJobWork = entry.version.supports(.markedJobWork) && Command.isJobWork(in: &reader)
+        entry.caller = try? Command.caller(from: &reader)
+        entry.isJobWork = Command.isJobWork(in: &reader)
         var operation = try? Operation(from: &reader)
         if !reader.isAtEnd { operation = nil }
         if case .openNodeSession(let node, let incarnation, let boot, let at) = operation {
             openNode(node, incarnation: incarnation, boot: boot, at: at, &entry)
             return
         }
-        if case .withdrawWaits(let session) = operation, entry.version.supports(.withdrawnWaits) {
+        if case .withdrawWaits(let session) = operation {
             return withdrawWaits(of: session, &entry)
         }
         run(&entry) { $0.executeOnce(header, operation, &$1) }
@@ -228,7 +226,6 @@ public struct ReplicatedState: Equatable, Sendable {
 
     /// Applies the commands in order. The entry's other work, such as the digest, is done once.
     private mutating func applySharedEntry(_ payload: [UInt8], _ entry: inout AppliedEntry) {
-        guard entry.version.supports(.sharedEntries) else { return }
         entry.marks.insert(.entryShared)
         try? Command.forEach(sharing: payload) { header, caller, isJobWork, command in
             // Commands other than batches are cheap, and a client may rely on their order.
@@ -356,20 +353,16 @@ public struct ReplicatedState: Equatable, Sendable {
 
     mutating func execute(_ operation: Operation, _ entry: inout AppliedEntry) -> Outcome {
         switch operation {
-        case .openNodeSession:
-            preconditionFailure("openNodeSession runs outside any session")
+        case .openNodeSession, .withdrawWaits:
+            preconditionFailure("\(operation) runs outside any session")
         case .openClientSession:
             return openClient(&entry)
         case .keepAlive:
             return .done
-        case .withdrawWaits:
-            // The cluster version does not support it yet.
-            return .refused(.malformed)
         case .expireSessions(let at):
             expire(at: at, &entry)
             return .done
         case .giveUp(let loss):
-            guard entry.version.supports(.blockLoss) else { return .refused(.malformed) }
             services.giveUp(loss, &entry)
             return .done
         case .service(let command):
@@ -433,8 +426,7 @@ public struct ReplicatedState: Equatable, Sendable {
         if !sessions.closing.isEmpty {
             endSession(sessions.closing.removeFirst(), SessionEnd(isNode: true, at: at), &entry)
         }
-        let ended = sessions.expire(at: stamp, limits: limits, version: entry.version)
-        for (session, node) in ended {
+        for (session, node) in sessions.expire(entry) {
             entry.marks.insert(.sessionExpired)
             endSession(session, SessionEnd(isNode: node != nil, at: at), &entry)
             if let node { entry.effects.list.append(.nodeSessionEnded(node: node, session)) }

@@ -69,9 +69,9 @@ public struct ServiceTable: Sendable {
 
     /// The first cluster version that supports the service; `.max` for an unknown one.
     public func since(_ service: UInt8) -> UInt32 {
-        if service == Chat.number { return Chat.since }
+        if service == Chat.number { return 0 }
         return index(of: service).map { summaries[$0].since }
-            ?? (service == Bulk.service ? Bulk.since : .max)
+            ?? (service == Bulk.service ? 0 : .max)
     }
 
     public func traits(of request: ServiceMessage) -> CommandTraits {
@@ -361,7 +361,8 @@ extension ServiceTable {
         }
     }
 
-    /// Includes only the services that this cluster version supports.
+    /// Leaves out the services that this cluster version lacks, so that the previous release can
+    /// read the snapshot.
     func makeParts(version: UInt32) -> Parts {
         let known = all.filter { Swift.type(of: $0).since <= version }
         return Parts(services: known.reversed().map { (Swift.type(of: $0).number, $0.makeParts()) })

@@ -249,7 +249,7 @@ public struct Sessions: Equatable, Sendable {
             end(longest.id)
             ended.append(longest.id)
         }
-        let owner = entry.version.supports(.sessionOwners) ? entry.caller.map(TextKey.init) : nil
+        let owner = entry.replays(.ownerlessSessions) ? nil : entry.caller.map(TextKey.init)
         insert(Session(node: nil, lastActive: entry.stamp, owner: owner), as: entry.newSession)
         return ended
     }
@@ -271,23 +271,22 @@ public struct Sessions: Equatable, Sendable {
         return next
     }
 
-    /// Ends and returns the sessions that have expired at `stamp`: nodes before clients, and the
+    /// Ends and returns the sessions that have expired by this entry: nodes before clients, and the
     /// longest idle first.
     ///
     /// A client session does not expire while it has a waiting command.
-    /// Cluster versions before 5 lack this rule.
-    mutating func expire(
-        at stamp: ClusterTime, limits: StateLimits, version: UInt32
-    ) -> [(id: SessionID, node: NodeID?)] {
+    mutating func expire(_ entry: borrowing AppliedEntry) -> [(id: SessionID, node: NodeID?)] {
+        let stamp = entry.stamp
+        let limits = entry.limits
         var ended: [(id: SessionID, node: NodeID?)] = []
         while let (since, id) = longestIdleNode, stamp - since >= limits.nodeSessionLife {
             if let session = end(id) { ended.append((id, session.node)) }
         }
-        var budget = version.supports(.slices) ? limits.itemsPerSlice : .max
+        var budget = entry.replays(.unslicedWork) ? .max : limits.itemsPerSlice
         while budget > 0, let (id, time) = idleClients.first,
             stamp - time >= limits.clientSessionLife
         {
-            if version.supports(.membershipChanges), tickets.isWaiting(id) {
+            if !entry.replays(.waitingSessionsExpire), tickets.isWaiting(id) {
                 touch(id, at: stamp)
             } else if let session = end(id) {
                 budget -= 1 + session.outcomes.count / 32

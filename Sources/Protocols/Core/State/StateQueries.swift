@@ -11,11 +11,6 @@ extension ReplicatedState {
 
     public func session(_ id: SessionID) -> Session? { sessions.table[id] }
 
-    /// True if both the service and the cluster version support local reads.
-    func allowsLocalReads(_ query: ServiceMessage) -> Bool {
-        services.allowsLocalReads(query) && effectiveVersion.supports(.localReads)
-    }
-
     /// Nil if no service can decode the query. Adds its `Work` to `work`.
     package func answer(_ query: ServiceMessage, at time: ClusterTime, work: inout Int)
         -> ServiceMessage?

@@ -150,7 +150,7 @@ extension ReplicatedState {
             stream.write(byte: SnapshotReader.formatVersion)
             stream.write(fixed64: 0)  // the stream's length, known at its end
             stream.write(fields: stamp, applied, clusterVersion, founders)
-            if effectiveVersion.supports(.membershipChanges) {
+            if snapshotListsMembers {
                 stream.write(fields: members, learners)
             }
             stream.write(epoch)
@@ -162,7 +162,7 @@ extension ReplicatedState {
             }
         }
         sessions.encodeNodes(into: &writer)
-        if effectiveVersion.supports(.slices) { writer.item { $0.write(fields: sessions.closing) } }
+        if snapshotListsClosingSessions { writer.item { $0.write(fields: sessions.closing) } }
         writer.item { $0.write(count: sessions.table.count) }
     }
 
@@ -175,7 +175,7 @@ extension ReplicatedState {
         guard clusterVersion <= newestVersion else { throw .malformed }
         founders = try reader.stream.ascending(limit: MembershipPayload.memberLimit)
         members = founders
-        if effectiveVersion.supports(.membershipChanges) {
+        if snapshotListsMembers {
             members = try reader.stream.ascending(limit: MembershipPayload.memberLimit)
             learners = try reader.stream.ascending(limit: MembershipPayload.memberLimit)
         }
@@ -188,6 +188,6 @@ extension ReplicatedState {
             checkpoints.append(CheckpointPayload(index: index, digest: try reader.stream.fixed64()))
         }
         try sessions.readNodes(from: &reader)
-        if effectiveVersion.supports(.slices) { sessions.closing = try reader.stream.read() }
+        if snapshotListsClosingSessions { sessions.closing = try reader.stream.read() }
     }
 }

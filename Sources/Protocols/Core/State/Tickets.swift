@@ -49,7 +49,8 @@ package struct Tickets: Equatable, Sendable {
         // Large answers would take too much memory. In the rare case that one is needed, the client
         // gets `outcomeUnknown`.
         guard answer.count <= entry.limits.lateAnswerBytes,
-            answeredBytes < entry.limits.lateAnswerTotalBytes || !entry.version.supports(.callers)
+            answeredBytes < entry.limits.lateAnswerTotalBytes
+                || entry.replays(.unlimitedLateAnswers)
         else {
             remove(ticket)
             return true

@@ -85,7 +85,6 @@ extension NodeCore {
         peers.learners = state.learners
         peers.logged = raft.latestMembers
         peers.connected = peering.accepted
-        peers.versions = peering.linkedVersions
         return peers
     }
 

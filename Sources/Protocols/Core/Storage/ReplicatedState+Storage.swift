@@ -5,7 +5,7 @@ extension ReplicatedState: StoredState {
         var summary = StateSummary()
         summary.applied = applied
         summary.stamp = stamp
-        summary.version = effectiveVersion
+        summary.mayEvict = mayEvict
         summary.byteCount = byteCount
         summary.snapshotExcess = services.snapshotExcess
         summary.blocks = services.blockSizes

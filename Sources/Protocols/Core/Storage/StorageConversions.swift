@@ -17,7 +17,7 @@ extension Note {
 
 extension StorageConfiguration {
     init(_ node: NodeConfiguration) {
-        self.init(id: node.id, newestVersion: node.versions.upperBound)
+        self.init(id: node.id)
         let limits = node.limits
         electionLower = node.raft.electionLower
         electionUpper = node.raft.electionUpper

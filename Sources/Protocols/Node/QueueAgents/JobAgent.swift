@@ -7,10 +7,7 @@ struct JobAgent: ServiceAgent {
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) {
-        guard
-            info.since >= Queues.jobsSince
-                || info.grants.contains(where: { $0.finalReceive != nil }),
-            info.validationError == nil,
+        guard info.needsResolving, info.validationError == nil,
             case .service(let message, let numbering) = request
         else { return }
         let size = info.size + info.precedingSize
@@ -22,7 +19,7 @@ struct JobAgent: ServiceAgent {
                 command = .receive(options.addingBlocks(of: $0.key, precedingJobs: jobs, &node))
                 jobs += options.count
             }
-            if case .completeIfRoom(let receipt, let result) = command, !node.clusterLacks(.jobs) {
+            if case .completeIfRoom(let receipt, let result) = command {
                 needsRoom = true
                 return .queue($0.key, .complete(receipt, result: result))
             }
@@ -47,15 +44,13 @@ struct JobAgent: ServiceAgent {
         _ command: QueueCommand, to queue: String, size: Int, _ connection: ConnectionID,
         _ node: inout AgentContext
     ) -> QueueCommand {
-        let isOlder = node.clusterLacks(.provisionalDeliveries)
-        let command = isOlder ? command.withoutOptionalFields : command
         if case .schedule(let id, let definition, _, _) = command {
             let schedules = node.state.services.state(of: Queues.self)?.schedules
             let lastRun = schedules?.all[Pair(TextKey(queue), TextKey(id))]?.lastRun
             let start = max(node.wallTime, lastRun ?? node.wallTime)
             var creator = node.clients.access(of: connection)?.creator
             let rate = node.configuration.limits.callerRate
-            if !isOlder, node.configuration.access == .closed, rate > 0 {
+            if node.configuration.access == .closed, rate > 0 {
                 creator?.maxHourlyRuns = rate * 3_600 / 2
             }
             return .schedule(
@@ -63,7 +58,6 @@ struct JobAgent: ServiceAgent {
         }
         switch command {
         case .send(let new): return new.at == nil ? command : .send(new.resolved(at: node.wallTime))
-        case .extendBlocked where node.clusterLacks(.blockedJobs): return command.plain
         case .putSource(let id, let definition, _, _):
             return .putSource(
                 id, definition, creator: node.clients.access(of: connection)?.creator,
@@ -73,8 +67,7 @@ struct JobAgent: ServiceAgent {
         default: break
         }
         guard Queues.traits(of: command).growsIfRoom else { return command }
-        // Workers must be able to finish their jobs during a rolling update, and in a full state.
-        if node.clusterLacks(.jobs) { return command.plain }
+        // Workers must be able to finish their jobs in a full state.
         let info = RequestInfo(caller: node.caller(of: connection), growth: .full, size: size)
         guard node.checkGrowth(info) != nil else {
             return command

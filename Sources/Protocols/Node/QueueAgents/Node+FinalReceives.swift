@@ -4,8 +4,7 @@ extension ReceiveOptions {
     func addingBlocks(
         of queue: String, precedingJobs: Int = 0, retries: UInt8 = 0, _ node: inout AgentContext
     ) -> ReceiveOptions {
-        guard isFinal, !node.clusterLacks(.checkedReceives),
-            let queues = node.state.services.state(of: Queues.self)
+        guard isFinal, let queues = node.state.services.state(of: Queues.self)
         else { return self }
         // Each lost race shows that more receives compete for the queue.
         let factor = 1 << Int(min(retries, 3))

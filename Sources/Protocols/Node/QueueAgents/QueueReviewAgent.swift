@@ -83,14 +83,11 @@ struct QueueReviewAgent: ServiceAgent {
     /// Until the first source has an allowance, nothing limits its jobs, so that cannot wait for the
     /// periodic review.
     private func lacksAllowance(_ node: AgentContext) -> Bool {
-        node.state.effectiveVersion.supports(.sourceAllowance)
-            && node.state.services.state(of: Queues.self)?.sources.allowance == nil
+        node.state.services.state(of: Queues.self)?.sources.allowance == nil
     }
 
     private mutating func renewAllowance(_ queues: Queues, _ node: inout AgentContext) {
-        guard let queue = queues.sources.all.first?.key.first,
-            node.state.effectiveVersion.supports(.sourceAllowance)
-        else { return }
+        guard let queue = queues.sources.all.first?.key.first else { return }
         let target = UInt64(node.sourceAllowance)
         let tolerated = target - target / 4...target + target / 4 + 2
         guard queues.sources.allowance.map(tolerated.contains) != true else { return }

@@ -19,8 +19,7 @@ struct RepackAgent: ServiceAgent {
     init(_ configuration: NodeConfiguration, _ now: Instant) {}
 
     mutating func runPeriodicWork(_ node: inout AgentContext) {
-        guard node.isActiveLeader, node.state.effectiveVersion.supports(.repacking),
-            case let pressure = node.diskPressure, pressure != .none,
+        guard node.isActiveLeader, case let pressure = node.diskPressure, pressure != .none,
             let queues = node.state.services.state(of: Queues.self)
         else {
             found = []

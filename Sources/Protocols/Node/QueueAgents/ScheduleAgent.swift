@@ -126,16 +126,12 @@ extension ScheduleAgent: ServiceAgent {
         guard isRevoked || refusal?.info.error == .stateFull || refusal == nil && fits else {
             return
         }
-        let isOlder = !node.state.effectiveVersion.supports(.provisionalDeliveries)
         let zone = zone(of: schedule)
         let grace = node.configuration.state.scheduleGrace
-        var schedule = schedule
-        // An older cluster cannot record that this node's rules differ from the stored ones.
-        if isOlder { schedule.definition.timing = schedule.definition.timing.using(zone) }
         guard var run = schedule.run(at: now, grace: grace, zone: zone) else { return }
         if refusal != nil { node.mark(.stateLimitHit) }
         if isRevoked || refusal != nil { run = run.withoutJob }
-        if isRevoked, !isOlder { run.suspension = .begins }
+        if isRevoked { run.suspension = .begins }
         submit(run, key, size: run.due == nil ? 0 : size, by: caller, &node)
     }
 

@@ -104,7 +104,7 @@ extension NodeStorage {
         if resident <= limit - limit / 4 { eviction.laps = nil }
         if resident > limit, eviction.laps == nil { eviction.laps = 0 }
         guard resident > 0, writes.isEmpty, now >= eviction.pausedUntil, !log.isRestoring,
-            summary.version.supports(.packs)
+            summary.mayEvict
         else { return }
         if isTick, eviction.laps != nil || now >= eviction.sweepAt { sweepBlocks(&state) }
         if eviction.laps != nil, writes.isEmpty, now >= eviction.pausedUntil {

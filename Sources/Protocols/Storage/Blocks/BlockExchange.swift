@@ -50,12 +50,6 @@ extension NodeStorage {
         log.leaderContact.map { now - $0 < configuration.electionLower } ?? false
     }
 
-    /// This goes by the programs, because a node that lags does not know the cluster's version.
-    func supportsRejoin(_ peer: NodeID) -> Bool {
-        min(configuration.newestVersion, peers.versions[peer] ?? 0)
-            >= ClusterFeature.blockRepair.version
-    }
-
     mutating func resumeBlockExchange(_ state: some StoredState) {
         fetching.retryAt = now + Self.period
         loads.retryStalled()
@@ -98,7 +92,7 @@ extension NodeStorage {
         guard let usage = disk.usage, let pool = diskPool(state), let size = log.incoming?.size,
             usage.available + usage.unfinished - size < usage.logBallast / 2,
             pool.used - DiskBudget.margin(capacity: usage.capacity) / 8 <= pool.limit,
-            log.leader.map({ supportsRejoin($0) }) == true, !fetching.transfer.hasFreedBlocks
+            log.leader.map(peers.connected.contains) == true, !fetching.transfer.hasFreedBlocks
         else { return }
         fetching.transfer.hasFreedBlocks = true
         abandonSnapshot()
@@ -219,7 +213,7 @@ extension NodeStorage {
 
     private mutating func makeSpace() {
         if let held = fetching.held.first {
-            if supportsRejoin(held.leader) { fetching.fetch[0].skipBatch(at: now) }
+            if peers.connected.contains(held.leader) { fetching.fetch[0].skipBatch(at: now) }
             return
         }
         guard let time = fetching.requestSnapshotAt else {
@@ -237,10 +231,9 @@ extension NodeStorage {
     /// A node that is out of space still asks, to learn which blocks it need not wait for.
     private mutating func requestBlocks() {
         guard !fetching.fetch[0].wanted.isEmpty else { return }
-        let capable = peers.connected.filter {
-            peers.versions[$0] ?? 0 >= ClusterFeature.packs.version
-        }
-        let sources = capable.filter { $0 == log.leader } + capable.filter { $0 != log.leader }
+        let sources =
+            peers.connected.filter { $0 == log.leader }
+            + peers.connected.filter { $0 != log.leader }
         guard let source = fetching.fetch[0].chooseSource(among: sources, at: now) else {
             if maySkipBatch { fetching.fetch[0].skipBatch(at: now) }
             return fetching.fetch[0].beginRound()
@@ -259,11 +252,7 @@ extension NodeStorage {
     private var maySkipBatch: Bool {
         let asked = fetching.fetch[0].asked
         if let held = fetching.held.first { return asked[held.leader] == true }
-        // An older program does not answer if it has none of the blocks.
-        func lacks(_ peer: NodeID) -> Bool {
-            asked[peer].map { $0 || peers.connected.contains(peer) && !supportsRejoin(peer) }
-                ?? (peer == configuration.id)
-        }
+        func lacks(_ peer: NodeID) -> Bool { asked[peer] ?? (peer == configuration.id) }
         if let leader = log.leader, followsLiveLeader { return lacks(leader) }
         return log.quorum.voters.count(where: lacks) >= log.quorum.majority
     }

@@ -70,7 +70,7 @@ extension NodeStorage {
 
     /// Proposes to give up those of the blocks that are unrecoverable.
     mutating func giveUpBlocks(_ names: [BlockName], _ state: some StoredState) {
-        guard summary.version.supports(.blockLoss), log.isCaughtUp else { return }
+        guard log.isCaughtUp else { return }
         for block in names.compactMap({ damagedBlock($0, state) })
         where block.possibleHolders.isEmpty {
             emit(.giveUp(block.loss))

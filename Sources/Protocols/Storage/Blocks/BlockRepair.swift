@@ -116,13 +116,10 @@ extension NodeStorage {
     private mutating func send(
         _ request: RepairRequest, to source: NodeID, _ state: some StoredState
     ) {
-        let version = peers.connected.contains(source) ? peers.versions[source] ?? 0 : 0
         if source == configuration.id {
             onRepairRequest(request, from: source, state)
-        } else if version > 0, supportsRejoin(source) {
+        } else if peers.connected.contains(source) {
             emit(.send(source, .repairRequest(request)))
-        } else if version.supports(.packs) {
-            emit(.send(source, .blockRequest(request.blocks.map(\.name))))
         } else {
             damage.repairs.onReply(to: request.id, from: source)
         }

@@ -53,8 +53,7 @@ extension NodeStorage {
             guard found.isEmpty else { return emit(.send(member, .blocks(found))) }
             // A read stops at `maxPeerBytes`, so the blocks after damaged ones may be intact.
             let unavailable = damaged.isEmpty ? lookup.reading : damaged
-            if supportsRejoin(member) { emit(.send(member, .blocksUnavailable(unavailable))) }
-            return
+            return emit(.send(member, .blocksUnavailable(unavailable)))
         }
         lookup.found += found
         lookup.failed += lookup.reading.filter { name in !found.contains { $0.name == name } }

@@ -51,7 +51,7 @@ extension NodeStorage {
     }
 
     mutating func requestSnapshot() {
-        for peer in peers.connected where supportsRejoin(peer) {
+        for peer in peers.connected {
             emit(.send(peer, .snapshotRequest(after: summary.applied.index)))
         }
     }

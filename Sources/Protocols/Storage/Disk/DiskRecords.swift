@@ -5,9 +5,7 @@ extension NodeStorage {
     package func nextDiskRecord(_ state: some StoredState, at now: Instant) -> (
         member: NodeID, budget: DiskBudget?
     )? {
-        guard let since = disk.measuredSince, summary.version.supports(.recordedDisks) else {
-            return nil
-        }
+        guard let since = disk.measuredSince else { return nil }
         let largest = disk.reports.values.map(\.budget.bytes).max() ?? 0
         for member in peers.voters.map(\.id) {
             let reported = disk.reports[member]?.budget

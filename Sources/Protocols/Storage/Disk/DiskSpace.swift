@@ -113,13 +113,11 @@ extension NodeStorage {
     }
 
     /// A peer needs the budget before it admits anything: an upload reserves its whole length at
-    /// once. So this waits neither for the next measurement nor for the cluster version.
+    /// once. So this does not wait for the next measurement.
     mutating func sendDiskBudget(to peer: NodeID) {
         // Until the node has caught up, its state does not tell how much its images take.
         guard log.isCaughtUp || disk.usage?.isBlocked == true,
-            let budget = disk.reports[configuration.id]?.budget,
-            min(configuration.newestVersion, peers.versions[peer] ?? 0)
-                >= ClusterFeature.diskBudgets.version
+            let budget = disk.reports[configuration.id]?.budget, peers.connected.contains(peer)
         else { return }
         emit(.send(peer, .diskBudget(budget)))
     }
@@ -161,9 +159,7 @@ extension NodeStorage {
         }
         let voters = peers.voters.map(\.id)
         // All members store the same data, so until one reports, its disk counts like this node's.
-        let presumesOverrun =
-            summary.version.supports(.diskBudgets)
-            && disk.reports[configuration.id]?.budget.isOverrun == true
+        let presumesOverrun = disk.reports[configuration.id]?.budget.isOverrun == true
         let healthy = voters.count {
             ($0 == configuration.id || peers.connected.contains($0))
                 && !(disk.reports[$0]?.budget.isOverrun ?? presumesOverrun)
@@ -219,8 +215,7 @@ extension NodeStorage {
         return DiskBudget.footprint(stateBytes: stateBytes - evictable) + max(evictable - loaded, 0)
     }
     private var evictableBytes: Int {
-        configuration.blockCacheBytes > 0 && summary.version.supports(.packs)
-            ? summary.blocks.resident : 0
+        configuration.blockCacheBytes > 0 && summary.mayEvict ? summary.blocks.resident : 0
     }
     private var blockBytes: Int { summary.blocks.stored }
 

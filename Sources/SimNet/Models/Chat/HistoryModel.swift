@@ -3,20 +3,16 @@
 /// Messages are dropped in blocks: the oldest block goes once the others reach the count or the
 /// size limit, or once its newest message is too old.
 struct HistoryModel: Sendable {
-    private struct Message: Sendable {
-        var encodedBytes: Int
-        /// The size of a change before version 19, which is stored separately.
-        var changedBytes = 0
-    }
 
     private struct Block: Sendable {
-        var messages: [Message] = []
+        /// The encoded size of each.
+        var messages: [Int] = []
         let firstStamp: ClusterTime
         var lastStamp: ClusterTime
 
         var count: Int { messages.count }
-        var encodedBytes: Int { messages.reduce(0) { $0 + $1.encodedBytes } }
-        var byteCount: Int { messages.reduce(128) { $0 + $1.encodedBytes + $1.changedBytes + 4 } }
+        var encodedBytes: Int { messages.reduce(0, +) }
+        var byteCount: Int { 128 + encodedBytes + 4 * count }
 
         /// Halves it until no part with several messages exceeds the limit.
         func parts(limit: Int) -> [Block] {
@@ -27,7 +23,7 @@ struct HistoryModel: Sendable {
             var bytes = 0
             first.messages = []
             while bytes < total / 2, second.count > 1 {
-                bytes += second.messages[0].encodedBytes
+                bytes += second.messages[0]
                 first.messages.append(second.messages.removeFirst())
             }
             return first.parts(limit: limit) + second.parts(limit: limit)
@@ -61,8 +57,7 @@ struct HistoryModel: Sendable {
             byteCount -= block.byteCount
         }
         // An ID, a time, the user and the payload.
-        block.messages.append(
-            Message(encodedBytes: 24 + Self.encodedSize(user) + Self.encodedPayload(of: message)))
+        block.messages.append(24 + Self.encodedSize(user) + Self.encodedPayload(of: message))
         block.lastStamp = stamp
         blocks.append(block)
         byteCount += block.byteCount
@@ -76,24 +71,16 @@ struct HistoryModel: Sendable {
         }
     }
 
-    /// Before version 19, a change leaves an empty text in its block.
-    mutating func replace(with new: ChatMessage, version: UInt32, _ limits: StateLimits) {
+    mutating func replace(with new: ChatMessage, _ limits: StateLimits) {
         let head = 24 + Self.encodedSize(new.user.utf8.count)
         let content = new.isDeleted ? 0 : new.content.utf8.count
-        var message = Message(
-            encodedBytes: head + 1, changedBytes: 96 + content + (new.data?.count ?? 0))
-        if version.supports(.editsInBlocks) {
-            // A marker, the revision, the content, and the optional data, time and user.
-            let revision = Self.encodedSize(Int(new.revision)) - Int(new.revision)
-            let optional =
-                (new.data.map { Self.encodedSize($0.count) } ?? 0) + (new.isDeleted ? 0 : 8)
-                + (new.changedBy.map { Self.encodedSize($0.utf8.count) } ?? 0)
-            message = Message(
-                encodedBytes: head + 4 + revision + Self.encodedSize(content) + optional)
-        }
-        replace(
-            new.sequence..<new.sequence + 1, with: message,
-            splitting: version.supports(.editsInBlocks) ? limits : nil)
+        // A marker, the revision, the content, and the optional data, time and user.
+        let revision = Self.encodedSize(Int(new.revision)) - Int(new.revision)
+        let optional =
+            (new.data.map { Self.encodedSize($0.count) } ?? 0) + (new.isDeleted ? 0 : 8)
+            + (new.changedBy.map { Self.encodedSize($0.utf8.count) } ?? 0)
+        let bytes = head + 4 + revision + Self.encodedSize(content) + optional
+        resize(new.sequence..<new.sequence + 1, to: bytes, limits)
     }
 
     /// Returns false unless a block begins with the range.
@@ -101,17 +88,15 @@ struct HistoryModel: Sendable {
         guard !range.isEmpty, range.lowerBound >= first, range.upperBound <= last + 1,
             case (let block, 0) = position(of: range.lowerBound), range.count <= blocks[block].count
         else { return false }
-        replace(range, with: Message(encodedBytes: 31), splitting: limits)
+        resize(range, to: 31, limits)
         return true
     }
 
-    private mutating func replace(
-        _ range: Range<UInt64>, with message: Message, splitting limits: StateLimits?
-    ) {
+    private mutating func resize(_ range: Range<UInt64>, to bytes: Int, _ limits: StateLimits) {
         let (index, start) = position(of: range.lowerBound)
         var block = blocks[index]
-        for offset in start..<start + range.count { block.messages[offset] = message }
-        let parts = block.parts(limit: limits.map { $0.historyBlockBytes * 3 / 2 } ?? .max)
+        for offset in start..<start + range.count { block.messages[offset] = bytes }
+        let parts = block.parts(limit: limits.historyBlockBytes * 3 / 2)
         byteCount += parts.reduce(0) { $0 + $1.byteCount } - blocks[index].byteCount
         blocks.replaceSubrange(index...index, with: parts)
     }

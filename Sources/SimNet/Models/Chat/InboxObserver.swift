@@ -107,10 +107,7 @@ struct InboxObserver: Sendable {
 
     private func findStaleRooms(of listener: inout Listener, _ step: ChatStep) {
         for record in step.model.records where record.changes(in: step.entries).count > 1 {
-            var fresh = listener.freshEntry(record.id, step)
-            if record.mayHaveStaleBadges, let known = listener.rooms[record.id] {
-                fresh?.room.details.unreadableCount = known.room.details.unreadableCount
-            }
+            let fresh = listener.freshEntry(record.id, step)
             listener.stale.removeAll { $0 == record.id }
             if listener.rooms[record.id] != fresh { listener.stale.append(record.id) }
         }

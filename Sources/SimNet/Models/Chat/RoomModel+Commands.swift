@@ -95,9 +95,7 @@ extension RoomModel {
         }
         let old = notice(self[number])
         change(&self[number])
-        guard case let new = notice(self[number]), new != old, version.supports(.roomUpdates) else {
-            return
-        }
+        guard case let new = notice(self[number]), new != old else { return }
         notify(number, .roomNotice(room: records[number].id, new))
         report(kind, in: number, user: initiator)
     }
@@ -168,12 +166,12 @@ extension RoomModel {
                 new.isDeleted = true
             }
             let isAuthor = command.requester.user?.hasSameBytes(old.user) == true
-            let other = version.supports(.changeAuthors) && !isAuthor ? initiator : nil
+            let other = isAuthor ? nil : initiator
             let isReplaced =
                 edit.map { $0.content != nil && ($0.data != .keep || old.data == nil) } ?? true
             new.changedBy = other ?? (isReplaced ? nil : old.changedBy)
             self[number].revision = new.revision
-            self[number].history.replace(with: new, version: version, limits)
+            self[number].history.replace(with: new, limits)
             records[number].revisions.append(new)
             replaced.append(old)
             if edit == nil { markUnreadable(old.sequence..<old.sequence + 1, in: number) }
@@ -190,7 +188,6 @@ extension RoomModel {
     }
 
     mutating func markUnreadable(_ sequences: Range<UInt64>, in number: Int) {
-        guard version.supports(.badges) else { return }
         for sequence in sequences { self[number].unreadable.insertSorted(sequence) }
     }
 
@@ -203,9 +200,7 @@ extension RoomModel {
         let known = self[number].readPositions[TextKey(user)] ?? 0
         let read = max(known, min(sequence.inFirstEpoch, last))
         if read > 0 { self[number].readPositions[TextKey(user)] = read }
-        var position = self[number].position(of: user)
-        if !version.supports(.badges) { position.unreadableCount = 0 }
-        return .readPosition(position)
+        return .readPosition(self[number].position(of: user))
     }
 
     // MARK: Users
@@ -226,15 +221,9 @@ extension RoomModel {
         guard self[number].isPrivate else { throw .invalidState }
         guard role != (self[number].lists(name) ? self[number].role(of: name) : nil) else { return }
         let user = TextKey(name)
-        report(
-            .users, in: number, user: name,
-            by: version.supports(.changeAuthors) && !initiator.hasSameBytes(name) ? initiator : nil)
+        report(.users, in: number, user: name, by: initiator.hasSameBytes(name) ? nil : initiator)
         let notice = RoomNotice.users(user: name, role: role, by: initiator)
-        defer {
-            if version.supports(.roomUpdates) {
-                notify(number, .roomNotice(room: records[number].id, notice))
-            }
-        }
+        defer { notify(number, .roomNotice(room: records[number].id, notice)) }
         self[number].roles[user] = role == .editor ? nil : role
         if role != nil { return self[number].list(user) }
         forget(name, in: number)

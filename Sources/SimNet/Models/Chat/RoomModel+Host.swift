@@ -92,7 +92,6 @@ extension RoomModel {
         )
         where !users.contains(TextKey(event.user)) {
             let kind: MemberEvent.Kind = members.contains(TextKey(event.user)) ? .joined : .left
-            guard version.supports(.mirrorRepair) || kind != event.kind else { continue }
             users.append(TextKey(event.user))
             event.kind = kind
             event.memberCount = members.count
@@ -117,9 +116,7 @@ extension RoomModel {
             if case .memberEvent = $0.item { true } else { false }
         }
         let removed = federation[name].remove { $0.join != nil || $0.eventRoom != nil }
-        if version.supports(.keptMemberEvents) {
-            federation[name].outbox += events.prefix(limits.outboxItems / 2)
-        }
+        federation[name].outbox += events.prefix(limits.outboxItems / 2)
         federation[name].outbox.sort { $0.number < $1.number }
         for case .join(let room, let user, let requester) in removed {
             answerJoin(of: requester, room, user, .failure(.hostUnavailable))
@@ -163,9 +160,7 @@ extension RoomModel {
                 }
             }
             // Every user may have to rejoin at once.
-            let seats =
-                version.supports(.federatedRejoins)
-                ? existing.reduce(0) { $0 + self[$1].seats.count } : 0
+            let seats = existing.reduce(0) { $0 + self[$1].seats.count }
             let limit = limits.outboxItems + seats
             guard let full = federation.peers.first(where: { $0.outbox.count > limit }) else {
                 break

@@ -54,12 +54,11 @@ extension RoomModel {
         guard since <= mirror.map({ self[$0].history.last }) ?? 0 else {
             return federation[host].push(item)
         }
-        if version.supports(.mirrorRepair), let mirror, let last = hosted.lastSequence, last < since
-        {
+        if let mirror, let last = hosted.lastSequence, last < since {
             discardHistory(of: mirror)
             return federation[host].push(item)
         }
-        if version.supports(.federatedRejoins), hosted.lastSequence == nil {
+        if hosted.lastSequence == nil {
             // A legacy system numbers neither its calls nor its visits.
             federation[host].stream = 0
             federation[host].floor = 0
@@ -94,8 +93,7 @@ extension RoomModel {
         let refusal: Refusal =
             switch answer {
             case .refused(.roomNotFound, _): .roomNotFound
-            case .refused(.invalidRequest, FederationRefusal.bannedText)
-            where version.supports(.subscriptions): .banned
+            case .refused(.invalidRequest, FederationRefusal.bannedText): .banned
             case .refused(.invalidRequest, _): .malformed
             default: .hostUnavailable
             }
@@ -105,7 +103,7 @@ extension RoomModel {
         if refusal == .roomNotFound { return remove(number, isDeleted: true) }
         // A member whom a Parley cluster does not readmit is removed, along with the other users of
         // the same connections.
-        guard version.supports(.federatedRejoins), requester == nil,
+        guard requester == nil,
             federation[host].outgoingVisit > 0
         else { return }
         let user = TextKey(name)
@@ -204,8 +202,7 @@ extension RoomModel {
 
     /// A different message under a known number means that the host was restored from a backup.
     private mutating func isNew(_ message: ChatMessage, in number: Int) -> Bool {
-        if version.supports(.mirrorRepair),
-            let known = records[number].message(message.sequence, at: index),
+        if let known = records[number].message(message.sequence, at: index),
             known.id != message.id
         {
             discardHistory(of: number)
@@ -252,7 +249,7 @@ extension RoomModel {
     ) throws(Refusal) {
         guard !isJoinInFlight(records[number].id) else { throw .hostUnavailable }
         let user = TextKey(event.user)
-        if event.kind == .left, event.reason == .removed, version.supports(.subscriptions) {
+        if event.kind == .left, event.reason == .removed {
             expel(event.user, from: number, event.at)
         }
         if event.kind == .joined {
@@ -289,7 +286,7 @@ extension RoomModel {
 
     /// From now on, even a repetition of this call is out of order.
     private mutating func markDone(_ call: CallPosition?) {
-        guard version.supports(.federatedRejoins), let call, call.number > 0, call.number < .max,
+        guard let call, call.number > 0, call.number < .max,
             let peer = federation.known(call.caller), peer.stream == 0 || peer.stream == call.stream
         else { return }
         federation[call.caller].stream = call.stream

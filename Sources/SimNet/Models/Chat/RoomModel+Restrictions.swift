@@ -12,10 +12,6 @@ extension RoomModel {
             return .done
         }
         var new = RestrictionRecord(restriction)
-        guard version.supports(.restrictionRecords) else {
-            set([new], of: name, in: number, at)
-            return .done
-        }
         let until = terms.duration.map { WallTime(milliseconds: at.milliseconds + $0.milliseconds) }
         new.imposedBy = moderator
         new.details = RestrictionDetails(at: at, until: until, reason: terms.reason)
@@ -74,7 +70,7 @@ extension RoomModel {
         _ kind: RoomChange.Kind, _ record: RestrictionRecord, of user: String, _ number: Int,
         _ moderator: String?, _ at: WallTime
     ) {
-        guard isFollowed, version.supports(.restrictionRecords) else { return }
+        guard isFollowed else { return }
         report(kind, in: number, user: user, by: moderator)
         reported[reported.count - 1].restriction = RestrictionChange(
             name: record.restriction.name, at: at, until: record.details?.until,

@@ -20,7 +20,6 @@ struct RoomModel: Sendable {
     /// The entry that is being applied, or was applied last.
     private(set) var index = LogIndex.zero
     private(set) var stamp = ClusterTime.zero
-    private(set) var version: UInt32 = 0
     private(set) var limits: StateLimits
 
     /// In order of first appearance, including deleted rooms.
@@ -105,10 +104,9 @@ struct RoomModel: Sendable {
 
     // MARK: Entries
 
-    mutating func begin(_ index: LogIndex, _ stamp: ClusterTime, version: UInt32) {
+    mutating func begin(_ index: LogIndex, _ stamp: ClusterTime) {
         self.index = index
         self.stamp = stamp
-        self.version = version
     }
 
     /// Every entry ends with the calls to other clusters and with a little cleanup.
@@ -182,9 +180,7 @@ struct RoomModel: Sendable {
         let seats = existing.flatMap { number in
             self[number].seats.map(\.connection).filter(matches).map { ($0, records[number].id) }
         }
-        let last =
-            version.supports(.slices)
-            ? seats.sorted(by: <).dropFirst(limits.itemsPerSlice - 1).first : nil
+        let last = seats.sorted(by: <).dropFirst(limits.itemsPerSlice - 1).first
         removeSeats(reason, at) { room, seat in
             matches(seat.connection) && last.map { (seat.connection, room) <= $0 } ?? true
         }
@@ -299,8 +295,7 @@ struct RoomModel: Sendable {
         return .left(room: room)
     }
 
-    /// Removes the matching seats, and returns their number. Before version 7, they are ordered
-    /// by connection first.
+    /// Removes the matching seats, and returns their number.
     @discardableResult
     mutating func removeSeats(
         _ reason: LeaveReason, _ at: WallTime, where matches: (UniqueID, RoomRecord.Seat) -> Bool
@@ -312,12 +307,8 @@ struct RoomModel: Sendable {
                 ended.append((id, number, seat))
             }
         }
-        let isByRoom = version.supports(.largeRooms)
         ended.sort { a, b in
-            if isByRoom, a.room != b.room { return a.room < b.room }
-            return (a.seat.connection, a.room, a.seat.user) < (
-                b.seat.connection, b.room, b.seat.user
-            )
+            (a.room, a.seat.connection, a.seat.user) < (b.room, b.seat.connection, b.seat.user)
         }
         for (_, number, seat) in ended {
             self[number].seats.removeAll {
@@ -395,7 +386,7 @@ struct RoomModel: Sendable {
             let kept = records[number].message(first.sequence, at: index)
             let isKept = kept?.revision == 0 && kept?.isDeleted == false
             let differs = first.content != new.draft.content || first.data != new.draft.data
-            if version.supports(.messageIDCheck), isKept, differs { throw .messageIDReused }
+            if isKept, differs { throw .messageIDReused }
             return first
         }
         if let failure = self[number].failure(of: new.user, needing: .poster, .editor) {
@@ -434,7 +425,6 @@ struct RoomModel: Sendable {
         for number in rest.prefix(4) {
             while self[number].history.hasExpired(at: stamp, age: limits.historyAge) {
                 self[number].history.dropOldest()
-                if !version.supports(.badges) { records[number].mayHaveStaleBadges = true }
             }
         }
     }

@@ -148,8 +148,6 @@ struct RoomRecord: Sendable {
     var events: [Event] = []
     /// As of the newest entry.
     var messageIDs = MessageIDModel()
-    /// Messages have expired before the cluster had badges, of which live inboxes were not told.
-    var mayHaveStaleBadges = false
 
     /// The position in `states` of the room after an entry; nil if it did not exist then.
     func position(at index: LogIndex) -> Int? {

@@ -5,8 +5,6 @@ struct ExpectedAnswer: Sendable {
     let expected: ExpectedOutcome<[UInt8]>
     /// The command is a bulk that a later entry continues.
     let isPartial: Bool
-    /// False in cluster versions in which a renewal becomes the command that holds a grant.
-    let isRevocable: Bool
 
     func isMet(by outcome: Outcome, _ limits: StateLimits) -> Bool {
         switch (expected, outcome) {

@@ -78,8 +78,7 @@ struct ImageModel: Sendable {
     ) -> ExpectedOutcome<ImageAnswer> {
         guard new.lease == current.lease else { return .refused(.superseded) }
         let isMajority = 2 * voters.count(where: new.holders.contains) > voters.count
-        guard new.epoch == coordinator?.epoch, isMajority || !entry.version.supports(.holderRecount)
-        else {
+        guard new.epoch == coordinator?.epoch, isMajority else {
             return .refused(.otherEpoch(coordinator?.epoch ?? 0))
         }
         var image = current

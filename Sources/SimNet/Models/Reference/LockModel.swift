@@ -54,10 +54,8 @@ struct LockModel: Sendable {
             var holder = lock.holders[index]
             holder.expiresAt = entry.stamp + lease
             longestRenewals[fence] = max(longestRenewals[fence] ?? .zero, lease)
-            // Since version 7, a renewed lock is not revoked when its client disconnects.
-            if entry.version.supports(.renewalKeepsLock) {
-                holder.commandID = entry.version.supports(.detachedRenewals) ? nil : commandID
-            }
+            // A renewed lock is not revoked when its client disconnects.
+            holder.commandID = nil
             locks.update(key) { $0.holders[index] = holder }
             return .done(.renewed(holder.grant(at: entry.stamp)))
         case .release(let fence):
@@ -87,8 +85,7 @@ struct LockModel: Sendable {
             return .refused(
                 .held(view(of: key, at: entry.stamp, naming: limits.lockOwnersPerAnswer)))
         }
-        let waitsFor = waitForGraph(
-            to: claim, at: key, ignoresSameOwner: entry.version.supports(.repeatedLockWaits))
+        let waitsFor = waitForGraph(to: claim, at: key)
         if !waitsFor.isEmpty { return .deadlock(waitsFor) }
         claim.expiresAt = entry.stamp + options.wait
         claim.number = nextNumber(entry)
@@ -236,7 +233,7 @@ struct LockModel: Sendable {
     /// A waiter with the same owner on the same lock is ignored, because the owner may have sent
     /// that request through a node that has since died.
     private func waitForGraph(
-        to claim: Claim, at key: TextKey, ignoresSameOwner: Bool
+        to claim: Claim, at key: TextKey
     ) -> [String: Set<String>] {
         let owner = claim.options.owner
         guard !owner.isEmpty else { return [:] }
@@ -247,7 +244,7 @@ struct LockModel: Sendable {
             var found: Set<String> = []
             for blocker in lock.holders + earlier
             where !blocker.isCompatible(with: other) && !blocker.options.owner.isEmpty {
-                if ignoresSameOwner, name == key, blocker.options.owner == owner, !isHolder {
+                if name == key, blocker.options.owner == owner, !isHolder {
                     continue
                 }
                 found.insert(blocker.options.owner)
@@ -278,6 +275,6 @@ struct LockModel: Sendable {
 
 extension ModelEntry {
     fileprivate var mayGrant: Bool {
-        !version.supports(.slices) || settled.count < (limits.itemsPerSlice + 3) / 4
+        settled.count < (limits.itemsPerSlice + 3) / 4
     }
 }

@@ -17,7 +17,7 @@ extension ModelChecker {
                         commandID: commandID,
                         node: model.sessions.first { $0.id == commandID.session }?.node,
                         command: command, answer: command.answer(answer),
-                        isRevocable: item.isRevocable && !command.keepsAnswer))
+                        isRevocable: !command.keepsAnswer))
             }
             guard let outcome else { continue }
             exercised += 1

@@ -118,6 +118,6 @@ extension ServiceMessage {
             options.readBlocks = nil
             return .queue(key, .receive(options))
         }
-        return withoutRefund.command(to: Queues.self).map { .queue(key, $0.plain) } ?? self
+        return command(to: Queues.self).map { .queue(key, $0.plain) } ?? self
     }
 }

@@ -191,7 +191,7 @@ extension ModelChecker {
         }
         // Its node has just read these jobs, and no other client will get them.
         if case .received(let jobs) = answer, jobs.first?.body != nil, !pending.mayBeRetry,
-            pending.maxWait == .zero, pending.version.supports(.checkedReceives)
+            pending.maxWait == .zero
         {
             return actual.answer(of: Queues.self) == answer ? nil : different
         }
@@ -286,7 +286,6 @@ extension ModelChecker.ClientViews {
             appliedAt = now
             stamp = node.state.stamp
             appliedIndex = node.state.applied.index
-            version = node.state.clusterVersion
             timing.latest = timing.latest.map { max($0, stamp) }
         }
         timing.interruptedAt = drainingSince == nil ? snapshotAt : now

@@ -17,8 +17,6 @@ package struct ModelChecker: Checker {
         let arrivedAt: Instant
         /// The node's applied index at arrival.
         var appliedIndex = LogIndex.zero
-        /// The node's cluster version at arrival.
-        var version: UInt32 = 0
         /// See `ClientRequest.maxWait`, which has to decode the request.
         var maxWait = Interval.zero
         /// The request was retried under the same number. Only the newest copy gets the answer.
@@ -47,7 +45,6 @@ package struct ModelChecker: Checker {
         /// When the node began to shut down.
         var drainingSince: Instant?
         var appliedIndex = LogIndex.zero
-        var version: UInt32 = 0
         var session: SessionID?
         /// When the node last installed a snapshot.
         var snapshotAt: Instant?
@@ -122,7 +119,7 @@ package struct ModelChecker: Checker {
                 clientViews.connections[index].pendingRequests.append(
                     PendingRequest(
                         request: request, arrivedAt: now,
-                        appliedIndex: clientViews.appliedIndex, version: clientViews.version,
+                        appliedIndex: clientViews.appliedIndex,
                         maxWait: maxWait))
             }
         default: break

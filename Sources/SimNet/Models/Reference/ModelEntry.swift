@@ -8,8 +8,6 @@ struct CommandID: Hashable, Sendable {
 struct ModelEntry: Sendable {
     var index = LogIndex.zero
     var stamp = ClusterTime.zero
-    /// The current cluster version.
-    var version = NodeConfiguration.oldestVersion
     var limits = StateLimits()
     /// Answers to commands that were waiting.
     var settled: [(commandID: CommandID, answer: [UInt8])] = []

@@ -140,7 +140,7 @@ struct QueueModel: Sendable {
     /// Expires what is due, one queue at a time, until the entry has done its share of work.
     mutating func expire(_ entry: inout ModelEntry) {
         var expiries = entry.limits.queueWorkPerEntry
-        var deliveries = entry.queueDeliveryBudget
+        var deliveries = entry.limits.queueWorkPerEntry
         while expiries > 0, deliveries > 0, let time = nextExpiry, time <= entry.stamp,
             let name = queues.first(where: { $0.value.nextExpiry == time })?.key
         {
@@ -158,7 +158,7 @@ struct QueueModel: Sendable {
         var step = QueueStep(
             queue: queues.exchange(name, with: Queue()) ?? Queue(), entry: entry,
             lastNumber: lastNumber, sourceAllowance: sourceAllowance,
-            budget: entry.queueDeliveryBudget)
+            budget: entry.limits.queueWorkPerEntry)
         let result = body(&step)
         if step.movesTimers { step.setTimers() }
         entry = step.entry
@@ -167,12 +167,4 @@ struct QueueModel: Sendable {
         sourceAllowance = step.sourceAllowance.flatMap { hasSources ? $0 : nil }
         return result
     }
-}
-
-extension ModelEntry {
-    /// True from the cluster version on that records times, failures and totals of jobs.
-    var hasJobs: Bool { version.supports(.jobs) }
-
-    /// How many messages one command or expiry may hand to waiting consumers.
-    fileprivate var queueDeliveryBudget: Int { hasJobs ? limits.queueWorkPerEntry : .max }
 }

@@ -56,14 +56,14 @@ extension QueueStep {
             if options.readBlocks != nil, entry.choices.isNextJobUnread() { break }
             queue.jobs[index].delivery = nextNumber()
             queue.jobs[index].view.deliveries += 1
-            if entry.hasJobs { queue.jobs[index].view.startedAt = stamp }
+            queue.jobs[index].view.startedAt = stamp
             lease(index, for: isProvisional ? .seconds(1) : options.visibility, to: commandID)
             queue.jobs[index].isProvisional = isProvisional
             let job = queue.jobs[index]
             var delivery = Delivery(
                 receipt: QueueReceipt(message: job.view.id, delivery: job.delivery),
                 count: job.view.deliveries, body: options.isFinal ? job.view.body : nil)
-            if options.isFinal, entry.hasJobs { delivery.details = job.details }
+            if options.isFinal { delivery.details = job.details }
             delivery.isProvisional = isProvisional
             found.append(delivery)
             bytes += job.view.body?.count ?? 0

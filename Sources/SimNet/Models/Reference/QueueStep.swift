@@ -96,17 +96,14 @@ struct QueueStep {
             return .done(.sent(last.view.id, isRepeated: true))
         }
         // A running job is not replaced. The new one runs after it, by default in its group.
-        let replaced = namesakes.filter {
-            $0.view.state != .active
-                || $0.isProvisional && entry.version.supports(.provisionalReplacement)
-        }
+        let replaced = namesakes.filter { $0.view.state != .active || $0.isProvisional }
         guard queue.length - replaced.count < new.limit else {
             return .refused(.full(queue.length))
         }
         for job in replaced { cancel(job) }
         var options = new.options
         let running = queue.jobs(named: new.jobKey).first
-        let keepsGroup = !options.group.isEmpty && entry.version.supports(.successorGroups)
+        let keepsGroup = !options.group.isEmpty
         if let running, !keepsGroup { options.group = running.options.group }
         let id = nextNumber()
         var view = JobView(id: id, state: new.delay > .zero ? .delayed : .ready, sentAt: stamp)
@@ -134,7 +131,7 @@ struct QueueStep {
             queue.keys.append(
                 QueueModel.Key(text: new.deduplicationID, message: id, expiresAt: end))
         }
-        if entry.hasJobs { queue.totals.sent += 1 }
+        queue.totals.sent += 1
         guard let previous = replaced.last else { return .done(.sent(id, isRepeated: false)) }
         return .done(.replaced(id, previous: previous.view.id))
     }
@@ -183,7 +180,7 @@ struct QueueStep {
             }
             if queue.jobs[index].isProvisional { queue.jobs[index].view.startedAt = stamp }
             queue.jobs[index].isProvisional = false
-            lease(index, for: time, to: entry.version.supports(.detachedRenewals) ? nil : commandID)
+            lease(index, for: time, to: nil)
             if case .extendBlocked = command {
                 queue.jobs[index].blockedAt = stamp
                 queue.jobs[index].view.dueAt = stamp + time
@@ -281,7 +278,7 @@ struct QueueStep {
         queue.jobs[index].view.state = delay > .zero ? .delayed : .ready
         queue.jobs[index].view.dueAt = delay > .zero ? stamp + delay : nil
         queue.jobs[index].view.at = nil
-        if entry.hasJobs { queue.jobs[index].readySince = stamp }
+        queue.jobs[index].readySince = stamp
     }
 
     mutating func complete(_ id: UInt64) {
@@ -295,7 +292,7 @@ struct QueueStep {
         job.view.finishedAt = stamp
         job.view.dueAt = keep > .zero ? stamp + keep : nil
         if keep > .zero { queue.jobs[index] = job } else { queue.jobs.remove(at: index) }
-        if entry.hasJobs { queue.totals.completed += 1 }
+        queue.totals.completed += 1
         passTurn(in: job.group, from: job.view.id)
         guard defersWatchers else { return notifyWatchers(of: job.view) }
         for watcher in watchers { queue.watchers[watcher].expiresAt = entry.stamp }
@@ -305,16 +302,14 @@ struct QueueStep {
     {
         var job = queue.jobs[index]
         let attempt = job.view.deliveries
-        if entry.hasJobs {
-            let record = FailedDelivery(
-                attempt: attempt, at: stamp, reason: reason, reportedError: failure.error,
-                worker: failure.worker, trace: failure.trace)
-            for earlier in job.view.history.indices where record.trace != nil {
-                job.view.history[earlier].trace = nil
-            }
-            job.view.history = Array((job.view.history + [record]).suffix(5))
-            queue.totals.failed += 1
+        let record = FailedDelivery(
+            attempt: attempt, at: stamp, reason: reason, reportedError: failure.error,
+            worker: failure.worker, trace: failure.trace)
+        for earlier in job.view.history.indices where record.trace != nil {
+            job.view.history[earlier].trace = nil
         }
+        job.view.history = Array((job.view.history + [record]).suffix(5))
+        queue.totals.failed += 1
         guard failure.isFinal || attempt >= job.view.attempts else {
             queue.jobs[index] = job
             // The backoff doubles with each attempt, up to an hour unless it begins above that.
@@ -326,7 +321,7 @@ struct QueueStep {
         }
         job.view.state = .dead
         job.view.dueAt = nil
-        if entry.hasJobs { job.view.finishedAt = stamp }
+        job.view.finishedAt = stamp
         queue.jobs[index] = job
         passTurn(in: job.group, from: job.view.id)
         notifyWatchers(of: job.view)

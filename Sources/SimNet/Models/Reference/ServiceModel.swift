@@ -57,10 +57,9 @@ struct ServiceModel: Sendable {
 
     // MARK: Entries
 
-    mutating func begin(_ index: LogIndex, _ stamp: ClusterTime, version: UInt32) {
+    mutating func begin(_ index: LogIndex, _ stamp: ClusterTime) {
         entry.index = index
         entry.stamp = stamp
-        entry.version = version
         entry.settled = []
     }
 
@@ -96,8 +95,7 @@ struct ServiceModel: Sendable {
     ) {
         answers.append(
             ExpectedAnswer(
-                commandID: commandID, command: command, expected: expected, isPartial: isPartial,
-                isRevocable: entry.version.supports(.detachedRenewals)))
+                commandID: commandID, command: command, expected: expected, isPartial: isPartial))
     }
 
     mutating func giveUp(_ jobs: PayloadUsers) {
@@ -281,9 +279,7 @@ struct ServiceModel: Sendable {
         }
     }
 
-    /// Before cluster version 13, the writes of one entry have the same version.
     private mutating func nextCacheVersion() -> UInt64 {
-        guard entry.version.supports(.cacheVersionCounter) else { return entry.fence }
         lastCacheVersion = max(lastCacheVersion + 1, entry.fence)
         return lastCacheVersion
     }
@@ -313,8 +309,7 @@ struct ServiceModel: Sendable {
             let answer = isSame ? known.answer : .keyReused
             return .done(answer.encoded())
         }
-        let slot =
-            entry.version.supports(.idempotencySlots) ? batch.key.flatMap(RequestRules.slot) : nil
+        let slot = batch.key.flatMap(RequestRules.slot)
         let earlier = keyedBatches.keys.filter {
             guard let slot, $0.text.utf8.starts(with: slot.name.utf8) else { return false }
             return RequestRules.slot($0.text)?.name == slot.name
@@ -416,7 +411,6 @@ struct ServiceModel: Sendable {
     mutating func withdrawWaits(of session: SessionID, isSliced: Bool = true) {
         let canceled = waiting.filter { $0.commandID.session == session }
             .sorted { $0.commandID.sequence < $1.commandID.sequence }
-        let isSliced = isSliced && entry.version.supports(.slices)
         let settledCount = entry.settled.count
         for (count, (commandID, command)) in canceled.enumerated() {
             let isFull = isSliced && count >= entry.limits.itemsPerSlice

@@ -106,7 +106,7 @@ extension StateModel {
         sessions.append(
             OpenSession(
                 id: SessionID(index.rawValue), node: nil, lastActive: stamp,
-                owner: version.supports(.sessionOwners) ? caller : nil))
+                owner: caller))
     }
 
     func expiry(of session: OpenSession) -> ClusterTime {
@@ -123,13 +123,12 @@ extension StateModel {
         }
         let idle = sessions.indices.filter { expiry(of: sessions[$0]) <= stamp }
         var expired: [OpenSession] = []
-        var budget = version.supports(.slices) ? limits.itemsPerSlice : .max
+        var budget = limits.itemsPerSlice
         for position in idle.sorted(by: { order(sessions[$0]) < order(sessions[$1]) })
         where budget > 0 {
             let session = sessions[position]
-            // Since version 5, a client keeps its session for as long as it is waiting for a
-            // service.
-            if version.supports(.membershipChanges), session.node == nil,
+            // A client keeps its session for as long as it is waiting for a service.
+            if session.node == nil,
                 services.isWaiting(session.id)
             {
                 sessions[position].lastActive = stamp

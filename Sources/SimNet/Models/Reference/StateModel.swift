@@ -14,8 +14,6 @@ struct StateModel: Sendable {
     var closing: [SessionID] = []
     /// The model of all services.
     var services: ServiceModel
-    /// The current cluster version.
-    private(set) var version = NodeConfiguration.oldestVersion
     /// The latest start of each node that ever had a session.
     var starts: [NodeStart] = []
     /// The nodes with a session, as of each entry that changed the set.
@@ -45,10 +43,10 @@ struct StateModel: Sendable {
         commandCount += commands.count
         index = entry.index
         stamp = max(stamp, entry.stamp)
-        services.begin(index, stamp, version: version)
+        services.begin(index, stamp)
         services.choices = witness.apply(entry, commands)
         defer { services.finish(closing: closing) }
-        rooms.begin(index, stamp, version: version)
+        rooms.begin(index, stamp)
         defer { rooms.finish() }
         switch entry.kind {
         case .command:
@@ -65,13 +63,9 @@ struct StateModel: Sendable {
             }
         case .membership:
             guard let now = try? MembershipPayload(decoding: entry.payload) else { return }
-            if members.isEmpty { version = max(version, now.clusterVersion) }
             members = now.members + now.learners
             services.images.voters = now.members.map(\.id)
-        case .clusterVersion:
-            guard let raised = try? ClusterVersionPayload(decoding: entry.payload) else { return }
-            version = max(version, raised.clusterVersion)
-        case .noop, .checkpoint: break
+        case .noop, .clusterVersion, .checkpoint: break
         }
     }
 

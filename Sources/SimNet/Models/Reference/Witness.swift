@@ -23,8 +23,7 @@ struct Witness: Sendable {
         }
         hasSealedJobs = hasSealedJobs || report.marks.contains(.payloadsSealed)
         choices.hasSealedJobs = hasSealedJobs
-        choices.reachesWorkLimit =
-            report.work >= state.limits.workPerEntry && state.effectiveVersion.supports(.slices)
+        choices.reachesWorkLimit = report.work >= state.limits.workPerEntry
         choices.unexplainedStops = report.earlyStops[...]
         return choices
     }

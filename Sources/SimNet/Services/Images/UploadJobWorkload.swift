@@ -1,5 +1,4 @@
-package let uploadJobSimulation = ServiceSimulation(
-    Queues.number, minVersion: ClusterFeature.uploadEvents.version, UploadJobWorkload.self)
+package let uploadJobSimulation = ServiceSimulation(Queues.number, UploadJobWorkload.self)
 
 /// Subscribes a queue to all finished uploads, and works on its jobs. It often gives the source a small
 /// limit, so that uploads are skipped.

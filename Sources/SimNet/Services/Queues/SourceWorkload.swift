@@ -1,9 +1,9 @@
 /// The workloads for sources and for jobs with names. They need chat clients beside them, so they
 /// are not among `serviceSimulations`.
 package let sourceAndKeySimulations = [
-    ServiceSimulation(Queues.number, minVersion: Queues.sourcesSince, SourceWorkload.self),
-    ServiceSimulation(Queues.number, minVersion: Queues.sourcesSince, KeyWorkload.self),
-    ServiceSimulation(Queues.number, minVersion: Queues.sourcesSince, MixedQueueWorkload.self),
+    ServiceSimulation(Queues.number, SourceWorkload.self),
+    ServiceSimulation(Queues.number, KeyWorkload.self),
+    ServiceSimulation(Queues.number, MixedQueueWorkload.self),
 ]
 
 /// Subscribes a queue to all rooms, and works on its jobs. It often gives that source a small limit,

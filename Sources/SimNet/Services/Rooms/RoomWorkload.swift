@@ -1,7 +1,6 @@
 /// A backend that uses chat without joining. It is not among `serviceSimulations`, because it needs
 /// chat clients beside it; `ModelChecker` and `ChatChecker` judge its answers.
-package let roomSimulation = ServiceSimulation(
-    Chat.number, minVersion: RoomCommand.since, RoomWorkload.self)
+package let roomSimulation = ServiceSimulation(Chat.number, RoomWorkload.self)
 
 /// Publishes, edits, deletes and reads messages in all rooms, also in batches and bulks, and keeps
 /// a few rooms of its own, whose users come and go, get roles, and find the room closed. In public

@@ -90,7 +90,8 @@ extension World {
             .atLaggingFollower: !isLeader && node.raft.log.lastIndex < checkers.lastCommitted,
             .atLearner: node.learners.contains(node.configuration.id),
             .withToken: options.load.tokens,
-            .inOldCluster: (1..<NodeConfiguration.newestVersion) ~= node.state.clusterVersion,
+            .inOldCluster: (NodeConfiguration.oldestVersion..<NodeConfiguration.newestVersion)
+                ~= node.state.clusterVersion,
             .nearStateLimit: node.state.byteCount >= limits.stateBytes / 8 * 7,
             .nearPendingLimit: node.pendingCount + 1 >= limits.pendingRequests,
         ])

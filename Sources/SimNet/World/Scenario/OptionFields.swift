@@ -84,14 +84,6 @@ public struct OptionField: Sendable {
         OptionField("ping", \.pingInterval),
         OptionField("bytes", \.bytes),
         OptionField("upgrades", \.upgrades),
-        OptionField(
-            "upgrades-from", \.upgradesFrom, syntax: "a cluster version, or 'previous'",
-            text: { "\($0)" }
-        ) { text in
-            let newest = NodeConfiguration.newestVersion
-            return text == "previous"
-                ? newest - 1 : UInt32(text).flatMap { $0 <= newest ? $0 : nil }
-        },
         OptionField("rollout", \.rolloutAt),
         OptionField("replacement", \.load.replacementAt),
         OptionField("leaves", \.leaves),

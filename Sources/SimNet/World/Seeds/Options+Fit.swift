@@ -10,7 +10,6 @@ extension Options {
         fitWork()
         if load.lagPeriod > .zero { fitLimitsToLag() }
         if disks.areSmall { fitLimitsToSmallDisks() }
-        fitVersions()
         fitFaultsIntoRun()
     }
 
@@ -171,18 +170,6 @@ extension Options {
         limits.workUnit = NodeLimits().workUnit
         limits.pendingBytes = NodeLimits().pendingBytes
         raft.uncommittedBytes = RaftConfiguration().uncommittedBytes
-    }
-
-    /// An upgrade starts from a version that has what the run relies on.
-    private mutating func fitVersions() {
-        guard upgrades else { return }
-        let previous = NodeConfiguration.newestVersion - 1
-        // Much older clusters have no reserve.
-        if load.hasGreedyCaller { upgradesFrom = previous }
-        // Members of older versions neither share their budgets nor repair all damage.
-        if disks.areSmall || self[.packDamaged] + self[.blockDestroyed] + lastCopyPeriod > .zero {
-            upgradesFrom = max(upgradesFrom, ClusterFeature.blockRepair.version)
-        }
     }
 
     /// Every fault that is enabled strikes before the faults stop, however short the run is.

@@ -87,8 +87,6 @@ let sharedDraws: KeyValuePairs<String, Draws> = [
     """,
     "upgrade": """
     upgrades yes; upgrade-delay 0s..4s
-    20% upgrades-from 19..21
-    50% upgrades-from previous
     50% rollout 3s..12s
     """,
 

@@ -47,9 +47,7 @@ extension World {
         guard mayWrite else { return found }
         add("damaged blocks", hosts[host].packs.noticed.count, World.blocks)
         // Mirrors stay in memory. A few blocks are always being filled, read or written.
-        if options.usesPacks, remoteClusters == nil,
-            nodes[host].core.state.effectiveVersion >= ClusterFeature.packs.version
-        {
+        if options.usesPacks, remoteClusters == nil {
             let bound =
                 2 * options.limits.blockCacheBytes + 8 * max(checkers.blocks.maxLength, 4_096)
             let excess = nodes[host].core.state.services.blockSizes.resident - bound

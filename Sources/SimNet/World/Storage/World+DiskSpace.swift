@@ -114,9 +114,8 @@ extension World {
     /// Admission control must prevent this, unless something that it does not control took the space.
     private mutating func onLackOfSpace(_ host: Int) {
         note { "\($0.hosts[host].id) waits for space" }
-        // In an older cluster, a node that restarts forgets the budget of a member that is away.
-        // The budget of a learner, which restarts to get its ID, does not count in any.
-        let isUncounted = options.upgrades || hosts[host].id.formerDirectory != nil
+        // The budget of a learner, which restarts to get its ID, does not count.
+        let isUncounted = hosts[host].id.formerDirectory != nil
         if options.disks.isFirstLarge, isUncounted, percentNeeded(host) > 100 {
             hosts[host].outgrownBelow = checkers.lastCommitted.next
         }

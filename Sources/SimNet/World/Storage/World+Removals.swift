@@ -79,8 +79,7 @@ extension World {
         guard let mayAcceptLoss = asked else {
             return fail(MembershipChecker.name, "\(id) is removed, although no operator has asked")
         }
-        guard node.state.effectiveVersion.supports(.retirement),
-            !mayAcceptLoss || node.core.desiredMembers?[id]?.acceptsLoss != true
+        guard !mayAcceptLoss || node.core.desiredMembers?[id]?.acceptsLoss != true
         else { return }
         // The entry of an earlier leader may never have been committed.
         let demotedAt = node.members.contains(id) ? nil : removals.demotedAt[id]

@@ -55,8 +55,7 @@ extension World {
             let (message, block) = message(sequence, of: room, in: rooms), !message.isDeleted
         else { return nil }
         let text = Array(message.content.utf8.prefix(32))
-        // An edit from before cluster version 19 stays in memory.
-        if let block, !options.upgrades, !block.bytes.includes(text) {
+        if let block, !block.bytes.includes(text) {
             fail(
                 MemoryChecker.name,
                 "\(hosts[host].id) has evicted message \(sequence) of \(room), but keeps its text")

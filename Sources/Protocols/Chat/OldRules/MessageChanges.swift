@@ -32,7 +32,7 @@ extension MessageChange {
     }
 }
 
-/// The latest changes of messages from before `ClusterFeature.editsInBlocks`, indexed by number and
+/// The latest changes of messages under `OldRule.editsInMemory`, indexed by number and
 /// by revision. The blocks have these messages without their text.
 ///
 /// The numbers have no epoch, so a restore from a backup does not affect them.

@@ -103,7 +103,7 @@ package enum FirstVersion {
         startNewVisits(&state.clusters, after: state.applied.index)
         state.services.change(Registers.self) { $0 = FirstVersionRegisters.repacked($0) }
 
-        state.clusterVersion = NodeConfiguration.oldestVersion
+        state.clusterVersion = NodeConfiguration.foundingVersion
         state.checkpoints = []
         var digest = Digest()
         for (id, room) in state.rooms.table {
