@@ -9,7 +9,9 @@ import { needsRoom, NoRoom, waitForRoom } from "./headroom.js";
 import { isExposed, Nodes } from "./nodes.js";
 import { getEnv, nodeProcess } from "./platform.js";
 import { build, isBytes, withQuery } from "./request.js";
-import { decode, foreignError, isFromNode, retryableError } from "./responses.js";
+import {
+  decode, explainUnknownRoute, foreignError, isFromNode, retryableError,
+} from "./responses.js";
 import { clusterVersion } from "./routes.js";
 import { Call, Position, POSITION_REQUIRED } from "./slots.js";
 import { after, backoff, checkSeconds, now, race, Scope, Semaphore, sleep } from "./time.js";
@@ -181,7 +183,7 @@ export class Client {
       mayShare &&= next === "resend";
       answer = await this.#exchange(platform, token, attempt, request, mayShare);
     }
-    answer = call?.onAnswer(answer) ?? answer;
+    answer = explainUnknownRoute(call?.onAnswer(answer) ?? answer, request.path);
     if (answer.status < 300) return answer;
     // The caller would take it for the outcome. Only those who wait for a grant try again.
     const isMisleading = call?.isInDoubt && call.retry !== "attempt";

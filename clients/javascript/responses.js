@@ -88,6 +88,20 @@ export function foreignError({ status, header }, hasWaited) {
 }
 
 /**
+ * Returns the answer, or one with the status 501 if its path has no route. A 404 would be taken for
+ * a missing item.
+ * @param {import("./client.js").Answer} answer
+ * @param {string} path
+ */
+export function explainUnknownRoute(answer, path) {
+  const { status, json, node } = answer;
+  if (status !== 404 || json?.unknown_route !== true) return answer;
+  const detail = `The node ${node} has no route for ${path.split("?")[0]}: ` +
+    "check the address, or update the nodes first.";
+  return { ...answer, status: 501, json: { ...json, status: 501, detail } };
+}
+
+/**
  * Returns the error for a node's refusal, or undefined if a retry would not help.
  * @param {import("./client.js").Answer} answer
  */

@@ -15,7 +15,7 @@ from websockets.sync.client import connect
 
 from cluster import ROOT, Cluster, until
 from driving import TIMEOUT, Start, hosts
-from gateway import Gateway, Request, page
+from gateway import Gateway, Request, page, refusal
 from parley import Parley
 
 pytestmark = pytest.mark.long
@@ -147,6 +147,39 @@ def test_an_undecodable_job_does_not_stop_a_worker(
     driver = start(gateway.url)
     driver.begin("work", queue=name, grace=0)
     assert driver.read()["job"] == {"good": 1}
+
+
+# Paths without a route
+
+
+def test_a_path_without_a_route_is_not_a_missing_item(
+    start: Start, cluster: Cluster, name: str
+) -> None:
+    address = f"{cluster.url(1)}/wrong"
+    driver = start(address)
+    calls: list[tuple[str, dict[str, object], str]] = [
+        ("get", {"key": name}, f"/cache/{name}"),
+        ("job", {"queue": name, "id": "1"}, f"/queue/{name}/messages/1"),
+        ("get_schedule", {"queue": name, "id": "a"}, f"/queue/{name}/schedules/a"),
+        ("unschedule", {"queue": name, "id": "a"}, f"/queue/{name}/schedules/a"),
+        # Its bulk has no route either.
+        ("badge_counts", {"users": [name, f"{name}2"]}, f"/users/{name}"),
+        ("work", {"queue": name, "grace": 0}, f"/queue/{name}/receive"),
+    ]
+    for do, fields, path in calls:
+        error = driver.failure(do, **fields)
+        assert (error["error"], error["status"]) == ("other", 501), (do, error)
+        assert f"{address} has no route for {path}" in error["detail"]
+        assert "check the address, or update the nodes first" in error["detail"]
+
+
+def test_a_path_without_a_route_leaves_an_earlier_attempt_in_doubt(
+    start: Start, gateway: Gateway, name: str
+) -> None:
+    responses = [page(502), refusal(404, "No such resource", unknown_route=True)]
+    gateway.intercept = first(responses, "/schedules/a")
+    error = start(gateway.url).failure("unschedule", queue=name, id="a")
+    assert error["error"] == "OutcomeUnknown" and "has no route" in error["detail"]
 
 
 # Addresses

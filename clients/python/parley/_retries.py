@@ -144,6 +144,9 @@ def raise_if_retryable(answer: Answer, request: Request, has_waited: bool = Fals
         and "newest_version" not in answer.problem
     ):
         return _as_outdated(answer)
+    # A refused bulk is sent again as single requests, which get their own answers.
+    if status == 404 and answer.problem.get("unknown_route") and request.operation_count == 1:
+        return _as_unknown_route(answer, request)
     if ends_doubt := request.retry == "key" and answer.is_definite:
         # With the same number, another attempt would only get this answer again.
         request.key = ""
@@ -168,4 +171,14 @@ def _as_outdated(refusal: Answer) -> Answer:
     """For a node that does not know `cluster_version`, and so has executed no attempt."""
     detail = f"The node {refusal.node} is too old for this library: update the nodes first."
     problem = {"title": "Outdated node", "status": 501, "detail": detail, "definite": True}
+    return Answer(refusal.node, 501, {}, PROBLEM, b"", refusal.sent_at, problem)
+
+
+def _as_unknown_route(refusal: Answer, request: Request) -> Answer:
+    """A 404 would be taken for a missing item. This says nothing about earlier attempts."""
+    detail = (
+        f"The node {refusal.node} has no route for {request.path}: "
+        "check the address, or update the nodes first."
+    )
+    problem = {**refusal.problem, "status": 501, "detail": detail}
     return Answer(refusal.node, 501, {}, PROBLEM, b"", refusal.sent_at, problem)

@@ -38,6 +38,19 @@ extension Parley.Answer {
     /// What the request names does not exist.
     var isUnknown: Bool { status == 404 && !isForeign }
 
+    /// Has the status 501 if the path has no route, since a 404 would be taken for a missing item.
+    /// A bulk keeps its 404, after which its operations are sent singly.
+    func explainingUnknownRoute(of request: Request) -> Self {
+        guard isUnknown, request.operations.isEmpty, json["unknown_route"] == true else {
+            return self
+        }
+        let detail =
+            "The node \(node) has no route for \(request.path): "
+            + "check the address, or update the nodes first."
+        let problem: JSON = ["title": "Unknown route", "detail": .string(detail)]
+        return Self(status: 501, headers: [:], node: node, bytes: Data(problem.description.utf8))
+    }
+
     /// Freeing memory or disk space lifts the limit that has refused the request.
     var hasNoRoom: Bool { json["no_room"] == true }
 

@@ -178,7 +178,7 @@ final class Cluster {
                 until: retry.deadline)
             // The operations of a bulk have one position.
             guard let offered = answer.offeredPosition, let key = request.keys.first else {
-                return request.explainingOlderNode(answer)
+                return request.explainingOlderNode(answer).explainingUnknownRoute(of: request)
             }
             position.update(to: offered)
             guard offered > key.position else {

@@ -9,7 +9,7 @@ struct Request: Sendable {
     ]
 
     let route: Route
-    private let path: String
+    let path: String
     private var query: [String] = []
     var headers: [String: String] = [:]
     var body: Data?
