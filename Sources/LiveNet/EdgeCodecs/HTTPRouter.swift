@@ -184,8 +184,7 @@ public enum HTTPRouter {
         }
     }
 
-    private static let wrongPortProblem = HTTPProblem(
-        .notFound, "No such resource", "Use the HTTP port.")
+    private static let wrongPortProblem = HTTPProblem.unknownRoute("Use the HTTP port.")
 
     private static let crossOriginProblem = HTTPProblem(
         HTTPStatus(403), "Forbidden",
@@ -233,12 +232,9 @@ public enum HTTPRouter {
         }
         let allowed = ServiceRoutes.methods(at: target) + nodeMethods
         guard !allowed.isEmpty else {
-            var problem = HTTPProblem(
-                .notFound, "No such resource",
+            throw HTTPProblem.unknownRoute(
                 ServiceRoutes.hint(request.method, target)
                     ?? "No route matches this path. \(HTTPAdvice.listRoutes.rawValue).")
-            problem.isUnknownRoute = true
-            throw problem
         }
         return .respond(options(allowed, request.method, target))
     }

@@ -8,7 +8,7 @@ public struct HTTPProblem: Error, Equatable, Sendable {
     /// The request had no token at all, so the challenge of a 401 names no error (RFC 6750, 3.1).
     public var lacksToken = false
     /// A 404 for a path that has no route, as opposed to one for an item that does not exist.
-    public var isUnknownRoute = false
+    public private(set) var isUnknownRoute = false
     /// The `error_code` of the response, as over WebSocket; nil if it has none.
     public var code: RequestError?
     /// The limit that the request has reached, if any.
@@ -23,6 +23,12 @@ public struct HTTPProblem: Error, Equatable, Sendable {
         self.status = status
         self.title = title
         self.detail = detail
+    }
+
+    public static func unknownRoute(_ detail: String) -> HTTPProblem {
+        var problem = HTTPProblem(.notFound, "No such resource", detail)
+        problem.isUnknownRoute = true
+        return problem
     }
 
     /// The problem of a request with an invalid part.

@@ -171,7 +171,16 @@ def test_a_lone_field_of_a_response_is_taken_for_an_option(admin: Caller) -> Non
     admin.http(400, "POST /queue/d/extend", report)
     admin.http(200, "POST /queue/d/extend", report | {"id": job["id"]})
     mute = {"restriction": "muted", "restricted_until": "2030-01-01T00:00:00Z"}
-    admin.http(400, f"PUT /rooms/{admin.room('lone')}/restrictions/ben", mute)
+    room = admin.room("lone")
+    admin.http(400, f"PUT /rooms/{room}/restrictions/ben", mute)
+    admin.http(400, f"PUT /rooms/{room}/restrictions/ben", mute | {"room_id": room})
+    schedule = {"data": {}, "every": 60, "next_run": "2030-01-01T00:00:00Z", "runs": 1}
+    admin.http(400, "PUT /queue/d/schedules/s", schedule)
+
+
+def test_a_misplaced_privacy_creates_no_public_room(admin: Caller) -> None:
+    data = {"room_name": "misplaced", "creator_id": "ann"}
+    assert "INVALID_REQUEST" in admin.chat("create_room", data=data, is_private=True)
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-16-be", "utf-32", "latin-1"])

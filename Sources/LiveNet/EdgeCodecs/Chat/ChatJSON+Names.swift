@@ -86,8 +86,11 @@ private struct NameResolver {
         "watch_room", "get_history", "edit_message", "delete_message", "mark_read", "signal",
     ]
 
-    /// The conditions that `register_set` refuses even beside `data`.
-    private static let conditions = ["expected_version", "if_version", "if_match", "if_none_match"]
+    /// By type, the restrictions that are refused even beside `data`.
+    private static let restrictions = [
+        "register_set": ["expected_version", "if_version", "if_match", "if_none_match"],
+        "create_room": ["is_private", "visibility"],
+    ]
 
     /// `envelope` are the fields beside `data`, which may be the client's own.
     mutating func read(_ inner: [RequestParameter], envelope: [RequestParameter]) {
@@ -155,8 +158,9 @@ private struct NameResolver {
 
     /// Ignores a field beside `data`.
     private mutating func ignore(_ part: RequestParameter) {
-        guard type == "register_set", !["", "false"].contains(part.text.asName),
-            FieldNames.spelling(of: part.name, among: Self.conditions) != nil
+        guard let restrictions = Self.restrictions[type],
+            !["", "false"].contains(part.text.asName),
+            FieldNames.spelling(of: part.name, among: restrictions) != nil
         else { return ignored.append(part.name) }
         names.refuse(unknown: part.name, of: type, known)
     }

@@ -19,16 +19,19 @@ struct Echoes: Sendable {
     /// The members of the responses that a request with the `sent` names resembles. `known` are the
     /// fields of the request.
     func names(in sent: [String], known: [String]) -> [String] {
-        responses.filter { resembles($0, sent, known) }.flatMap { $0.all.map(\.name) + ["ignored"] }
+        responses.flatMap { names(of: $0, sent, known) }
     }
 
-    private func resembles(_ response: Schema.Properties, _ sent: [String], _ known: [String])
-        -> Bool
+    private func names(of response: Schema.Properties, _ sent: [String], _ known: [String])
+        -> [String]
     {
         let marks = response.requiredNames.filter { mustBeWhole || !known.contains($0) }
         let found = Set(sent.compactMap { FieldNames.spelling(of: $0, among: marks) })
-        if mustBeWhole { return found.count == marks.count }
-        // Many members of a job or a schedule look like options, so one of them proves nothing.
-        return marks.contains("id") ? found.contains("id") || found.count > 1 : !found.isEmpty
+        let all = response.all.map(\.name) + ["ignored"]
+        if mustBeWhole { return found.count == marks.count ? all : [] }
+        // Many members of a job or a schedule look like options, so only its ID proves something.
+        if marks.contains("id") { return found.contains("id") ? all : [] }
+        // So do the members that a response has only sometimes, such as `closed` of a room.
+        return found.isEmpty ? [] : found.count == marks.count ? all : marks + ["ignored"]
     }
 }

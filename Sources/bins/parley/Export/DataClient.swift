@@ -258,7 +258,7 @@ final class DataClient {
                 if response.isFromNode(method: method, path: path) {
                     if try restarts(&keys, after: response, isBulk: path == "/bulk") { continue }
                     if response.status.code < 300 { return response.body }
-                    if response.status == .notFound { return nil }
+                    if response.isAbsent { return nil }
                     reason = "\(method) \(path): \(response.detail)"
                     guard Self.temporaryStatuses.contains(Int(response.status.code)) else {
                         throw DataError(reason)

@@ -16,6 +16,9 @@ extension HTTPResponse {
         return text + (RestrictionDetails(problem)?.text ?? "")
     }
 
+    /// The item does not exist. A path without a route says nothing about it.
+    var isAbsent: Bool { status == .notFound && problem?.cell("unknown_route") != "true" }
+
     /// True if the user is banned, muted or revoked, which no other token would change.
     var refusesUser: Bool { problem?.string("cause") != nil }
 

@@ -295,7 +295,7 @@ enum ImagesCommand {
             }
             guard [200, 206].contains(response.status.code) else {
                 Output.error("parley: \(response.detail)")
-                return response.status == .notFound ? .notFound : .failed
+                return response.isAbsent ? .notFound : .failed
             }
             guard try consume(response.body) else { return .failed }
             offset += response.body.count

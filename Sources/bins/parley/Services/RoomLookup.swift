@@ -32,7 +32,7 @@ extension NodeClient {
 
     private func mayExist(room id: String) throws -> Bool {
         do {
-            return try request("GET", "/rooms/\(pathSegment(id))").status != .notFound
+            return try !request("GET", "/rooms/\(pathSegment(id))").isAbsent
         } catch is AccessRefusal {
             return true
         }
