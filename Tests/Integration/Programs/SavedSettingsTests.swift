@@ -216,6 +216,15 @@ struct SavedSettingsTests {
         #expect(others.federation.peers.map(\.name.text) == ["east", "west"])
     }
 
+    @Test("a data directory whose name has the value's quotes is not taken for absent")
+    func quotedDirectory() throws {
+        let path = try file([])
+        try #require(rename(path, path + "\r") == 0)
+        #expect(throws: SettingError.self) { try read(["DATA_DIR": path + "\r"]) }
+        try #require(rename(path + "\r", path) == 0)
+        #expect(try read(["DATA_DIR": path + "\r"]).dataDirectory == path)
+    }
+
     @Test("quotes and whitespace around a value are ignored, and their lookalikes are refused")
     func values() throws {
         for text in ["d", "d\r", " 'd' ", "\u{A0}d\u{A0}"] {

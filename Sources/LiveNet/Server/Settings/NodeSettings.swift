@@ -91,8 +91,8 @@ public struct NodeSettings: Sendable {
             members.append(PeerAddress(id: node, endpoint: placeholder, transport: .upgrade))
             members.sort { $0.id < $1.id }
         }
-        dataDirectory = source.path("DATA_DIR") ?? "data/\(node)"
-        imageDirectory = source.path("SHARED_DIR") ?? dataDirectory + "/images"
+        dataDirectory = try source.directory("DATA_DIR") ?? "data/\(node)"
+        imageDirectory = try source.directory("SHARED_DIR") ?? dataDirectory + "/images"
         imageCacheLifetime = try source.seconds("IMAGE_CACHE_LIFETIME", in: 0...31_536_000) ?? .zero
         if members.count == 1 { lostTail = .refuse }
         if try source.flag("ACCEPT_LOSS") { lostTail = .accept }

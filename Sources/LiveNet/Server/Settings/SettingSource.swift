@@ -1,5 +1,6 @@
 import LiveCodecs
 import Protocols
+import Glibc
 
 /// Looks up settings in flags, the environment and a file, in that order of precedence.
 struct SettingSource {
@@ -95,6 +96,20 @@ struct SettingSource {
 
     /// A variable that names a file or a directory.
     func path(_ variable: String) -> String? { value(of: variable, SettingValue.path) }
+
+    /// A variable that names a directory of stored data. The data may be in one whose name was not
+    /// normalized, and must not seem to be gone.
+    func directory(_ variable: String) throws(SettingError) -> String? {
+        guard let path = path(variable) else { return nil }
+        if let given = value(of: variable, { $0 }), access(path, F_OK) != 0,
+            access(given, F_OK) == 0
+        {
+            throw SettingError(
+                "\(variable) means \(path), but only \(given.debugDescription) exists: rename that directory"
+            )
+        }
+        return path
+    }
 
     private func value(of variable: String, _ normalize: (String) -> String) -> String? {
         for source in [flags, environment, file] {
