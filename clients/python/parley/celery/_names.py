@@ -28,6 +28,7 @@ TLS = {
 _KOMBU = """body_encoding deadletter_queue polling_interval connect_timeout heartbeat login_method
     virtual_host failover_strategy"""
 _REDIS = """ack_emulation additional_connection_errors client_name credential_provider db
+    decode_responses ssl
     fanout_patterns fanout_prefix global_keyprefix health_check_interval master_name max_connections
     min_other_sentinels priority_steps protocol reauth_check_interval retry_on_timeout retry_policy
     sentinel_fanout_compat sentinel_kwargs sep socket_keepalive socket_keepalive_options
@@ -39,11 +40,10 @@ _OTHER_TLS = """context do_handshake_on_connect exclude_verify_flags include_ver
     ocsp_context ocsp_expected_cert server_hostname server_side suppress_ragged_eofs validate_ocsp
     validate_ocsp_stapled version"""
 
+TLS_OPTIONS = {prefix + name for name in [*TLS, *_OTHER_TLS.split()] for prefix in ("", "ssl_")}
 #: One dictionary or URL often serves both the broker and the backend.
 OPTIONS = BROKER | BACKEND | {*f"{_KOMBU} {_REDIS} {_RABBITMQ}".split()}
-TLS_OPTIONS = {prefix + name for name in [*TLS, *_OTHER_TLS.split()] for prefix in ("", "ssl_")}
-#: In a URL, and in `broker_transport_options`, into which a URL's options are merged.
-URL_OPTIONS = OPTIONS | {name for name in TLS_OPTIONS if name.startswith("ssl_")}
+OPTIONS |= {name for name in TLS_OPTIONS if name.startswith("ssl_")}
 
 
 def refuse_unknown(names: Iterable[str], known: set[str], place: str) -> None:

@@ -49,7 +49,7 @@ _REMEDIES = {
 
 class BrokerOptions:
     def __init__(self, given: Mapping[str, Any], connect_timeout: float | None) -> None:
-        _names.refuse_unknown(given, _names.URL_OPTIONS, "in the broker's URL or transport options")
+        _names.refuse_unknown(given, _names.OPTIONS, "in the broker's URL or transport options")
         options = _without_tls({name: each for name, each in given.items() if each is not None})
         #: Seconds after which the tasks of a dead worker are delivered again.
         self.lease = duration("lease", options.pop("lease", 30))
@@ -86,7 +86,7 @@ def backend_limits(conf: Any, url_options: Mapping[str, Any]) -> tuple[Limits, L
     _warn_of_changed(conf, _UNUSED_BY_BACKEND)
     options = dict(conf.result_backend_transport_options or {})
     _names.refuse_unknown(options, _names.OPTIONS, "in result_backend_transport_options")
-    _names.refuse_unknown(url_options, _names.URL_OPTIONS, "in the URL of the result backend")
+    _names.refuse_unknown(url_options, _names.OPTIONS, "in the URL of the result backend")
     # Celery applies the first, and the results of a chord are always ordered.
     for name in ("global_keyprefix", "result_chord_ordered"):
         options.pop(name, None)
