@@ -151,7 +151,7 @@ struct PublicRoomTests {
     }
 
     @Test(
-        "the commands need a public room, cluster version 23, and a moderator for other users",
+        "the commands need a public room, and a moderator for other users",
         arguments: [
             RoomCommand.Action.subscribe("ben"), .unsubscribe("ben"), .restrict("ann", nil),
         ])

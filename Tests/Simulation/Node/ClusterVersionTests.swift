@@ -59,6 +59,49 @@ struct ClusterVersionTests {
         #expect(net.nodes.map(\.state.clusterVersion) == [old + 1, old + 1, old + 1])
     }
 
+    @Test("the version does not rise while a member that lacks it is retiring")
+    func retiringMember() {
+        let old = NodeConfiguration.oldestVersion
+        var net = NodeNet.ready {
+            $0.versions = old...($0.id == node(3) ? old : old + 1)
+            $0.limits.upgradeDelay = .zero
+        }
+        let removal = ClientRequest.service(.member(node(3), .remove), request: nil)
+        _ = net.send(1, net.connectClient(1), removal)
+        var sawRetirement = false
+        for _ in 0..<1_000 {
+            net.run(5)
+            guard net[1].core.isRetiring(node(3)) else { continue }
+            sawRetirement = true
+            #expect(net[1].state.clusterVersion == old)
+        }
+        #expect(sawRetirement && net[3].halted == .removed)
+        #expect(net[1].state.clusterVersion == old + 1)
+    }
+
+    @Test("a node that has not replayed its log serves nothing from its empty state")
+    func beforeReplay() {
+        var net = NodeNet.ready()
+        net.isolate(1)
+        net.restart(1)
+        let signal = Signal(to: .user("ben"), from: "ann", name: "hi")
+        #expect(
+            net.send(1, net.connectClient(1), .signal(signal))
+                == [.chat(.requestFailed(.signal(.user("ben")), .unavailable))])
+        #expect(net.error(of: .member(node(4), .remove), net.connectClient(1)) == .unavailable)
+    }
+
+    @Test("a node that may have missed the raise refuses a call, instead of weakening it")
+    func missedRaise() {
+        let old = NodeConfiguration.oldestVersion
+        var net = NodeNet.ready { $0.versions = old...($0.id == node(3) ? old : old + 1) }
+        net.isolate(1)
+        net.run(3_000)
+        var put = ServiceMessage.cache("a", .put([0x31], ifVersion: nil, life: nil))
+        put.call = Call(slot: 1, number: 1, position: 0)
+        #expect(net.error(of: put, net.connectClient(1)) == .unavailable)
+    }
+
     @Test("a node that is older than its cluster's version halts with that reason")
     func outdated() {
         let old = NodeConfiguration.oldestVersion
@@ -77,9 +120,10 @@ struct ClusterVersionTests {
         // A restarted node has forgotten which versions the absent one supports.
         for id: UInt32 in [1, 2] { net.restart(id) }
         let client = net.connectClient(1)
-        net.step(1, .request(client, write("k", [1], as: nil)))
         net.run(3_000)
-        #expect(net.received(1, client) == [.reply(.registerWritten(key: "k", version: 1))])
+        #expect(
+            net.send(1, client, write("k", [1], as: nil))
+                == [.reply(.registerWritten(key: "k", version: 1))])
         #expect(net[1].state.clusterVersion == NodeConfiguration.oldestVersion)
         let kinds = net.disks[0].entries.map(\.kind).filter { $0 != .noop }
         #expect(kinds.starts(with: [.membership, .clusterVersion, .command]))

@@ -164,8 +164,10 @@ struct StateSnapshotTests {
         for _ in 0..<1_500 {
             var changed = chunks
             let chunk = prng.int(in: 0..<chunks.count)
+            // The stream ends with the numbers of seven empty services, which a snapshot may omit.
+            let end = changed[chunk].count - (chunk == 0 ? 15 : 0)
             for _ in 0...prng.below(2) {
-                changed[chunk][prng.int(in: 0..<changed[chunk].count)] = UInt8(prng.below(256))
+                changed[chunk][prng.int(in: 0..<end)] = UInt8(prng.below(256))
             }
             guard
                 var other = try? ReplicatedState(

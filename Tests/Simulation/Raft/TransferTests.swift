@@ -38,6 +38,7 @@ struct TransferTests {
                 nodes 3
                 seed 1
                 for 20s
+                focus chat,register
                 clients all
                 0.000 candidates node1
                 5.000 cut node1<->node3 for 2s

@@ -7,7 +7,7 @@
       node1 leads in term 2
       committed to 10
 2.000 one-way to node1
-2.000 candidates all
+2.000 candidates node1 node2
 2.000 client0 at node2
 2.100 client0 write r0 A
       node1 leads no more

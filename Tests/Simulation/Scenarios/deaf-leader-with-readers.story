@@ -16,7 +16,7 @@
 11.200 client0 read r0
        node3 campaigns in term 3
        node3 leads in term 3
-       committed to 15
+       committed to 14
        client0 reads r0: unknown
 14.300 client0 read r0
        client0 reads r0: unknown
@@ -24,13 +24,13 @@
        client0 reads r0: unknown
 20.500 client0 read r0
 20.500 client1 write r0 A
-       committed to 16
+       committed to 15
        client1 writes r0: done
        client0 reads r0: unknown
 23.600 client0 read r0
        client0 reads r0: unknown
 29.000 heal
-       committed to 18
+       committed to 17
        the faults stop for node1 node2 node3
-       committed to 22
+       committed to 21
        held

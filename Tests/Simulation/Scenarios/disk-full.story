@@ -14,10 +14,11 @@
 3.000 fill disk node1 for 5s
 3.000 client0 write r0 A
       node1 is down
-      node2 campaigns in term 3
-      node2 leads in term 3
-      committed to 14
+      node3 campaigns in term 3
+      node3 leads in term 3
+      committed to 13
       client0 writes r0: done
+      committed to 14
 6.000 client0 write r0 B
       committed to 15
       client0 writes r0: done

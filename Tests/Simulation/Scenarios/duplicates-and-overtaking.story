@@ -5,7 +5,7 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 12
+      committed to 11
 2.000 client0 at node1
 2.000 client1 at node2
 2.000 client2 at node3
@@ -17,21 +17,23 @@
 2.105 client2 write r1 F
 2.106 client0 read r0
 2.107 client1 read r0
-      committed to 13
+      committed to 12
 2.108 client2 read r0
       client0 writes r0: done
       committed to 14
       client2 writes r0: done
-      committed to 16
-      client0 writes r1: done
       client1 writes r0: done
+      committed to 15
+      client0 writes r1: done
       committed to 17
       client2 writes r1: done
+      committed to 18
       client0 reads r0: B
       committed to 19
       client1 writes r1: done
       client2 reads r0: B
       client1 reads r0: B
+      committed to 20
 4.000 client0 read r1
 4.000 client1 read r1
 4.000 client2 read r1
@@ -39,5 +41,5 @@
       client2 reads r1: E
       client1 reads r1: E
        the faults stop for node1 node2 node3
-       committed to 25
+       committed to 26
        held

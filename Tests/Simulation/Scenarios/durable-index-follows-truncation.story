@@ -34,19 +34,19 @@
       client1 writes r1: unknown
       node1 starts, boot 2
 7.000 heal
-      committed to 12
+      committed to 14
 9.000 candidates node1
 9.000 crash node2
       node2 is down
       node1 campaigns in term 4
       node1 leads in term 4
-      committed to 13
+      committed to 15
 11.000 stall disk node1 for 500ms
 11.010 client6 at node3
 11.020 client6 write r6 G
-       committed to 14
+       committed to 16
        client6 writes r6: done
        the faults stop for node1 node2 node3
        node2 starts, boot 2
-       committed to 29
+       committed to 31
        held

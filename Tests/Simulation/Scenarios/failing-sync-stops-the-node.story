@@ -13,8 +13,8 @@
       client0 writes r0: done
 3.000 fail sync node2 for 1s
 3.000 client0 write r0 A
-      node2 is down
       committed to 12
+      node2 is down
       client0 writes r0: done
 3.500 client0 write r0 B
       committed to 13

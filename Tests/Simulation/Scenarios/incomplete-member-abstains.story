@@ -1,7 +1,7 @@
 0.000 candidates node1
-      node2 starts, boot 1
-      node1 starts, boot 1
       node3 starts, boot 1
+      node1 starts, boot 1
+      node2 starts, boot 1
       node1 campaigns in term 2
       committed to 1
       node1 leads in term 2
@@ -14,9 +14,9 @@
        node1 is down
 14.000 candidates all
        node2 campaigns in term 3
-       committed to 140
+       committed to 116
        node2 leads in term 3
        node1 starts, boot 2
        the faults stop for node1 node2 node3
-       committed to 237
+       committed to 190
        held

@@ -5,7 +5,7 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 11
 2.000 client0 at node1
       client0 loses its connection
 2.000 client0 say lobby one

@@ -31,7 +31,7 @@
 8.300 heal
       node1 campaigns in term 7
       node1 leads in term 7
-       committed to 15
+      committed to 15
        the faults stop for node1 node3
        committed to 17
        held

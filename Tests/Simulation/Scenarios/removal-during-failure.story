@@ -11,9 +11,13 @@
 9.000 client0 write r0 A
       client0 writes r0: done
        the faults stop for node1 node2 node3
-       node3 is down
-       node3 starts, boot 1
-       node3 is down
-       node3 starts, boot 2
-       committed to 22
+       node2 campaigns in term 3
+       node1 leads no more
+       committed to 17
+       node2 leads in term 3
+       node1 is down
+       node1 starts, boot 1
+       node1 is down
+       node1 starts, boot 2
+       committed to 21
        held

@@ -6,10 +6,11 @@
 0.362 partition node1 node2 node3 | rest for 383ms
       node2 campaigns in term 2
 0.687 unreachable node4 for 183ms
-0.865 unreachable node1 for 322ms
+      node1 campaigns in term 3
       node2 campaigns in term 3
+0.865 unreachable node1 for 322ms
       committed to 1
-      node2 leads in term 3
+      node1 leads in term 3
       the faults stop for node1 node2 node3 node4 node5
-      committed to 89
+      committed to 108
       held

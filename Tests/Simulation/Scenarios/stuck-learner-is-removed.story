@@ -14,37 +14,45 @@
       node3 starts, boot 2
       node2 campaigns in term 3
       node1 leads no more
-      committed to 21
+      committed to 19
       node2 leads in term 3
-       node1 campaigns in term 4
-       node2 leads no more
-       committed to 42
-       node1 leads in term 4
-       node3 is down
-       node3 starts, boot 1
-       node3 is down
-       node3 starts, boot 2
-       node2 campaigns in term 5
-       node1 leads no more
-       committed to 52
-       node2 leads in term 5
+      node1 campaigns in term 4
+      node2 leads no more
+      committed to 23
+      node1 leads in term 4
+      node2 campaigns in term 5
+      node1 leads no more
+      committed to 26
+      node2 leads in term 5
+      node3 is down
+      node3 starts, boot 1
+      node3 is down
+      node3 starts, boot 2
        node3 is down
        node3 starts, boot 1
        node3 is down
        node3 starts, boot 2
        node1 campaigns in term 6
        node2 leads no more
-       committed to 70
+       committed to 48
        node1 leads in term 6
+       node3 is down
+       node3 starts, boot 1
+       node3 is down
+       node3 starts, boot 2
        node3 is down
        node3 starts, boot 1
        node3 is down
        node3 starts, boot 2
        node2 campaigns in term 7
        node1 leads no more
-       committed to 81
+       committed to 63
        node2 leads in term 7
+       node1 campaigns in term 8
+       node2 leads no more
+       committed to 68
+       node1 leads in term 8
        the faults stop for node1 node2
        node3 is down
-       committed to 83
+       committed to 75
        held

@@ -19,10 +19,11 @@
       committed to 13
 4.000 crash node1 power for 1s
       node1 is down
-5.000 client0 write r0 B
       node1 starts, boot 2
       node1 campaigns in term 3
       node1 leads in term 3
+      committed to 15
+5.700 client0 write r0 B
       committed to 16
       client0 writes r0: done
 6.000 crash node2 power for 500ms

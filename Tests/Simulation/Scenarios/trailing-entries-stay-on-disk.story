@@ -24,10 +24,10 @@
 2.500 client0 write r0 value5
       committed to 15
       client0 writes r0: done
-      committed to 16
 2.600 client0 write r0 value6
-      committed to 17
+      committed to 16
       client0 writes r0: done
+      committed to 17
 2.700 client0 write r0 value7
       committed to 18
       client0 writes r0: done

@@ -27,12 +27,11 @@
 4.200 client1 write r0 B
 4.280 client0 read r0
       client0 reads r0: A
+      node1 leads no more
       node3 campaigns in term 4
       node3 leads in term 4
       committed to 13
       client1 writes r0: done
-      committed to 14
-      node1 leads no more
       committed to 16
        the faults stop for node1 node2 node3
        committed to 20

@@ -118,13 +118,12 @@ struct StorageScenarioTests {
         let trace = try trace(
             of: """
                 nodes 4
-                seed 11
                 for 50s
-                focus member
                 clients 0
-                operations 4
-                0.000 candidates node1
+                0.000 candidates node2
+                2.000 client0 at node2
                 20.000 heal
+                20.400 client0 remove node1 accepting-loss
                 20.650 drop append node2->node4 for 2s
                 20.650 cut node2<->node1 for 8s
                 20.650 cut node3<->node1 for 500ms
