@@ -11,13 +11,13 @@
 2.100 client0 write r0 A
       committed to 11
       client0 writes r0: done
-2.200 client0 write r0 B
+2.200 client0 write r0 Bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
       committed to 12
       client0 writes r0: done
-2.300 client0 write r0 C
+2.300 client0 write r0 Cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc
       committed to 13
       client0 writes r0: done
-2.400 client0 write r0 D
+4.000 client0 write r0 D
       committed to 14
       client0 writes r0: done
 6.000 client1 at node2
