@@ -43,7 +43,8 @@ package struct LoadBalancerChecker: Checker {
         var record = records[id]
         defer { records[id] = record }
         let isPaused = record.commits.last.map { now - $0.at > Self.maxGap } == true
-        if term != record.term || node.core.session == nil {
+        // A learner that votes again has caught up, as the leader has checked.
+        if term != record.term || node.core.session == nil || !node.raft.isVoter {
             record = Record(term: term)
         } else if isPaused {
             record = Record(term: term, outSince: record.outSince, wasBehind: record.wasBehind)
