@@ -17,12 +17,15 @@ extension ChatEdge {
     ]
 
     // A client may name a room or a message by sending its whole description back.
-    private static let room = [RoomShapes.discovered.schema, joined]
-    private static let joined = Schema.object(
-        RoomShapes.room.properties + ofJoins.optional)
-    private static let ofJoins: Schema.Properties = [
-        "members": .any, "created_at": .any, "history_from": .any, "history_complete": .any,
+    private static let room = [
+        RoomShapes.discovered.schema,
+        roomReply(with: ["created_at": .any]),
+        roomReply(with: ["history_from": .any, "history_complete": .any]),
     ]
+    /// The reply to a creation or a join, which has only some of a room's members.
+    private static func roomReply(with own: Schema.Properties) -> Schema {
+        .object((RoomShapes.room.properties + ["members": .any]).optional + own)
+    }
     private static let message = [RoomShapes.message.schema, RoomShapes.change.schema]
 
     private static let roomTypes = [
