@@ -16,6 +16,7 @@ import sys
 import threading
 from collections.abc import Iterator
 from pathlib import Path
+from types import FrameType
 from typing import Any
 
 import pytest
@@ -243,7 +244,10 @@ def test_an_interrupted_thread_leaves_nothing(
     runs: Runs, call: str, error: type[BaseException]
 ) -> None:
     def is_interrupted(point: int, run: Run, proxy: SteppingProxy) -> bool:
-        def interrupt(*_: object) -> None:
+        def interrupt(_: int, frame: FrameType | None) -> None:
+            # asyncio discards any `OSError` while it wakes its loop. The signal is repeated.
+            if frame and frame.f_code.co_name == "_write_to_self":
+                return
             if not is_over.is_set():
                 is_over.set()
                 raise error

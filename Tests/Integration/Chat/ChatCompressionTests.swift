@@ -48,7 +48,9 @@ private final class CompressedSocket {
 
     /// Sends a request compressed, in two fragments.
     func send(_ type: String, _ data: [String: Any]) throws {
-        let text = try JSONSerialization.data(withJSONObject: ["type": type, "data": data])
+        let filler = String(repeating: " ", count: 300)
+        let text = try JSONSerialization.data(
+            withJSONObject: ["type": type, "data": data, "filler": filler])
         let deflated = try #require(codec.deflated(Array(text)))
         send(.text, Array(deflated.prefix(40)), isFinal: false, rsv1: true)
         send(.continuation, Array(deflated.dropFirst(40)))
@@ -121,9 +123,7 @@ extension Live {
             let members = try ["a", "b"].map { name in
                 let socket = try CompressedSocket(node)
                 #expect(socket.negotiated.map(\.name) == ["permessage-deflate"])
-                let filler = String(repeating: " ", count: 300)
-                try socket.send(
-                    "join_room", ["room_id": room, "username": name, "filler": filler])
+                try socket.send("join_room", ["room_id": room, "username": name])
                 _ = try socket.wait(for: "join_room_success")
                 return socket
             }

@@ -5,12 +5,12 @@ import Testing
 
 /// Decisions that a node makes with an old state or an old clock.
 @Suite struct StaleAccessTests {
-    /// Before its replay, a node without a snapshot accepts only the oldest services.
     private let put = ServiceMessage(Registers.self, "a", command: .set(value: []))
 
     @Test("a restarted node does not execute what a revoked caller sent before the replay")
     func revokedBeforeReplay() {
         var net = NodeNet.closed()
+        net.storeSnapshot(of: 1)
         let admin = net.connectUser("admin", write: ["*"])
         let revoke = ServiceMessage(Revocations.self, "web/eve", command: .revoke)
         #expect(net.error(of: revoke, admin) == nil)

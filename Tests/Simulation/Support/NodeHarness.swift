@@ -258,6 +258,13 @@ struct NodeNet {
 
     // MARK: Nodes
 
+    /// Puts a node's state on its disk. After a restart, it knows that much before it replays its log.
+    mutating func storeSnapshot(of id: UInt32) {
+        let (slot, state) = (Int(id) - 1, self[id].state)
+        disks[slot].snapshot = Snapshot(point: state.applied, chunks: state.snapshotChunks())
+        disks[slot].entries.removeAll { $0.index <= state.applied.index }
+    }
+
     /// Crashes a node, restarts it from its disk and reconnects its links.
     mutating func restart(
         _ id: UInt32, incarnation: UInt64? = nil, isBlank: Bool = false, name: NodeID? = nil
