@@ -30,10 +30,14 @@ public struct Endpoint: Equatable, Sendable, CustomStringConvertible {
     /// `host:port`.
     public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 
+    /// True for `localhost`, 127.0.0.0/8 and `::1`. A socket that listens on `::` reports its IPv4
+    /// clients as `::ffff:127.0.0.1`.
     public var isLoopback: Bool {
+        if host == "localhost" || host == "::1" { return true }
+        let address = host.dropFirst(host.hasPrefix("::ffff:") ? 7 : 0)
         // A name such as 127.example.org can resolve to any address.
-        host == "localhost" || host == "::1"
-            || host.hasPrefix("127.") && host.split(separator: ".").allSatisfy { UInt8($0) != nil }
+        return address.hasPrefix("127.")
+            && address.split(separator: ".").allSatisfy { UInt8($0) != nil }
     }
 
     /// The address at which a local program can reach a server that listens on this endpoint.

@@ -141,12 +141,11 @@ public final class Stream: Handle {
 
     /// The memory that unsent bytes occupy. A shared payload counts for only one of its streams.
     package var heldBytes: Int { retainedBytes + tail.count + headInFlight + plaintext.count }
+    /// True if the peer has a loopback address. Only the first use takes a system call.
+    package private(set) lazy var isLoopback =
+        peerAddress.flatMap { Endpoint($0) }?.isLoopback == true
     /// True if its bytes cross a network unencrypted.
-    package var isExposed: Bool {
-        tls == nil
-            && peerAddress.flatMap { Endpoint($0.replacing("[::ffff:127.", with: "[127.")) }?
-                .isLoopback != true
-    }
+    package var isExposed: Bool { tls == nil && !isLoopback }
 
     /// The memory of the TLS session, if there is one.
     package var sessionBytes: Int { tls?.heldBytes ?? 0 }

@@ -37,10 +37,10 @@ extension NodeSettings {
     }
 
     mutating func readAccess(_ source: SettingSource) throws(SettingError) {
-        access =
-            try source.value("ACCESS", "open, watch or closed") { text in
-                AccessMode.allCases.first { "\($0)" == text.lowercased() }
-            } ?? .open
+        configuredAccess = try source.value("ACCESS", "open, watch or closed") { text in
+            AccessMode.allCases.first { "\($0)" == text.lowercased() }
+        }
+        access = configuredAccess ?? .open
         providers = try IssuerList.providers(source["ACCESS_ISSUERS"] ?? "")
         for url in PeerList.items(source["PUBLIC_URLS"] ?? "") {
             let parts = url.split(separator: "/")

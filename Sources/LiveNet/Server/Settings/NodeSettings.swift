@@ -34,6 +34,8 @@ public struct NodeSettings: Sendable {
     public var keySource = KeySource.none
     /// The key of clients that send images in frames.
     public var clientKey = EncryptionKey.none
+    /// `ACCESS`; nil if it is not set.
+    public var configuredAccess: AccessMode?
     /// Whether clients need tokens.
     public var access = AccessMode.open
     /// The identity providers whose tokens are accepted.
