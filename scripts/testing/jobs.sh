@@ -101,6 +101,12 @@ show_unfinished() {
         tail -n 10
 }
 
+# Repeats the first failures at the end of the output, where a reader of a long log looks first.
+list_failed() {
+    local failed=' recorded an issue |^(FAILED|ERROR) |: error: '
+    grep -aE -m 10 "$failed" "$full_log" | cut -c -400 | sed 's/^/    /' || true
+}
+
 # list_slowest NAME...: the seconds and names of the slowest tests of each of these jobs.
 list_slowest() {
     local name
