@@ -126,7 +126,9 @@ extension Node {
         if core.lag.isOverdue, notReady == .behind { return .error(.unavailable) }
         // Such a state may be empty, because the log is not replayed yet. It knows no revocation and no
         // added member, and would answer a signal or a stale read without waiting for the session.
-        if core.state.needsRaise { return .error(.unavailable) }
+        if core.state.needsRaise, info.chat?.mayPrecedeReplay != true {
+            return .error(.unavailable)
+        }
         // Members of the previous release could not apply it.
         if max(info.since, info.call == nil ? 0 : Calls.since) > core.state.effectiveVersion {
             return .error(.unavailable)

@@ -297,7 +297,6 @@ struct RoomPermissionTests {
 
     @Test("a moderator may join at a node that has not replayed its log yet")
     mutating func moderatorAfterRestart() {
-        net.storeSnapshot(of: 1)
         net.restart(1)
         let auditor = net.connectUser("cat", read: ["moderate*:"])
         _ = net.send(1, auditor, .joinRoom(room: secret, user: "cat", since: nil), for: 3_000)

@@ -118,6 +118,15 @@ extension ChatRequest {
         if case .findRooms(let query) = self { query } else { nil }
     }
 
+    /// Whether it may wait at a node that has not begun to replay its log. The predecessor's
+    /// clients begin with these requests, and do not retry them.
+    package var mayPrecedeReplay: Bool {
+        switch self {
+        case .findRooms, .createRoom, .joinRoom: true
+        default: false
+        }
+    }
+
     /// The change that an HTTP client would request instead, with its key; nil if nothing changes,
     /// or only the connection's memberships do.
     package var change: (key: String, command: RoomCommand)? {
