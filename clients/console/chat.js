@@ -60,10 +60,7 @@ const nameForm = (verb) =>
     nameField(),
     h("button.solid", {}, verb));
 
-/**
- * Only forms create rooms. Opening a URL never does.
- * @param {string} name
- */
+/** @param {string} name */
 async function createIfMissing(name) {
   if ((await parley.rooms()).some((room) => room.name === name)) return;
   await parley.chat.createRoom(name, { creator: userName() }).catch((error) => {
@@ -72,11 +69,9 @@ async function createIfMissing(name) {
 }
 
 function roomForm() {
-  const onsubmit = action(async (form) => {
-    const name = formValue(form, "room").trim();
+  const onsubmit = action((form) => {
     chooseName(form);
-    await createIfMissing(name);
-    location.hash = link("chat", name);
+    location.hash = link("chat", formValue(form, "room").trim());
   });
   return h("form.row", { onsubmit },
     nameField(),
@@ -117,12 +112,12 @@ function allRooms(route) {
     },
     draw: (page) => [
       h("div.halves", {},
-        card("Open a room", "It is created if it does not exist", roomForm()),
+        card("Open a room", "If it does not exist, you can then create it", roomForm()),
         inboxCard()),
       listCard("Rooms", route, page,
         table(["Room", "Description", "Created by", "#Online"], page.items.map(row)),
         empty("There are no rooms", "Open one above, or from a terminal:",
-          `parley chat --user ann --room tea ${nodeOption()}`)),
+          `parley chat --user ann --room tea --create ${nodeOption()}`)),
     ],
   };
 }
@@ -246,7 +241,7 @@ function noRoom(conversation) {
     conversation.open();
   });
   return card("Create this room", null,
-    empty("There is no such room", "You can create it."),
+    empty("There is no such room", "You can create it as a public room."),
     h("form.row", { onsubmit }, nameField(), h("button.solid", {}, "Create the room")));
 }
 

@@ -62,7 +62,7 @@ export class Conversation {
   async open() {
     this.room?.close();
     const token = this.#token = access.token;
-    const options = { create: false, timeout: RETRY_TIMEOUT, onChange: redraw };
+    const options = { timeout: RETRY_TIMEOUT, onChange: redraw };
     // Other clusters serve no pages of history.
     const room = this.room = this.mustJoin
       ? parley.room(this.name, { ...options, user: this.user, history: MAX_MESSAGES })

@@ -249,6 +249,9 @@ def test_actions(own_cluster: Cluster, held: contextlib.ExitStack, new_console: 
 
     console.go("/chat")
     console.submit({"Your name": "ann", "Room": "new room"})
+    console.sees("There is no such room", "public room")
+    assert cluster.call("GET", "/rooms")["rooms"] == []
+    console.press("Create the room")
     console.sees("No messages yet")
     console.go("/chat/other")
     console.press("Create the room")
@@ -818,6 +821,7 @@ def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
     console.allowed.append(r"^Failed to load resource: .* status of 403 .*/images\?")
     expect(page.get_by_label("Your name")).to_have_value("zoë")
     console.submit({"Room": "tea"})
+    console.press("Create the room")
     console.submit({"Message": "before"})
     console.sees("watching", "before", "The attachments cannot be listed", "moderate")
     expect(page.locator(".unsent")).to_have_count(0)
@@ -869,6 +873,7 @@ def test_chat_knows_the_user_of_an_identity_provider(tmp_path: Path, browser: Br
             console.go("/chat")
             expect(console.page.get_by_label("Your name")).to_have_value("ann")
             console.submit({"Room": "tea"})
+            console.press("Create the room")
             console.submit({"Message": "hello"})
             expect(console.page.locator(".unsent")).to_have_count(0)
             console.sees("ann", "hello", within=".log")
