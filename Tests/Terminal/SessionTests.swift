@@ -108,6 +108,33 @@ struct SessionTests {
         #expect(run.session.lines == [])
     }
 
+    @Test("a room that is missing at a node without a leader is looked up again")
+    func outdatedList() {
+        var run = SessionRun()
+        _ = run.step(.enter(name: "tea", creates: false))
+        _ = run.step(.connect)
+        _ = run.step(.opened)
+        var reach = Reach()
+        reach.isOld = true
+        #expect(run.receive(.globalRoomsList([], reach)) == [.notify(.waiting(.unavailable))])
+        #expect(run.tick() == [.send(findTea)])
+    }
+
+    @Test("a room that is deleted during a failover of the first join is not created again")
+    func doesNotReviveBeforeJoin() {
+        var run = SessionRun()
+        _ = run.step(.enter(name: "tea", creates: true))
+        _ = run.step(.connect)
+        _ = run.step(.opened)
+        _ = run.receive(.globalRoomsList([tea]))
+        _ = run.step(.ended(reason: "reset"))
+        _ = run.tick()
+        #expect(run.step(.opened) == [.notify(.connected(nodeB)), .send(joinTea(limit: 100))])
+        #expect(
+            run.receive(.joinFailed(room: tea.id, .roomNotFound))
+                == [.notify(.refused(room: "tea", .roomNotFound))])
+    }
+
     @Test("a joined room that disappears is not created again")
     func doesNotRevive() {
         var run = SessionRun()

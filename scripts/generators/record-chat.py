@@ -241,7 +241,7 @@ def main() -> None:
                 f"env PARLEY_HTTP_NODES={http()} PATH={PROGRAMS}:$PATH PS1='$ ' "
                 "bash --norc --noprofile"
                 if name == "shell"
-                else f"{PROGRAMS}/parley chat {urls} --user {name} --room tea"
+                else f"{PROGRAMS}/parley chat {urls} --user {name} --room tea --create"
             )
             size = ["-x", str(columns), "-y", str(lines)]
             film.tmux("new-session", "-d", "-s", name, *size, "-c", work, command)

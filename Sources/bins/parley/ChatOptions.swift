@@ -26,8 +26,8 @@ struct ChatOptions {
                            parley up (127.0.0.1:8081 to 8083), or those of the other commands
           --user NAME      your name. Default: PARLEY_USER, or a form with your login name
           --room NAME      join this room immediately
-          --create         create the room if it does not exist (default)
-          --no-create      fail if the room does not exist
+          --create         create it as a public room if it does not exist
+          --no-create      fail if the room does not exist (default)
           --plain          line mode instead of full screen; automatic if standard input or
                            output is not a terminal. Requires a user and --room
           --commands       run slash commands even if standard input is not a terminal

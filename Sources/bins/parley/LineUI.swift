@@ -102,8 +102,8 @@ final class LineUI {
             }
             stop(hasLostLines ? 1 : 0)
         case .refused(_, let error, _):
-            let hint =
-                error == .roomNotFound && !options.chat.createsRoom ? "; --create creates it" : ""
+            let isMissing = error == .roomNotFound && !options.chat.createsRoom
+            let hint = isMissing ? "; --create creates it as a public room" : ""
             printNotice(event.text + hint)
             reportResumePoint()
             stop(1)

@@ -26,7 +26,7 @@ extension Live {
             let cluster = try Cluster(1)
             let node = "ws://127.0.0.1:\(cluster.nodes[0].ports.webSocket)"
             let first = try chat(
-                "--node \(node) --user ann --room tea", input: "one\n//two\n\nthree")
+                "--node \(node) --user ann --room tea --create", input: "one\n//two\n\nthree")
             #expect(first.end == .exited(0))
             #expect(first.lines == ["[1] ann: one", "[2] ann: //two", "[3] ann: three"])
             #expect(first.notes == "* joined tea on \(node), 1 in the room\n")
@@ -50,11 +50,11 @@ extension Live {
             let node = "127.0.0.1:\(cluster.nodes[0].ports.webSocket)"
             let long = String(repeating: "x", count: 5_001)
             let refused = try chat(
-                "--node \(node) --user ann --room tea", input: "\(long)\nfine\n")
+                "--node \(node) --user ann --room tea --create", input: "\(long)\nfine\n")
             #expect(refused.end == .exited(1))
             #expect(refused.lines == ["[1] ann: fine"])
             #expect(refused.notes.contains("* not sent: xxx"))
-            let absent = try chat("--node \(node) --user ann --room coffee --no-create")
+            let absent = try chat("--node \(node) --user ann --room coffee")
             #expect(absent.end == .exited(1))
             #expect(absent.notes.contains("--create creates it"))
             cluster.killAll()
@@ -76,7 +76,7 @@ extension Live {
                     "-c",
                     """
                     cd \(directory.path) && mkfifo input
-                    echo done | \(chat) --user ann >/dev/null 2>&1
+                    echo done | \(chat) --create --user ann >/dev/null 2>&1
                     \(chat) --user bot <>input 2>/dev/null | grep -m1 done
                     echo ${PIPESTATUS[0]}
                     """,

@@ -153,7 +153,8 @@ extension Live {
             let pane = try TerminalPane()
             try pane.run("ulimit -c 0")
             let settings = try pane.settings()
-            let chat = try command("--node \(nodes(cluster.nodes)) --user ann --room tea")
+            let chat = try command(
+                "--node \(nodes(cluster.nodes)) --user ann --room tea --create")
             for number in [SIGTERM, SIGHUP, SIGABRT, SIGSEGV, SIGINT] {
                 try pane.run(chat)
                 try pane.wait(for: "* joined tea")

@@ -68,7 +68,7 @@ extension Live {
         func chat() throws {
             let output = try run(
                 #"""
-                printf '/quit\n//x\n \nna\xefve\n# 5\n' | parley chat --user=ann --room tea 2>notes; echo $?
+                printf '/quit\n//x\n \nna\xefve\n# 5\n' | parley chat --user=ann --room tea --create 2>notes; echo $?
                 grep 'not sent' notes
                 printf '/rooms\n/quit\nnot said\n' | parley chat --user ann --room tea --commands 2>&1 | tail -n 1
                 """#, on: try Cluster(1))

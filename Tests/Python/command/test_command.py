@@ -117,7 +117,9 @@ def test_every_request_has_the_path_prefix(cluster: Cluster, name: str) -> None:
         parley(nodes, "lock", "run", name, "true")
         sent = json.loads(parley(nodes, "images", "send-image", "-", "--json", given="GIF89a"))
         assert parley(nodes, "images", "get-image", sent["id"]) == "GIF89a"
-        chat = parley(gateway.url, "chat", "--user", "ann", "--room", name, given="hello\n")
+        chat = parley(
+            gateway.url, "chat", "--user", "ann", "--room", name, "--create", given="hello\n"
+        )
         assert chat == "[1] ann: hello"
     assert all(request.path.startswith("/a/b/") for request in gateway.requests)
 
@@ -135,7 +137,9 @@ def test_each_address_of_a_name_is_a_node(cluster: Cluster, name: str, tmp_path:
 
         one.intercept = lambda _: None
         one.requests.clear()
-        with running(nodes, "chat", "--user", "ann", "--room", name, **variables) as chat:
+        with running(
+            nodes, "chat", "--user", "ann", "--room", name, "--create", **variables
+        ) as chat:
             assert chat.stdin and chat.stdout
             print("first", file=chat.stdin, flush=True)
             assert chat.stdout.readline() == "[1] ann: first\n"
@@ -158,7 +162,10 @@ def test_a_token_file_is_read_again_after_401(
             return data
 
         gateway.rewrite = rotate
-        for words in [("cache", "set", name, "1"), ("chat", "--user", "test", "--room", name)]:
+        for words in [
+            ("cache", "set", name, "1"),
+            ("chat", "--user", "test", "--room", name, "--create"),
+        ]:
             file.write_text("expired.long.ago")
             parley(gateway.url, *words, given="hello\n", PARLEY_ACCESS=str(file))
 
@@ -329,7 +336,12 @@ def test_attachments_are_listed_by_owner(closed_cluster: Cluster) -> None:
     for unknown in ["", "nowhere"]:
         images("send-image", "-", "--room", unknown, given="GIF89a", code=2)
     images("--room", room, given=f"send-image {__file__}\n", code=2)
-    images(given=f"send-image {__file__} --room {room}\n", code=2)
+    for option in ["--room", "--rom", "-room", "\N{EM DASH}room"]:
+        images(given=f"send-image {__file__} {option} {room}\n", code=2)
+        images("send-image", "--", __file__, option, room, code=2)
+    # An unset variable without quotes.
+    images("send-image", __file__, "--room", code=2)
+    images("send-image", "--room", __file__, __file__, code=2)
 
     attachment = ["6", "parley/ann", room, "a.gif"]
     assert rows("list") == [attachment, ["6", "parley/test", "-", "b.gif"]]

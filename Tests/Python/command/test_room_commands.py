@@ -133,7 +133,7 @@ def test_the_terminal_says_what_a_token_forbids(closed: Cluster, name: str) -> N
     )
 
     def chat() -> str:
-        words = ["chat", "--user", "ann", "--room", name]
+        words = ["chat", "--user", "ann", "--room", name, "--create"]
         with running(closed.nodes, *words, PARLEY_ACCESS=token) as process:
             return process.communicate("hello\n")[1]
 

@@ -88,7 +88,7 @@ def test_the_doctor_finds_nothing(network: Servers) -> None:
 
 def test_a_client_needs_a_token_and_tls(network: Servers) -> None:
     until(lambda: "hello" in network.run(OPERATOR + GUIDE["client"]), "the value")
-    chat = "echo hi | parley chat --user ann --room tea --timeout 60"
+    chat = "echo hi | parley chat --user ann --room tea --create --timeout 60"
     assert "ann: hi" in network.run(OPERATOR + chat)
     assert "hello" in network.run(on(2, "parley cache get greeting --timeout 60"))
     for node in NODES:
@@ -171,8 +171,8 @@ def test_renewed_certificates_are_served_without_a_restart(network: Servers) -> 
 def test_nginx_reaches_the_nodes_with_tls(network: Servers) -> None:
     network.run(GUIDE["nginx"])
     until(lambda: "hello" in read(network, "10.0.0.1"), "the value")
-    chat = "echo hi | parley chat --node wss://10.0.0.1:443 --user ben --room proxy --timeout 60"
-    assert "ben: hi" in network.run(OPERATOR + chat)
+    chat = "echo hi | parley chat --user ben --room proxy --create --timeout 60"
+    assert "ben: hi" in network.run(f"{OPERATOR}{chat} --node wss://10.0.0.1:443")
     network.run("parley cluster init 10.0.0.1 --dir stranger")
     distrust = on(1, "cat >/etc/nginx/conf.d/parley-ca.crt; nginx -s reload")
     network.run(f"{distrust} <stranger/ca.crt")

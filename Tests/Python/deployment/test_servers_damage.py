@@ -37,7 +37,7 @@ def network(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
         network.run("\n".join(on(node, limits) for node in NODES))
         set_up(network).run(f"""{OPERATOR} for n in {{0..11}}; do
             printf "<%d>$(printf %04000d)\\n" $(seq $((n * 50 + 1)) $((n * 50 + 50))) |
-                parley chat --user ann --room tea --timeout 60
+                parley chat --user ann --room tea --create --timeout 60
             done >/dev/null""")
         delete_with_snapshot(network, 600)
         yield network

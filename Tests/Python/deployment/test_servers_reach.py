@@ -49,8 +49,8 @@ def test_addresses_need_no_scheme(network: Servers) -> None:
     for command in [
         "parley cache get greeting --node 10.0.0.2:8000",
         "parley cache get greeting --node 10.0.0.2:7000",
-        "parley chat --user ann --room tea --node 10.0.0.2:8080",
-        "parley chat --user ann --room tea",
+        "parley chat --user ann --room tea --create --node 10.0.0.2:8080",
+        "parley chat --user ann --room tea --create",
     ]:
         patient = f"{command} --timeout 60"
         assert "unencrypted" not in network.run(f"{OPERATOR}{patient}; {on(1, patient)}")
@@ -161,7 +161,9 @@ def test_a_greedy_caller_is_blocked_as_recommended(network: Servers) -> None:
     network.run(systemctl("restart", *NODES))
     greedy = OPERATOR + "export PARLEY_ACCESS=$(<greedy.token)\n"
     network.run(f"""{OPERATOR} parley access token --user "o'x" --write '*' --for 1h >greedy.token
-        {greedy} for n in {{1..17}}; do parley chat --user ann --room r$n --timeout 60; done""")
+        {greedy} for n in {{1..17}}; do
+            parley chat --user ann --room r$n --create --timeout 60
+        done""")
     network.run(OPERATOR + advice(network, "holds the most"))
     until(lambda: "revoked" in network.run(greedy + "parley status || :"), "the revocation")
     for room in re.findall(r"^(\S+) +r\d ", network.run(OPERATOR + "parley room list"), re.M):

@@ -211,7 +211,7 @@ def strict(load: Load) -> None:
     command = "kubectl exec shop-parley-1 -- "
     doctor = f"{command} parley doctor"
     until(lambda: attempt(doctor).returncode == 0, "the doctor to succeed")
-    run(f"{command} parley chat --user ann --room tea")
+    run(f"{command} parley chat --user ann --room tea --create")
     plain = "PARLEY_HTTP_NODES=http://shop-parley:8000 parley cache get key"
     refused(f"{command} sh -c '{plain}'", "only over TLS")
     run(block("backup").replace("parley-backup", "shop-parley-backup"))

@@ -66,7 +66,7 @@ done
 cat <<END
 
 Three nodes serve. Talk, in two terminals:
-  parley chat --user ann --room tea --node $addresses
+  parley chat --user ann --room tea --create --node $addresses
 Stop a machine and go on talking:
   vagrant halt node2
 END

@@ -118,10 +118,6 @@ enum ImagesCommand {
                     Output.error(
                         "parley: - is not allowed here: commands are read from standard input")
                     exitCode = 2
-                } else if words.contains(where: { $0 == "--room" || $0.hasPrefix("--room=") }) {
-                    // As a path it would fail, but only after the others were sent without a room.
-                    Output.error("parley: --room works only on the command line")
-                    exitCode = 2
                 } else if let code = try perform(words, Options(), nodes) {
                     exitCode = code
                 } else {
@@ -144,6 +140,11 @@ enum ImagesCommand {
 
     private static func fileExists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 
+    /// Any dash counts, because editors turn `--` into a long one.
+    private static func looksLikeOption(_ word: String) -> Bool {
+        word != "-" && word.unicodeScalars.first?.properties.isDash == true && !fileExists(word)
+    }
+
     /// Runs one command and returns its exit code; nil if the command is unknown.
     private static func perform(
         _ words: [String], _ options: Options, _ nodes: NodeClient
@@ -162,12 +163,19 @@ enum ImagesCommand {
                 return "[Client] Current leader: \(title(name))"
             }
         case ("send-image", 1...):
+            let paths = try words.dropFirst().flatMap(expand)
+            // As a path, a misplaced or misspelled --room would fail only after the others were
+            // sent without a room.
+            if let option = paths.first(where: looksLikeOption) {
+                throw UsageError(
+                    "'\(option)' is not a file; options work only on the command line, before --")
+            }
             let room = try options.room.map(nodes.roomID(of:))
             if let room, UniqueID(room) == nil {
                 throw UsageError("--room: no room is named '\(room)'; parley room list lists them")
             }
             var code: Int32 = 0
-            for path in try words.dropFirst().flatMap(expand) {
+            for path in paths {
                 var uploader = ImageUploader(path, name: options.name, room: room, nodes)
                 code = max(code, try uploader.send())
             }

@@ -274,8 +274,8 @@ struct UpCommand {
         return hints + [
             """
               To chat, run one line in each of two terminals:
-                \(chat) --user ann --room tea
-                \(chat) --user ben --room tea
+                \(chat) --user ann --room tea --create
+                \(chat) --user ben --room tea --create
 
               Locks, queues and the cache, at any node:
                 curl\(header) http://\(endpoint(.http, 1))/cache/item:123

@@ -20,7 +20,7 @@ public struct ChatApp: Equatable, Sendable {
         /// The room to enter first; may be empty.
         public var room = ""
         /// Whether to create the first room if it does not exist.
-        public var createsRoom = true
+        public var createsRoom = false
         /// Skips the connect form, because the settings are complete.
         public var connectsImmediately = false
         /// The offset of displayed times from UTC, in minutes.

@@ -99,12 +99,7 @@ extension ChatSession {
         case .joined(let reply): onJoined(reply)
         case .joinFailed(let room, let error, _):
             guard phase == .joining, room == target?.id || room == Self.unnamed else { return }
-            if error == .roomNotFound, target?.creates == true {
-                target?.id = nil
-                retryLater()
-            } else {
-                onRefused(error)
-            }
+            onRefused(error)
         case .left, .leaveFailed:
             // A failure means that the user was not a member, or that there is no leader. The node
             // removes the user anyway when the connection ends.
@@ -152,7 +147,7 @@ extension ChatSession {
         failures = 0
         if let name = query.name {
             if phase == .finding, let target, target.name == name {
-                if reach.isBanned { onRefused(.banned) } else { onLookup(of: target, rooms) }
+                onLookup(of: target, rooms, reach)
             } else if phase == .inRoom, let room = rooms.first(where: { $0.id == target?.id }) {
                 onMuteExplained(room)
             }
@@ -167,15 +162,18 @@ extension ChatSession {
         requestRooms()
     }
 
-    private mutating func onLookup(of target: TargetRoom, _ rooms: [RoomSummary]) {
-        if let found = rooms.first(where: { $0.name == target.name }) {
+    private mutating func onLookup(of target: TargetRoom, _ rooms: [RoomSummary], _ reach: Reach) {
+        if reach.isBanned {
+            onRefused(.banned)
+        } else if let found = rooms.first(where: { $0.name == target.name }) {
             self.target?.id = found.id
             enter()
         } else if target.creates {
             phase = .creating
             send(.createRoom(name: target.name, creator: user, description: ""))
         } else {
-            onRefused(.roomNotFound)
+            // A node without a leader may not know the room yet.
+            onRefused(reach.isOld ? .unavailable : .roomNotFound)
         }
     }
 
@@ -197,8 +195,6 @@ extension ChatSession {
         self.target?.name = reply.room.name
         self.target?.wasEntered = true
         self.target?.revision = reply.revision ?? target.revision
-        // If the room is deleted later, do not silently recreate it.
-        self.target?.creates = false
         let before = reply.historyFrom - min(reply.historyFrom, 1)
         notify(.joined(reply, node: node, isRejoin: target.wasEntered))
         if let details = reply.room.details, details.restriction != nil {

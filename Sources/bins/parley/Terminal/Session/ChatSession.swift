@@ -44,8 +44,9 @@ public struct ChatSession: Equatable, Sendable {
     /// The room that the user wants to be in.
     struct TargetRoom: Equatable, Sendable {
         var name: String
+        /// Never changes once it is known, so that a deleted room is not created again.
         var id: UniqueID?
-        var creates: Bool
+        let creates: Bool
         /// True after the first join. Later joins resume from `lastSeen`.
         var wasEntered = false
         var lastSeen: UInt64 = 0
