@@ -15,7 +15,7 @@ parley = Parley()
 
 
 def add(files: list[Path]) -> None:
-    with parley.room("photos", user="uploader", history=0) as room:
+    with parley.room("photos", user="uploader", history=0, create=True) as room:
         for file in files:
             image = parley.upload(file)
             room.send(f"{file.name} is uploaded")
@@ -46,14 +46,14 @@ def make_thumbnail(job: Job, room: Room) -> None:
 
 
 def work() -> None:
-    with parley.room("photos", user="worker", history=0) as room:
+    with parley.room("photos", user="worker", history=0, create=True) as room:
         parley.work(
             "uploaded-photos", lambda job: make_thumbnail(job, room), concurrency=2, lease=10
         )
 
 
 def watch() -> None:
-    for message in parley.room("photos", user="watcher"):
+    for message in parley.room("photos", user="watcher", create=True):
         print(f"{message.timestamp.astimezone():%X} {message.content}", flush=True)
 
 

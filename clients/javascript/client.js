@@ -67,8 +67,6 @@ export class Client {
   closing = this.#closing.signal;
   /** Aborted shortly afterwards, when the time to release locks and jobs is up. */
   closed = this.#closed.signal;
-  /** @type {Set<{name: string}>} Rooms that have not joined, whose `id` the program has read. */
-  roomsReadEarly = new Set();
 
   /**
    * @param {string | readonly string[] | undefined} nodes

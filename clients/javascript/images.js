@@ -1,8 +1,6 @@
 // Uploads with tus 1.0, which work in pieces and can resume at any node, and the list of images.
 
-import {
-  checkOptions, checkUnicode, kindOf, readOptions, spelling, warnOnce,
-} from "./arguments.js";
+import { checkOptions, checkUnicode, kindOf, readOptions, spelling } from "./arguments.js";
 import { IMAGE_BYTES, TUS } from "./call.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { imageId } from "./grants.js";
@@ -31,7 +29,7 @@ const MIN_PIECE_SIZE = 32 << 10;
 export async function upload(client, image, given) {
   const options = checkOptions("upload", given);
   const { pieceSize, size, room, user, progress, signal, timeout } = options;
-  if (room === undefined) checkMissingRoom(client, given);
+  checkRoom(given);
   if (user !== undefined && typeof user !== "string") {
     throw new TypeError(`user must be a string, not ${kindOf(user)}.`);
   }
@@ -84,19 +82,16 @@ export async function upload(client, image, given) {
 }
 
 /**
- * `room: undefined` may mean no room, or be the ID of one that has not joined yet.
- * @param {Client} client
+ * Unlike other options, `room: undefined` is an error: a failed lookup must not publish an
+ * attachment as an ordinary image.
  * @param {import("./index.js").UploadOptions} [given]
  */
-function checkMissingRoom(client, given) {
-  const names = Object.keys(readOptions("upload", given));
-  const name = names.find((each) => spelling(each, ["room", "roomId", "parleyRoom"]));
-  if (!name) return;
-  const [early] = client.roomsReadEarly;
-  if (early) {
-    throw new TypeError(`The room "${early.name}" has no ID yet. Await room.joined() first.`);
+function checkRoom(given) {
+  for (const [name, value] of Object.entries(readOptions("upload", given))) {
+    if (typeof value === "string" || !spelling(name, ["room", "roomId", "parleyRoom"])) continue;
+    const hint = "Await room.joined() before reading room.id, or omit room for an ordinary image.";
+    throw new TypeError(`room must be the ID of a room, not ${kindOf(value)}. ${hint}`);
   }
-  warnOnce(client.log, `upload stores an ordinary image, because ${name} is undefined.`);
 }
 
 /** The requests of one upload. */

@@ -144,7 +144,7 @@ export class Parley {
     options?: WorkOptions,
   ): Promise<void>;
 
-  /** Joins a room in the background, and creates it if it does not exist; or only watches it. */
+  /** Joins or watches a room in the background. That fails with status 404 if there is none. */
   room(name: string, options: RoomOptions & { roomChanges?: false }): Room;
   room(name: string, options: RoomOptions & { roomChanges: boolean }): RoomWithChanges;
   room(name: string, options: RoomOptions): Room;
@@ -546,7 +546,7 @@ export interface RoomSettings extends UserOptions {
   revision?: number;
   /** How many earlier messages come first. Default: all. Ignored if `since` is set. */
   history?: number;
-  /** If false, fail with status 404 if the room does not exist. */
+  /** Create a public room if the name is free. A room that is deleted while open stays deleted. */
   create?: boolean;
   /** Used if the room is created. */
   description?: string;
@@ -1017,7 +1017,7 @@ export interface UploadOptions extends CallOptions {
   name?: string;
   /**
    * The ID of a room. Its readers may download the image, and it is deleted with the room. Await
-   * `room.joined()` before you read `room.id`.
+   * `room.joined()` before you read `room.id`: `room: undefined` throws a `TypeError`.
    */
   room?: string;
   /** For a backend: the user who will own the image. It needs `write user:NAME`. */

@@ -32,7 +32,7 @@ export function listRooms(client, { signal, timeout, stale, user }) {
  * @returns {Promise<string>}
  */
 export async function findRoom(channel, name, options, signal, post) {
-  const { user, description, watch, create = true } = options;
+  const { user, description, watch, create } = options;
   const { node } = channel;
   // Look it up first: a read-only token cannot create rooms.
   const [found] = await discover(channel, { name, user }, signal);
@@ -41,7 +41,12 @@ export async function findRoom(channel, name, options, signal, post) {
     throw new Conflict(detail, { status: 409, node });
   }
   if (found) return found.room_id;
-  if (!create || watch) throw new ParleyError(`There is no room "${name}".`, { status: 404, node });
+  if (!create || watch) {
+    const reader = user === undefined ? "you" : `"${user}"`;
+    const detail = `There is no room "${name}" that ${reader} may read. ` +
+      "Use chat.createRoom, or join with create: true to create a public room.";
+    throw new ParleyError(detail, { status: 404, node });
+  }
   try {
     const fields = { room_name: name, creator_id: user, description };
     const created =

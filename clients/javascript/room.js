@@ -20,10 +20,8 @@ import { race } from "./time.js";
  */
 
 export class Room {
-  /** @type {string | undefined} */
+  /** @type {string | undefined} Never changes once it is known, so no rejoin creates a room. */
   id;
-  /** @type {string | undefined} */
-  #id;
   private = false;
   /** @type {import("./index.js").Restriction | undefined} */
   restriction;
@@ -82,7 +80,6 @@ export class Room {
     if (!stored && this.#since !== undefined && (options.history ?? undefined) !== undefined) {
       warnOnce(client.log, "room ignores history if since is given, to skip no message.");
     }
-    Object.defineProperty(this, "id", { get: () => this.#readId(), set: (id) => this.#id = id });
     this.name = name;
     this.#client = client;
     this.#options = options;
@@ -224,13 +221,6 @@ export class Room {
     }
   }
 
-  /** Lets `upload` tell `{room: room.id}` before the join from an upload without a room. */
-  #readId() {
-    if (this.#id !== undefined) return this.#id;
-    const rooms = this.#client.roomsReadEarly.add(this);
-    if (this.state !== "connecting") queueMicrotask(() => rooms.delete(this));
-  }
-
   /**
    * @param {Subscription} subscription
    * @param {AbortSignal} signal
@@ -241,7 +231,7 @@ export class Room {
     const post = (body) =>
       this.#creation = call(this.#client, "room.create", undefined, { body, ...limits });
     await race(this.#creation?.catch(() => {}), signal);
-    this.#id ??= await findRoom(subscription.channel, this.name, this.#options, signal, post);
+    this.id ??= await findRoom(subscription.channel, this.name, this.#options, signal, post);
     if (this.#expectedId && this.#expectedId !== this.id) {
       warnOnce(this.#client.log, `The position is of another room, so "${this.name}" starts over.`);
       this.#expectedId = this.#epoch = this.#revision = undefined;
@@ -391,7 +381,7 @@ export class Room {
   async #loadRestriction() {
     const [updates, { user: username, timeout }] = [this.#restrictionUpdates, this.#options];
     const options = { username, timeout, signal: this.#feed.signal };
-    const json = await call(this.#client, "room.get", this.#id, options).catch(() => {});
+    const json = await call(this.#client, "room.get", this.id, options).catch(() => {});
     // With another restriction, another event is on its way.
     if (updates !== this.#restrictionUpdates || json?.restriction !== this.restriction) return;
     if (!json.restricted_at) return;
@@ -444,7 +434,6 @@ export class Room {
 
   /** @param {import("./index.js").RoomState} state */
   #onStateChange(state) {
-    this.#client.roomsReadEarly.delete(this);
     if (state === "closed" || state === "deleted") this.members = [];
     this.#emitChange();
   }

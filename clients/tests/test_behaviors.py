@@ -76,7 +76,7 @@ def test_a_call_fails_over_after_a_foreign_response(
         assert call("get", key=name) == 7
         call("send", queue=name, data={})
         assert call("download", id=call("upload", text="GIF89a")) == "GIF89a"
-        call("join", room=name, user="ann")
+        call("join", room=name, user="ann", create=True)
     assert stats(cluster, name)["depth"] == 1
 
 
@@ -192,7 +192,7 @@ def test_every_request_has_the_path_prefix(start: Start, cluster: Cluster, name:
         assert driver.call("get", key=name) == "a"
         assert driver.call("download", id=driver.call("upload", text="GIF89a")) == "GIF89a"
         driver.call("lock", name=name)
-        driver.call("join", room=name, user="ann")
+        driver.call("join", room=name, user="ann", create=True)
         assert driver.call("say", text="hello") == 1
     assert all(request.path.startswith("/team/parley/") for request in gateway.requests)
 
@@ -220,7 +220,7 @@ def test_each_address_of_a_name_is_a_node(
 def test_a_room_leaves_a_frozen_node(start: Start, cluster: Cluster, name: str) -> None:
     with Gateway(cluster.url(1)) as one, Gateway(cluster.url(2)) as two:
         listener, speaker = start(f"{one.url},{two.url}"), start(cluster.url(3))
-        listener.call("join", room=name, user="ann")
+        listener.call("join", room=name, user="ann", create=True)
         speaker.call("join", room=name, user="bob")
         (one if one.requests else two).is_frozen = True
         speaker.call("say", text="still there?")
@@ -290,7 +290,7 @@ def test_a_ca_file_may_have_other_text_and_the_name_is_checked(
         file.write_text(content, newline="\r\n")
         driver = start(node, **variables)
         assert driver.call("get", key=name) is None
-        driver.call("join", room=name, user="test")
+        driver.call("join", room=name, user="test", create=True)
     file.write_text("not a certificate\n")
     assert str(file) in start(node, timeout=1, **variables).failure("get", key=name)["detail"]
 
@@ -301,7 +301,7 @@ def test_the_token_function_is_called_again_after_401(
     tokens = ["expired.long.ago", closed.access]
     caller, member, worker = (start(closed.nodes, tokens=tokens) for _ in range(3))
     caller.call("send", queue=name, data={"n": 1})
-    member.call("join", room=name, user="test")
+    member.call("join", room=name, user="test", create=True)
     worker.begin("work", queue=name, grace=0)
     assert worker.read()["job"] == {"n": 1}
     with Gateway(closed.url(1)) as gateway:
@@ -386,9 +386,34 @@ def test_many_rooms_are_all_listed_and_found(
         driver.call("join", room=name, user="test")
 
 
+def test_opening_a_deleted_room_creates_none(start: Start, cluster: Cluster, name: str) -> None:
+    body = {"room_name": name, "creator_id": "ann", "private": True, "users": ["ann"]}
+    room, driver = cluster.call("POST", "/rooms", body)["room_id"], start(cluster.nodes)
+    driver.call("join", room=name, user="ann")
+    cluster.call("DELETE", f"/rooms/{room}")
+    error = driver.failure("join", room=name, user="ann")
+    assert error["status"] == 404 and "to create a public room" in error["detail"]
+    assert name not in driver.call("rooms")
+
+
+def test_a_reconnection_does_not_create_a_room_again(
+    start: Start, cluster: Cluster, name: str
+) -> None:
+    with Gateway(cluster.url(1)) as gateway:
+        driver = start(gateway.url)
+        driver.call("join", room=name, user="ann", create=True)
+        [room] = cluster.call("GET", f"/rooms?name={name}")["rooms"]
+        gateway.intercept = lambda _: page(502)
+        gateway.cut()
+        cluster.call("DELETE", f"/rooms/{room['room_id']}")
+        gateway.intercept = lambda _: None
+        driver.failure("say", text="anybody there?")
+        assert name not in driver.call("rooms")
+
+
 def test_since_wins_over_history(start: Start, cluster: Cluster, name: str) -> None:
     driver = start(cluster.nodes)
-    driver.call("join", room=name, user="ann")
+    driver.call("join", room=name, user="ann", create=True)
     for text in "abcd":
         driver.call("say", text=text)
     driver.call("join", room=name, user="bob", since=1, history=1)

@@ -62,6 +62,9 @@ def test_the_released_python_library_works(release: Path) -> None:
 def test_the_released_examples_work_with_todays_library(release: Path) -> None:
     shutil.rmtree(release / "clients/python")
     (release / "clients/python").symlink_to(ROOT / "clients/python")
+    # The changelog's step.
+    photos = release / "examples/photos.py"
+    photos.write_text(photos.read_text().replace('room("photos", ', 'room("photos", create=True, '))
     names = [
         "test_each_photo_gets_a_thumbnail",
         "test_a_stopped_nightly_job_ends_its_command_and_a_long_output_is_cut",

@@ -138,7 +138,7 @@ def test_a_user_takes_part_without_creating_rooms(
         user.call("delete_message", sequence=user.call("say", text="a"))
         kinds = (event.kind for event in other.events() if event.username == name)
         assert {next(kinds) for _ in range(3)} == {"signal", "message", "deleted"}
-    error = user.failure("join", room=f"{name}/new", user=name)
+    error = user.failure("join", room=f"{name}/new", user=name, create=True)
     assert error["status"] == 403
     assert "no_create" in error["detail"]
 

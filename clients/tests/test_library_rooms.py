@@ -268,7 +268,7 @@ def test_calls_share_a_token_and_its_successor(start: Start, closed: Cluster, na
     commands: list[dict[str, Any]] = [
         {"do": "create_all", "keys": [f"{name}{number}" for number in range(20)]},
         {"do": "upload", "text": "a"},
-        {"do": "join", "room": name, "user": name},
+        {"do": "join", "room": name, "user": name, "create": True},
         {"do": "rooms"},
     ]
     for command in commands:
@@ -286,7 +286,7 @@ def test_a_reused_token_is_renewed_on_the_open_connection(
     with Gateway(closed.url(1)) as gateway:
         gateway.rewrite = lambda data: re.sub(rb'(?<="expires_in":)4\d{4}', b"    1", data)
         user = start(gateway.url, tokens=tokens, reuse=True)
-        user.call("join", room=name, user=name)
+        user.call("join", room=name, user=name, create=True)
         sees(user, "fetches", 2)
 
 

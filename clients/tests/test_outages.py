@@ -85,7 +85,7 @@ def test_a_silent_address_is_left_without_waiting_for_probes(
         variables = hosts(tmp_path, "127.0.0.2", *gone)
         caller, member = (start(f"nodes.test:{live.port}", **variables) for _ in range(2))
         caller.begin("get", key=name)
-        member.call("join", room=name, user="ann")
+        member.call("join", room=name, user="ann", create=True)
         assert caller.read() == {"ok": None}
         # After one failure, the client tries all other addresses.
         failures = [page(502)]

@@ -51,6 +51,7 @@ def test_the_position_of_a_deleted_room_skips_nothing_in_its_successor(
 
 def test_a_mistake_creates_no_room(start: Start, cluster: Cluster, name: str) -> None:
     reader = start(cluster.nodes)
-    assert reader.failure("join", room=name, user="bob", create=False)["status"] == 404
-    assert "position" in reader.failure("join", room=name, user="bob", position="17")["detail"]
+    assert reader.failure("join", room=name, user="bob")["status"] == 404
+    error = reader.failure("join", room=name, user="bob", position="17", create=True)
+    assert "position" in error["detail"]
     assert name not in reader.call("rooms")

@@ -338,7 +338,7 @@ def test_ctrl_c_cancels_the_request(cluster: Cluster, parley: Parley) -> None:
 
 def test_a_forked_child_works_and_leaves_the_parents_lock_alone(cluster: Cluster) -> None:
     code = """
-        room = p.room("py-fork", "parent")
+        room = p.room("py-fork", "parent", create=True)
         with p.lock("py-fork") as lock:
             if not os.fork():
                 with p.lock("py-fork-child"):
@@ -448,7 +448,7 @@ def test_after_the_grace_period_a_handler_is_cancelled_and_its_job_requeued(
 
 
 def test_close_ends_all_pending_calls(proxy: Proxy, proxied: Parley, parley: Parley) -> None:
-    room = proxied.room("py-close", "ann")
+    room = proxied.room("py-close", "ann", create=True)
     proxy.lose(b"py-hangs", hang=True)
     with ThreadPoolExecutor() as pool:
         worker = pool.submit(proxied.work, "py-close", print)
@@ -469,7 +469,7 @@ def test_a_room_has_each_message_once_and_in_order(
     proxy: Proxy, proxied: Parley, parley: Parley, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(_rooms, "_MAX_UNREAD", 4)
-    with proxied.room("py room", "ann") as room:
+    with proxied.room("py room", "ann", create=True) as room:
         proxy.lose(b"message_sent")
         assert [room.send(f"m{n}") for n in range(1, 21)] == list(range(1, 21))
         assert (proxy.lost, len(room._membership._unread)) == (1, 4)
@@ -518,7 +518,7 @@ def test_the_other_methods_can_be_awaited(cluster: Cluster) -> None:
             image = await parley.upload(b"GIF89a", "small.gif")
             assert await parley.download(image) == b"GIF89a"
             await parley.delete_image(image)
-            async with parley.room("py-aio", "ann") as room:
+            async with parley.room("py-aio", "ann", create=True) as room:
                 with pytest.raises(TimeoutError):
                     await asyncio.wait_for(anext(room), 0.01)
                 assert await room.send("hello") == (await anext(room)).sequence
@@ -533,7 +533,7 @@ def test_the_other_methods_can_be_awaited(cluster: Cluster) -> None:
 def test_locks_workers_and_rooms_fail_over_from_a_paused_node(own_cluster: Cluster) -> None:
     stop = threading.Event()
     with Parley(own_cluster.nodes, timeout=10) as parley, ThreadPoolExecutor() as pool:
-        room = parley.room("paused", "ann")
+        room = parley.room("paused", "ann", create=True)
         worker = pool.submit(parley.work, "paused", lambda _: stop.set(), lease=1, stop=stop)
         try:
             until(lambda: parley.call("queue.stats", "paused")["waiting_consumers"], "the worker")
@@ -568,7 +568,7 @@ def test_closed_nodes_are_reached_over_tls_with_fresh_tokens(tmp_path: Path) -> 
         async def main() -> None:
             async with AsyncParley(nodes, token=token, ca=ca) as parley:
                 await parley.cache.set("a", 1)
-                room = await parley.room("closed", "test")
+                room = await parley.room("closed", "test", create=True)
                 await room.send("hello")
                 connection = room._membership._chat
                 await asyncio.to_thread(until, lambda: len(calls) >= 4, "new tokens")
@@ -593,7 +593,7 @@ def test_a_gap_in_the_history_is_reported(tmp_path: Path) -> None:
         return next(parley.room("short", "bob")).sequence > 2
 
     with Cluster(tmp_path, HISTORY_COUNT="3") as cluster, Parley(cluster.nodes) as parley:
-        writer = parley.room("short", "ann")
+        writer = parley.room("short", "ann", create=True)
         until(is_trimmed, "the room to forget its first messages")
         room = parley.room("short", "eve", since=1)
         assert [next(room).gap, next(room).gap] == [True, False]

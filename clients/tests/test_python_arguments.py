@@ -169,6 +169,8 @@ def test_a_restriction_that_cannot_be_read_is_refused(parley: Any, name: str) ->
     calls: list[Any] = [
         lambda: parley.lock(name, shared="false").__enter__(),
         lambda: parley.room(name, "ann", create="no"),
+        lambda: parley.upload(b"a", room=None),
+        lambda: parley.upload(b"a", room_id=None),
         lambda: parley.call("cache.delete", name, ifMatch='"1"'),
         lambda: parley.operation("cache.delete", name, version=1, if_match="*"),
         lambda: parley.chat.create_room(name, "ann", private=True, users={"ben": "reader"}),

@@ -95,7 +95,7 @@ def test_all_rooms_share_a_socket_that_closes_with_the_last(
 ) -> None:
     async def main() -> None:
         async with AsyncParley(gateway.url) as client:
-            rooms = [client.room(f"{name}-{n}", "ann") for n in range(20)]
+            rooms = [client.room(f"{name}-{n}", "ann", create=True) for n in range(20)]
             await asyncio.gather(*(room.send(f"to {n}") for n, room in enumerate(rooms)))
             assert [(await anext(room)).content for room in rooms] == [f"to {n}" for n in range(20)]
             signals = await client.chat.signals(name)
@@ -124,7 +124,7 @@ def test_all_rooms_share_a_socket_that_closes_with_the_last(
 def test_a_full_socket_gets_another_one(gateway: Gateway, name: str) -> None:
     with Parley(gateway.url) as parley:
         streams = [parley.chat.signals(f"{name}-{n}") for n in range(100)]
-        with parley.room(name, "ann"):
+        with parley.room(name, "ann", create=True):
             assert sockets(gateway) == 1
         streams.append(parley.chat.signals(name))
         parley.chat.signal_user(name, "bob", "ring")
@@ -132,7 +132,7 @@ def test_a_full_socket_gets_another_one(gateway: Gateway, name: str) -> None:
 
 
 def test_deeply_nested_data_is_refused(parley: Parley, name: str) -> None:
-    with parley.room(name, "ann") as room:
+    with parley.room(name, "ann", create=True) as room:
         with pytest.raises(ParleyError, match="24 levels"):
             room.send("deep", json.loads("[" * 40 + "]" * 40))
         assert room.send("fits", json.loads("[" * 24 + "]" * 24)) == 1
@@ -141,7 +141,7 @@ def test_deeply_nested_data_is_refused(parley: Parley, name: str) -> None:
 def test_a_room_that_rejoins_gets_what_it_has_missed(
     gateway: Gateway, parley: Parley, name: str
 ) -> None:
-    with Parley(gateway.url) as client, client.room(name, "ann") as room:
+    with Parley(gateway.url) as client, client.room(name, "ann", create=True) as room:
         for text in "ab":
             room.send(text)
         assert take(room, 2) == [("message", "a"), ("message", "b")]
@@ -164,7 +164,10 @@ def test_an_unread_room_is_bounded_delays_no_other_and_catches_up(
     parley: Parley, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(_rooms, "_MAX_UNREAD", 4)
-    with parley.room(name, "ann") as unread, parley.room(f"{name}-other", "ann") as other:
+    with (
+        parley.room(name, "ann", create=True) as unread,
+        parley.room(f"{name}-other", "ann", create=True) as other,
+    ):
         for number in range(12):
             unread.send(str(number))
         unread.delete(1)
@@ -180,10 +183,13 @@ def test_removal_from_a_private_room_ends_only_that_room(
 ) -> None:
     id = parley.chat.create_room(name, "ann", private=True, users=["ann"]).id
     with pytest.raises(ParleyError, match="404 from" if watch else "403 from"):
-        parley.room(name, "bob", watch=watch)
+        parley.room(name, "bob", watch=watch, create=True)
     parley.chat.add_user(id, "bob")
     assert parley.chat.users(id) == ["ann", "bob"]
-    with parley.room(name, "bob", watch=watch) as room, parley.room(f"{name}-2", "bob") as public:
+    with (
+        parley.room(name, "bob", watch=watch) as room,
+        parley.room(f"{name}-2", "bob", create=True) as public,
+    ):
         parley.chat.publish(id, "ann", "before")
         assert next(room).content == "before"
         parley.chat.remove_user(id, "bob")
@@ -244,8 +250,12 @@ def test_on_closed_nodes_a_user_has_only_their_own_permissions(closed_cluster: C
         ):
             ours = await backend.chat.create_room("ours", private=True, users=["ann"])
             theirs = await backend.chat.create_room("theirs", private=True, users=["bob"])
-            lobby, private = await ann.room("lobby", "ann"), await ann.room("ours", "ann")
-            refused: list[Awaitable[object]] = [ann.room("theirs", "ann"), ann.chat.signals("bob")]
+            lobby = await ann.room("lobby", "ann", create=True)
+            private = await ann.room("ours", "ann")
+            refused: list[Awaitable[object]] = [
+                ann.room("theirs", "ann", create=True),
+                ann.chat.signals("bob"),
+            ]
             refused += [
                 ann.chat.publish(theirs.id, "ann", "a"),
                 ann.chat.publish(ours.id, "bob", "a"),

@@ -148,7 +148,7 @@ def test_under_gevent_workers_rooms_and_lost_leases_work(cluster: Cluster) -> No
         from gevent import monkey; monkey.patch_all()
         import contextlib, threading, parley
         p, stop = parley.Parley(), threading.Event()
-        room = p.room("py-greenlets", "ann")
+        room = p.room("py-greenlets", "ann", create=True)
         p.send("py-greenlets", {"image": p.upload(b"GIF89a")})
         def handle(job):
             room.send(p.download(job.data["image"]).decode())
@@ -238,4 +238,4 @@ def test_dropped_clients_close_their_sockets_and_their_rooms_keep_working(
             Parley(proxy.url).registers.get("py-dropped")
             asyncio.run(read())
         until(lambda: proxy.connections == 0, "the connections to end")
-        assert Parley(proxy.url).room("py-dropped", "ann").send("hello") == 1
+        assert Parley(proxy.url).room("py-dropped", "ann", create=True).send("hello") == 1

@@ -208,7 +208,7 @@ def test_a_late_creation_does_not_bring_back_a_room(
     gateway: Gateway, parley: Parley, name: str
 ) -> None:
     held = hold_back(gateway, lambda it: (it.method, it.path) == ("POST", "/rooms"))
-    with parley.room(name, "ann") as room:
+    with parley.room(name, "ann", create=True) as room:
         id = room.id
     parley.chat.delete_room(id)
     gateway.deliver(held[0])
@@ -219,7 +219,7 @@ def test_a_message_that_is_refused_after_a_lost_response_is_in_doubt(
     cluster: Cluster, name: str
 ) -> None:
     with Proxy(cluster.url(1)) as proxy, Parley(proxy.url) as parley:
-        room = parley.room(name, "ann")
+        room = parley.room(name, "ann", create=True)
         proxy.lose(b"message_error")
         with pytest.raises(OutcomeUnknown):
             room.send(" ")

@@ -216,7 +216,8 @@ def test_only_streams_that_ask_report_their_interruptions(
     gateway: Gateway, parley: Parley, name: str
 ) -> None:
     with Parley(gateway.url) as client:
-        plain, room = client.chat.signals(f"{name}-2"), client.room(name, "ann", interruptions=True)
+        plain = client.chat.signals(f"{name}-2")
+        room = client.room(name, "ann", interruptions=True, create=True)
         signals = client.chat.signals(name, interruptions=True)
         disconnect(gateway)
         assert next(signals) == next(room.events()) == INTERRUPTED
@@ -236,7 +237,7 @@ def test_a_full_buffer_is_an_interruption(
 ) -> None:
     monkeypatch.setattr(_rooms, "_MAX_UNREAD", 2)
     signals = parley.chat.signals(name, interruptions=True)
-    room = parley.room(name, "ann", interruptions=True)
+    room = parley.room(name, "ann", interruptions=True, create=True)
     for text in "abcd":
         parley.chat.signal_user(name, "bob", text)
         parley.chat.signal(room.id, "bob", text)

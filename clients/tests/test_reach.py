@@ -65,7 +65,7 @@ def schemes(nodes: Cluster) -> list[tuple[str, str, str, bool]]:
     ]
 
 
-@pytest.mark.parametrize("command", ["cache set a 1", "chat --user ann --room tea"])
+@pytest.mark.parametrize("command", ["cache set a 1", "chat --user ann --room tea --create"])
 def test_commands_choose_the_scheme(nodes: Cluster, tmp_path: Path, command: str) -> None:
     variables = {"PARLEY_ACCESS": nodes.access, **hosts(tmp_path, "127.0.0.1")}
     for address, listed, required, is_encrypted in schemes(nodes):
@@ -91,7 +91,7 @@ def test_commands_avoid_a_node_whose_clock_refuses_the_token(
     for words in [
         "cache set a 1",
         "cluster add node2 --if-needed",
-        f"chat --user ann --room tea --node {nodes.nodes}",
+        f"chat --user ann --room tea --create --node {nodes.nodes}",
         f"backup {tmp_path}/backup",
         f"export {tmp_path}/export",
     ]:
@@ -101,7 +101,7 @@ def test_commands_avoid_a_node_whose_clock_refuses_the_token(
 
 
 def test_a_token_that_parley_signs_suits_a_wrong_clock(nodes: Cluster) -> None:
-    for words in ["blocks verify", "chat --user ann --room tea"]:
+    for words in ["blocks verify", "chat --user ann --room tea --create"]:
         assert parley(nodes, f"{words} --node {nodes.url(1)} --timeout 60").returncode == 0
 
 
@@ -119,7 +119,7 @@ def test_libraries_avoid_a_node_whose_clock_refuses_the_token(
 
     token = nodes.token("--write", "*", "--for", "1h")
     until(lambda: meets_the_node("set", key=name, value="a"), "a refused request")
-    until(lambda: meets_the_node("join", room=name, user="ann"), "a refused WebSocket")
+    until(lambda: meets_the_node("join", room=name, user="ann", create=True), "a refused WebSocket")
     error = start(nodes.url(1), PARLEY_ACCESS=token).failure("set", key=name, value=1)
     assert (error["error"], error["status"]) == ("other", 401)
 

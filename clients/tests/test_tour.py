@@ -32,7 +32,7 @@ def test_each_service_keeps_its_data_when_the_leader_is_killed(
     fence = program.call("lock", name="stock")
     program.call("send", queue="orders", data={"n": 1})
     image = program.call("upload", text="GIF89a")
-    program.call("join", room="desk", user="test")
+    program.call("join", room="desk", user="test", create=True)
     program.call("say", text="before")
 
     secured.kill(secured.leader())

@@ -163,7 +163,7 @@ def measure_removal() -> None:
         for node in nodes:
             drop_cached_pages(node)
         with client(nodes) as parley:
-            room, content = parley.room("live", "ann"), os.urandom(100_000)
+            room, content = parley.room("live", "ann", create=True), os.urandom(100_000)
             calls = [
                 lambda: room.send("hello"),
                 lambda: parley.send("jobs", {}),

@@ -50,7 +50,7 @@ def test_clients_can_connect_only_with_tls(closed_cluster: Cluster, tmp_path: Pa
             with parley.lock("report"):
                 assert parley.download(parley.upload(b"a picture")) == b"a picture"
             closed_cluster.kill(closed_cluster.leader())
-            assert parley.room("tea", user="test").send("hello") == 1
+            assert parley.room("tea", user="test", create=True).send("hello") == 1
 
             with (
                 Parley(f"127.0.0.1:{plain}", timeout=3) as plaintext,

@@ -298,7 +298,10 @@ def test_each_picture_gets_one_thumbnail(
             admin.chat.create_room(name, "ann", private=True, users=["ann"]).id for name in "abc"
         ]
         admin.delete_image(admin.upload(photo))
-        pictures = {admin.upload(photo, "a.png", room=it): it for it in (None, room)}
+        pictures = {
+            admin.upload(photo, "a.png"): None,
+            admin.upload(photo, "a.png", room=room): room,
+        }
         for content in [b"", b"no picture", photo[:100]]:
             admin.upload(content, "b.png")
         for it in (closed, deleted):

@@ -66,7 +66,7 @@ class Load:
         self.client = Parley(address, token=token)
         self.image = b"GIF89a" + os.urandom(100_000)
         self.image_id = self.client.upload(self.image, "noise.gif")
-        self.room = self.client.room(service, "shop")
+        self.room = self.client.room(service, "shop", create=True)
         self.transcript = Path(f"/var/log/chat-{service}.log")
         with self.transcript.open("w") as output:
             self.listener = subprocess.Popen(

@@ -22,7 +22,7 @@ IS_PORTABLE = (PROGRAMS / "THIRD-PARTY-LICENSES").exists()
 COMMONJS = """
 const { Parley, Conflict } = require("parley-client");
 const [parley, name] = [new Parley(), `commonjs-${process.pid}`];
-parley.room(name, { user: "ann" }).send("hello").then(async (sequence) => {
+parley.room(name, { user: "ann", create: true }).send("hello").then(async (sequence) => {
   const error = await parley.cache.set(name, 1, { version: 7 }).catch((error) => error);
   console.log(sequence, error instanceof Conflict);
   await parley.close();

@@ -6,6 +6,7 @@ import inspect
 import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from datetime import datetime
+from types import EllipsisType
 from typing import Any, Self, TypeVar, cast
 
 from . import _calls, _chat_calls, _downloads, _images, _jobs, _queues, _rooms, _values
@@ -450,16 +451,19 @@ class AsyncParley(BaseClient):
         revision: int | None = None,
         history: int | None = None,
         watch: bool = False,
-        create: bool = True,
+        create: bool = False,
         room_changes: bool = False,
         interruptions: bool = False,
     ) -> AsyncRoom:
-        """Returns a chat room, which is created if it does not exist.
+        """Returns a chat room. If the user may read no such room, joining fails with status 404.
 
         Earlier messages come first: all, the last `history`, or those after sequence number
         `since`, followed by the changes after `revision`. With `since`, `history` is ignored. A
         stored `room.position` overrides all of these. With `watch`, the user receives everything
-        but is not a member. Then, or with `create=False`, the room must exist.
+        but is not a member.
+
+        With `create`, a member creates a public room if the name is free. A room that is deleted
+        while it is open is never created again.
 
         `room_changes` adds the events `room_changed` and `users_changed`. `interruptions` adds
         `interrupted` and `resumed`, between which signals may be lost.
@@ -479,7 +483,7 @@ class AsyncParley(BaseClient):
         source: _images.AsyncSource,
         name: str | None = None,
         *,
-        room: str | None = None,
+        room: str | EllipsisType = ...,
         user: str | None = None,
         progress: Progress | None = None,
         piece_size: int | None = None,
@@ -487,8 +491,9 @@ class AsyncParley(BaseClient):
         """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total).
 
         With the ID of a `room`, its readers may download the image, which is deleted with it.
-        A backend passes the `user` who will own it. Without `piece_size`, the size of a request
-        follows the speed of the link, up to 8 MiB.
+        `room=None` is an error, so that a failed lookup cannot publish an attachment. A backend
+        passes the `user` who will own it. Without `piece_size`, the size of a request follows the
+        speed of the link, up to 8 MiB.
         """
         async with _images.open_async_upload(
             self._cluster, source, name, room, user, piece_size

@@ -6,7 +6,7 @@ import inspect
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime
-from types import TracebackType
+from types import EllipsisType, TracebackType
 from typing import Any, ParamSpec, Self, TypeVar, cast
 
 from . import _calls, _chat_calls, _downloads, _images, _jobs, _queues, _rooms, _values
@@ -408,16 +408,19 @@ class Parley(BaseClient):
         revision: int | None = None,
         history: int | None = None,
         watch: bool = False,
-        create: bool = True,
+        create: bool = False,
         room_changes: bool = False,
         interruptions: bool = False,
     ) -> Room:
-        """Joins a chat room, and creates it if it does not exist.
+        """Joins a chat room. If the user may read no such room, the error has status 404.
 
         Earlier messages come first: all, the last `history`, or those after sequence number
         `since`, followed by the changes after `revision`. With `since`, `history` is ignored. A
         stored `room.position` overrides all of these. With `watch`, the user receives everything
-        but is not a member. Then, or with `create=False`, the room must exist.
+        but is not a member.
+
+        With `create`, a member creates a public room if the name is free. A room that is deleted
+        while it is open is never created again.
 
         `room_changes` adds the events `room_changed` and `users_changed`. `interruptions` adds
         `interrupted` and `resumed`, between which signals may be lost.
@@ -437,7 +440,7 @@ class Parley(BaseClient):
         source: _images.Source,
         name: str | None = None,
         *,
-        room: str | None = None,
+        room: str | EllipsisType = ...,
         user: str | None = None,
         progress: Progress | None = None,
         piece_size: int | None = None,
@@ -445,8 +448,9 @@ class Parley(BaseClient):
         """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total).
 
         With the ID of a `room`, its readers may download the image, which is deleted with it.
-        A backend passes the `user` who will own it. Without `piece_size`, the size of a request
-        follows the speed of the link, up to 8 MiB.
+        `room=None` is an error, so that a failed lookup cannot publish an attachment. A backend
+        passes the `user` who will own it. Without `piece_size`, the size of a request follows the
+        speed of the link, up to 8 MiB.
         """
         with _images.open_upload(self._cluster, source, name, room, user, piece_size) as upload:
             while not upload.is_done:

@@ -12,6 +12,7 @@ from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Iterable, I
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
+from types import EllipsisType
 from typing import IO, Any, Protocol
 
 from ._arguments import check_has_run, log
@@ -120,7 +121,7 @@ class Upload:
         cluster: Cluster,
         source: bytes | IO[bytes],
         name: str,
-        room: str | None,
+        room: str | EllipsisType,
         user: str | None,
         piece_size: int | None,
     ) -> None:
@@ -245,14 +246,18 @@ def _image_id(creation: Answer) -> str:
     return creation.header("location").rpartition("/")[2]
 
 
-def _metadata(name: str, room: str | None, user: str | None) -> str | None:
+def _metadata(name: str, room: str | EllipsisType, user: str | None) -> str | None:
+    if not isinstance(room, str | EllipsisType):
+        raise TypeError(
+            f"room must be the ID of a room, not {room!r}. Leave it out for an ordinary image."
+        )
     encoded = name.encode(errors="replace")
     if encoded.decode() != name:
         log.warning("The name %r is not valid Unicode, and is sent as %r.", name, encoded)
     pairs = [f"filename {base64.b64encode(encoded).decode()}"] if encoded else []
     # A node refuses an empty ID. Leaving it out would make the attachment an ordinary image.
     for key, value in [("parley-room", room), ("parley-user", user)]:
-        if value is not None:
+        if value is not None and value is not ...:
             pairs.append(f"{key} {base64.b64encode(value.encode()).decode()}")
     return ",".join(pairs) or None
 
@@ -262,7 +267,7 @@ def open_upload(
     cluster: Cluster,
     source: Source,
     name: str | None,
-    room: str | None,
+    room: str | EllipsisType,
     user: str | None,
     piece_size: int | None,
 ) -> Iterator[Upload]:
@@ -281,7 +286,7 @@ async def open_async_upload(
     cluster: Cluster,
     source: Any,
     name: str | None,
-    room: str | None,
+    room: str | EllipsisType,
     user: str | None,
     piece_size: int | None,
 ) -> AsyncIterator[Upload]:

@@ -222,7 +222,10 @@ class Membership(Subscription):
                 if room.name == self._name:
                     return room.id
             if not self._may_create:
-                detail = f"There is no room {self._name!r} that {self.user!r} may read."
+                detail = (
+                    f"There is no room {self._name!r} that {self.user!r} may read. "
+                    "Use chat.create_room, or join with create=True to create a public room."
+                )
                 raise ParleyError(detail, 404, str(chat.node))
             if room_id := await self._create(retry):
                 return room_id

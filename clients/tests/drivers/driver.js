@@ -222,8 +222,8 @@ const commands = {
     const { kind, name, roomId, readSequence, unreadCount } = (await signals.next()).value;
     return kind === "read" ? [roomId, readSequence, unreadCount] : name;
   },
-  upload: (parley, { text, name, room, user }) =>
-    parley.upload(new TextEncoder().encode(text), { name, room, user }),
+  upload: (parley, { do: _, text, ...options }) =>
+    parley.upload(new TextEncoder().encode(text), options),
   async upload_file(parley, { path, piece_size: pieceSize }) {
     /** @type {number[][]} */
     const steps = [];

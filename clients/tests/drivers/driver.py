@@ -298,8 +298,8 @@ def run(parley: Parley, command: dict[str, Any]) -> object:
         case {"do": "rooms"}:
             return [room.name for room in parley.rooms()]
         case {"do": "upload", "text": text}:
-            name, room, user = map(command.get, ["name", "room", "user"])
-            return parley.upload(text.encode(), name, room=room, user=user)
+            options = {key: command[key] for key in command.keys() - {"do", "text"}}
+            return parley.upload(text.encode(), **options)
         case {"do": "upload_file" | "download_to"}:
             return transfer(parley, command)
         case {"do": "all_images"}:

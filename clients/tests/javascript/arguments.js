@@ -113,7 +113,7 @@ export async function brokenUnicodeIsNamed() {
 export async function zeroIsADedupKeyAndNullIsNoSequence() {
   const first = await parley.send(name, {}, { dedup: 0 });
   assert.equal(await parley.send(name, {}, { dedup: 0 }), first);
-  const ann = parley.room(name, { user: "ann" });
+  const ann = parley.room(name, { user: "ann", create: true });
   await Promise.all(["a", "b", "c"].map((text) => ann.send(text)));
   const [last] = await receive(parley.room(name, { user: "ben", since: null, history: 1 }), 1);
   assert.deepEqual([last.content, logged], ["c", []]);
@@ -141,7 +141,7 @@ export async function aRestrictionIsRefusedUnderItsOtherNames() {
 }
 
 export async function unreadableValuesAreRefused() {
-  const room = parley.room(name, { user: "ann", since: NaN });
+  const room = parley.room(name, { user: "ann", since: NaN, create: true });
   await fails(room.history({ before: NaN }), "TypeError", /before.*NaN/);
   await fails(parley.lock(name, () => {}, { shared: Promise.resolve(false) }), "TypeError");
   await fails(parley.rooms({ user: () => "eve" }), "TypeError", /user/);
@@ -176,15 +176,15 @@ export async function aPrivateRoomStaysPrivate() {
 }
 
 export async function anAttachmentNeedsTheIdOfItsRoom() {
-  const upload = (/** @type {unknown} */ room) => parley.upload(new Uint8Array(1), { room });
-  const room = parley.room(name, { user: "ann" });
-  await Promise.all([upload(undefined), fails(upload(room.id), "TypeError", /joined/)]);
+  const upload = (/** @type {unknown} */ options) => parley.upload(new Uint8Array(1), options);
+  const room = parley.room(name, { user: "ann", create: true });
+  await fails(upload({ room: room.id }), "TypeError", /joined/);
   await room.joined();
-  await upload({ ...room }.id);
-  const missing = parley.room(`${name}-missing`, { user: "ann", create: false });
-  await fails(missing.joined(), "ParleyError");
-  await fails(upload(missing.id), "TypeError", /joined/);
-  await upload(undefined);
-  assert.match(logged.join(), /^TypeError: upload stores an ordinary image[^:]*$/);
-  for (const id of ["", null, room]) await fails(upload(id), "ParleyError");
+  await upload({ room: room.id });
+  const mistakes = [
+    { room: undefined }, { room: null }, { room: false }, { room }, { roomId: undefined },
+    { room_id: undefined }, Object.create({ room: undefined }),
+  ];
+  for (const each of mistakes) await fails(upload(each), "TypeError", /the ID of a room/);
+  await fails(upload({ room: "" }), "ParleyError");
 }

@@ -47,7 +47,7 @@ export async function allRoomsShareOneSocket() {
 }
 
 export async function aRoomShowsChangesSignalsAndMembers() {
-  const ann = connect().room(name, { user: "ann" });
+  const ann = connect().room(name, { user: "ann", create: true });
   await ann.send("one", { data: { tags: ["a"] } });
   const watcher = connect(urls[2]).room(name, { user: "cat", watch: true });
   assert.deepEqual((await receive(watcher, 1))[0].data, { tags: ["a"] });
@@ -94,7 +94,7 @@ export async function anUnreadRoomCatchesUpAndStallsNoOther() {
   await unread.joined();
   await Promise.all(Array.from({ length: 1100 }, () => chat.publish(id, "ann", "hello")));
   await chat.edit(id, 1, "changed");
-  const busy = parley.room(`${name}-2`, { user: "ann" });
+  const busy = parley.room(`${name}-2`, { user: "ann", create: true });
   await busy.send("hi");
   await receive(busy, 1);
   const expected = Array.from({ length: 1100 }, (_, n) => `message ${n + 1} hello`);
@@ -106,11 +106,11 @@ export async function aRemovedUserLosesOnlyThatRoom() {
   const { id } = await chat.createRoom(name, { creator: "ann", private: true, users });
   const parley = connect();
   const rooms = [{ user: "ben" }, { user: "cat", watch: true }].map((as) => parley.room(name, as));
-  const lobby = parley.room(`${name}-2`, { user: "ben" });
+  const lobby = parley.room(`${name}-2`, { user: "ben", create: true });
   await Promise.all([...rooms, lobby].map((room) => room.joined()));
   assert.deepEqual([rooms[0].private, await chat.users(id)], [true, users]);
   assert.equal(await chat.findRoom(name, { user: "eve" }), undefined);
-  await fails(parley.room(name, { user: "eve" }).joined(), "Conflict");
+  await fails(parley.room(name, { user: "eve", create: true }).joined(), "Conflict");
 
   await parley.batch(users.map((user) => parley.operation("room.removeUser", id, { user })));
   for (const room of rooms) {
@@ -152,7 +152,7 @@ export async function aRetriedEditDoesNotOverwriteALaterOne() {
     return "any";
   };
   /** @type {import("../../javascript/index.js").Room} */
-  const room = connect(proxy, { token }).room(name, { user: "ann" });
+  const room = connect(proxy, { token }).room(name, { user: "ann", create: true });
   await room.send("one");
   await control("lose", "remote_copies");
   const { revision } = await room.edit(1, "earlier");
@@ -164,7 +164,7 @@ export async function aRetriedEditDoesNotOverwriteALaterOne() {
 }
 
 export async function aRetriedDeletionOrReadPositionChangesNothing() {
-  const room = connect(proxy).room(name, { user: "ann" });
+  const room = connect(proxy).room(name, { user: "ann", create: true });
   await room.send("one");
   await control("lose", "delete_message_success");
   assert.equal((await room.deleteMessage(1)).revision, 1);
@@ -173,7 +173,7 @@ export async function aRetriedDeletionOrReadPositionChangesNothing() {
 }
 
 export async function deeplyNestedDataIsRefused() {
-  const room = connect().room(name, { user: "ann" });
+  const room = connect().room(name, { user: "ann", create: true });
   const nested = (/** @type {number} */ n) => JSON.parse("[".repeat(n) + "]".repeat(n));
   await fails(room.send("deep", { data: nested(40) }), "ParleyError", /24 levels/);
   await fails(room.signal("deep", nested(25)), "ParleyError", /24 levels/);

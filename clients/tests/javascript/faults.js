@@ -13,7 +13,7 @@ import {
 
 export async function workContinuesWhenItsNodeIsPausedOrKilled() {
   const parley = connect(undefined, { timeout: 9 });
-  const room = parley.room(name, { user: "test" });
+  const room = parley.room(name, { user: "test", create: true });
   await room.joined();
   let jobs = 0;
   const working = parley.work(name, () => jobs++, { lease: 2 });
@@ -93,7 +93,7 @@ export async function aLiveInboxIsRightAfterItsNodeDiesAndEndsWithItsToken() {
 
 export async function gapsAreReported() {
   const parley = connect();
-  const ann = parley.room(name, { user: "ann" });
+  const ann = parley.room(name, { user: "ann", create: true });
   let readers = 0;
   const read = () => receive(parley.room(name, { user: `ben${readers++}`, since: 1 }), 2);
   // A new cluster has the default limits until its leader has proposed those of its settings.
@@ -113,7 +113,7 @@ export async function tokensAreSentAndRenewed() {
   const room = anonymous.room(name, { user: "ann" });
   assert.equal((await fails(receive(room, 1), "ParleyError")).status, 401);
 
-  await connect().room(name, { user: "ben" }).send("one");
+  await connect().room(name, { user: "ben", create: true }).send("one");
   const key = await control("key", "web");
   /** @param {object} json */
   const part = (json) => Buffer.from(JSON.stringify(json)).toString("base64url");
@@ -145,7 +145,7 @@ export async function aFunctionIsToldOnlyIfItRepeatsARefusedToken() {
     },
   });
   const reads = Array.from({ length: 20 }, () => parley.cache.get(name));
-  await Promise.all([...reads, parley.room(name, { user: "a" }).joined()]);
+  await Promise.all([...reads, parley.room(name, { user: "a", create: true }).joined()]);
   assert.equal(fetches, 1);
 
   // The parameters of these two mean something else.
@@ -169,7 +169,7 @@ export async function httpsTrustsTheNamedAuthority() {
   await fails(connect(url).send(name, {}, { timeout: 3 }), "Unavailable", /certificate/);
   const parley = connect(url, { ca: cert });
   await parley.send(name, {});
-  assert.equal(await parley.room(name, { user: "ann" }).send("one"), 1);
+  assert.equal(await parley.room(name, { user: "ann", create: true }).send("one"), 1);
   process.env.PARLEY_CA = `${directory}/cert`;
   await connect(url).send(name, {});
   const annotated = `\uFEFFsubject=test\n${cert}\n# again\n${cert}the end`.replaceAll("\n", "\r\n");
@@ -191,7 +191,7 @@ export async function httpsTrustsTheNamedAuthority() {
 
 export async function aListenerLeavesANodeThatHasLostItsLeader() {
   const parley = connect(undefined, { timeout: 3 });
-  const room = parley.room(name, { user: "test" });
+  const room = parley.room(name, { user: "test", create: true });
   await room.joined();
   await control("kill", 2);
   await control("kill", 3);

@@ -166,14 +166,14 @@ export async function aStoredAnswerDoesNotCountAsANewLease() {
 export async function aLateCreationBringsNoRoomBack() {
   const { parley, hold } = await gateway();
   const held = hold(/^POST \/rooms$/);
-  await parley.room(name, { user: "ann" }).delete();
+  await parley.room(name, { user: "ann", create: true }).delete();
   await (await held).deliver();
   assert.equal(await other.chat.findRoom(name), undefined);
 }
 
 export async function aLateReadPositionMarksNoLaterMessage() {
   const { parley, hold } = await gateway();
-  const room = parley.room(name, { user: "ann" });
+  const room = parley.room(name, { user: "ann", create: true });
   await room.send("one");
   const held = hold(/^PUT/);
   assert.equal((await room.markRead(9)).readSequence, 1);
@@ -183,7 +183,7 @@ export async function aLateReadPositionMarksNoLaterMessage() {
 }
 
 export async function aMessageThatIsRefusedAfterALostResponseMayHaveBeenSent() {
-  const room = connect(proxy).room(name, { user: "ann" });
+  const room = connect(proxy).room(name, { user: "ann", create: true });
   await room.joined();
   await control("lose", "message_error");
   await fails(room.send(" "), "OutcomeUnknown", /earlier attempt/);

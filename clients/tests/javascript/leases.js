@@ -224,7 +224,7 @@ export async function closeEndsEverything() {
   let started = 0;
   /** @param {{signal: AbortSignal}} held */
   const hold = ({ signal }) => (started++, aborted(signal));
-  const room = parley.room(name, { user: "ann" });
+  const room = parley.room(name, { user: "ann", create: true });
   const tasks = [
     parley.work(name, hold, { lease: 3600 }),
     parley.lock(name, hold, { ttl: 3600 }),

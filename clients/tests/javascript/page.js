@@ -14,7 +14,7 @@ export async function visit({ nodes, token }) {
   const stop = new AbortController();
   await parley.work("page", ({ data }) => (job = data, stop.abort()), { signal: stop.signal });
 
-  const room = parley.room("page", { user: "ann" });
+  const room = parley.room("page", { user: "ann", create: true });
   await room.send("hello");
   const received = (await room[Symbol.asyncIterator]().next()).value.content;
   const file = new File(["GIF89a".repeat(20_000)], "a.gif");
@@ -50,7 +50,7 @@ export async function visit({ nodes, token }) {
  */
 export async function visitOpenNodes({ nodes, name }) {
   const parley = new Parley(nodes, { shuffle: false });
-  const room = parley.room(name, { user: "ann" });
+  const room = parley.room(name, { user: "ann", create: true });
   const { readSequence } = await room.markRead(await room.send("hello"));
   const { revision } = await room.deleteMessage(1);
   await room.delete();

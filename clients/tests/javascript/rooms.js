@@ -9,11 +9,12 @@ const contents = (messages) => messages.map(({ content }) => content);
 
 export async function membersTalkUntilTheRoomIsDeleted() {
   const parley = connect();
-  await fails(parley.room(name, { user: "ann", create: false }).joined(), "ParleyError", /no room/);
+  await fails(parley.room(name, { user: "ann" }).joined(), "ParleyError", /no room/);
   /** @type {string[]} */
   const changes = [];
   const ann = parley.room(name, {
     user: "ann",
+    create: true,
     description: "for all",
     onChange: ({ state, members }) => changes.push(`${state} ${members}`),
   });
@@ -47,7 +48,7 @@ export async function membersTalkUntilTheRoomIsDeleted() {
 
 export async function aUserMayBeInARoomTwice() {
   let changes = 0;
-  const first = connect().room(name, { user: "ann", onChange: () => changes++ });
+  const first = connect().room(name, { user: "ann", create: true, onChange: () => changes++ });
   await first.joined();
   for (const url of urls.slice(0, 2)) {
     const second = connect(url).room(name, { user: "ann" });
@@ -60,7 +61,7 @@ export async function aUserMayBeInARoomTwice() {
 }
 
 export async function aLostConnectionLosesAndRepeatsNothing() {
-  const ann = connect(urls[1]).room(name, { user: "ann" });
+  const ann = connect(urls[1]).room(name, { user: "ann", create: true });
   await ann.send("before");
   const ben = connect(proxy).room(name, { user: "ben", history: 0 });
   await ben.joined();
@@ -75,7 +76,7 @@ export async function aLostConnectionLosesAndRepeatsNothing() {
 }
 
 export async function aListenerNoticesASilentConnection() {
-  const ben = connect(proxy, { timeout: 3 }).room(name, { user: "ben" });
+  const ben = connect(proxy, { timeout: 3 }).room(name, { user: "ben", create: true });
   await ben.joined();
   await control("lose", "new_message", true);
   await connect().room(name, { user: "ann" }).send("one");
@@ -86,7 +87,8 @@ export async function aListenerNoticesASilentConnection() {
 export async function aLateReaderMissesNothing() {
   const parley = connect();
   // Together they send more messages than a room buffers.
-  const rooms = Array.from({ length: 21 }, (_, n) => parley.room(name, { user: `user${n}` }));
+  const open = (/** @type {string} */ user) => parley.room(name, { user, create: true });
+  const rooms = Array.from({ length: 21 }, (_, n) => open(`user${n}`));
   await Promise.all(rooms.map(async (room) => {
     for (let n = 0; n < 50; n++) await room.send("hello");
   }));

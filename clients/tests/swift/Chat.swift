@@ -24,7 +24,7 @@ extension Parley.Room {
 func messageChanges() async throws {
     let backend = Parley()
     let parley = Parley(control("proxy").string!)
-    let room = parley.room("s-changes", user: "ann")
+    let room = parley.room("s-changes", user: "ann", create: true)
     try await room.send("one", data: ["reply_to": 7])
     let id = try await room.id
     expectEqual(try await backend.chat.publish(id, user: "bot", "two"), 2)
@@ -58,7 +58,10 @@ func privateRooms() async throws {
     let id = try await parley.chat.createRoom(
         "s-private", creator: "ann", isPrivate: true, users: ["ann"]
     ).id
-    await expectError(.other, "403") { try await parley.room("s-private", user: "ben").join() }
+    await expectError(.other, "404") { try await parley.room("s-private", user: "ben").join() }
+    await expectError(.other, "403") {
+        try await parley.room("s-private", user: "ben", create: true).join()
+    }
     try await parley.chat.addUser(id, "ben")
     expectEqual(try await parley.chat.users(id).reduce([]) { $0 + [$1] }, ["ann", "ben"])
     let room = parley.room("s-private", user: "ben")
@@ -93,7 +96,7 @@ func sharedSocket() async throws {
 }
 
 func lostEdit() async throws {
-    let room = Parley(control("proxy").string!).room("s-lost-edit", user: "ann")
+    let room = Parley(control("proxy").string!).room("s-lost-edit", user: "ann", create: true)
     try await room.send("one")
     control("lose", "remote_copies")
     expectEqual(try await room.edit(1, text: "uno").revision, 1)
@@ -102,7 +105,7 @@ func lostEdit() async throws {
 
 func unusualData() async throws {
     let parley = Parley()
-    let room = parley.room("s-data", user: "ann")
+    let room = parley.room("s-data", user: "ann", create: true)
     let body = Data(#"{"username": "bot", "content": "huge", "data": [1e999]}"#.utf8)
     try await parley.call("room.publish", room.id, body: body)
     expectEqual(try await room.history().messages.map(\.content), ["huge"])

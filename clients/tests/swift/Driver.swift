@@ -92,10 +92,15 @@ private struct Driver {
             return .int(
                 try await parley.lock(string("name"), ttl: ttl, shared: shared) { $0.fence })
         case "join":
-            room = parley.room(
-                string("room"), user: string("user"), position: command["position"].string,
-                since: command["since"].int, revision: command["revision"].int,
-                history: command["history"].int, create: command["create"] != false)
+            let (name, user) = (string("room"), string("user"))
+            let position = command["position"].string
+            if let create = command["create"].bool {
+                room = parley.room(name, user: user, position: position, create: create)
+            } else {
+                room = parley.room(
+                    name, user: user, position: position, since: command["since"].int,
+                    revision: command["revision"].int, history: command["history"].int)
+            }
             try await room!.join()
         case "position": return await room!.position.map(JSON.string) ?? .null
         case "event": return try await nextEvent()
@@ -108,7 +113,7 @@ private struct Driver {
             return .string(
                 try await parley.upload(
                     Data(string("text").utf8), name: command["name"].string,
-                    room: command["room"].string, user: command["user"].string))
+                    room: command["room"].string ?? Parley.noRoom, user: command["user"].string))
         case "upload_file": return try await parley.uploadFile(command)
         case "download_to":
             // In a task of its own, which it may cancel.

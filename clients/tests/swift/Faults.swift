@@ -35,7 +35,7 @@ func lostResponses() async throws {
 }
 
 func lostChat() async throws {
-    let room = Parley(control("proxy").string!).room("s-lost", user: "ann")
+    let room = Parley(control("proxy").string!).room("s-lost", user: "ann", create: true)
     let other = Parley().room("s-lost", user: "ben")
     control("lose", "message_sent")
     expectEqual(try await room.send("one"), 1)
@@ -213,7 +213,7 @@ func pausedNode() async throws {
     let node = try await parley.call("node.health").node
     var reader = Parley()
     while try await reader.call("node.health").node != node { reader = Parley() }
-    let room = reader.room("paused", user: "ann")
+    let room = reader.room("paused", user: "ann", create: true)
     try await room.join()
     let seen = Collector<JSON>()
     let worker = Task { try await parley.work("paused") { seen.add($0.data) } }
@@ -234,7 +234,7 @@ func restart() async throws {
     let (log, seen) = (Collector<String>(), Collector<JSON>())
     let parley = Parley(timeout: 3, log: { log.add($0) })
     let worker = Task { try await parley.work("restart") { seen.add($0.data) } }
-    let room = parley.room("restart", user: "ann")
+    let room = parley.room("restart", user: "ann", create: true)
     try await room.join()
     try await until { try await parley.stat("restart", "waiting_consumers") == 1 }
     let listener = Task { try await room.take(1) }
@@ -250,7 +250,7 @@ func restart() async throws {
 
 func closing() async throws {
     let parley = Parley(control("proxy").string!, timeout: 3600)
-    let room = parley.room("s-close", user: "ann")
+    let room = parley.room("s-close", user: "ann", create: true)
     try await room.join()
     let listener = Task { try await room.take(1) }
     let worker = Task { try await parley.work("s-close") { _ in } }
@@ -274,7 +274,7 @@ func closing() async throws {
 /// The nodes keep five messages of a room, and up to 64 KiB of older ones.
 func gaps() async throws {
     let parley = Parley()
-    let room = parley.room("gaps", user: "ann")
+    let room = parley.room("gaps", user: "ann", create: true)
     var late: [Parley.Message] = []
     // A new cluster has the default limits until its leader has proposed those of its settings.
     try await until {
@@ -297,7 +297,7 @@ func tokens() async throws {
             }, timeout: 0.1)
         return try await parley.cache.get("a")
     }
-    let room = Parley().room("tokens", user: "test")
+    let room = Parley().room("tokens", user: "test", create: true)
     try await room.send("hello")
     let reader = Parley(token: control("token", "--read", "room:tokens").string!)
     expectEqual(try await reader.room("tokens", user: "test").take(1).map(\.content), ["hello"])
@@ -333,7 +333,7 @@ func encrypted() async throws {
     let parley = Parley(nodes, ca: authority)
     let bytes = Data(repeating: 7, count: 6_000_000)
     check(try await parley.download(parley.upload(bytes)) == bytes)
-    expectEqual(try await parley.room("tls", user: "ann").send("hello"), 1)
+    expectEqual(try await parley.room("tls", user: "ann", create: true).send("hello"), 1)
     await expectError(.unavailable, "certificate") { try await Parley(nodes, timeout: 3).rooms() }
 }
 

@@ -84,7 +84,7 @@ private func perform(_ call: String, _ parley: Parley, _ name: String) async thr
         try await parley.call("image.begin", body: Data(count: 1), parameters: ["Upload-Length": 1])
     case "worker", "waiting worker": try await parley.work(name, lease: 600) { _ in }
     case "upload": try await parley.upload(Data(count: 3), name: name, pieceSize: 1)
-    case "room": try await parley.room(name, user: "ann").join()
+    case "room": try await parley.room(name, user: "ann", create: true).join()
     default: fatalError("unknown call \(call)")
     }
     return false
@@ -96,7 +96,7 @@ func interrupted() async throws {
         let timesOut = plan["times_out"] == true
         let parley = Parley(plan["url"].string!, timeout: timesOut ? 0.3 : 30, log: { _ in })
         // It keeps the WebSocket open, so that the other room must be left explicitly.
-        let anchor = parley.room("s-anchor", user: "ben")
+        let anchor = parley.room("s-anchor", user: "ben", create: true)
         if call == "room" { try await anchor.join() }
         control("arm")
         let ended = Collector<Bool>()

@@ -27,7 +27,8 @@ func refusedLock() async throws {
 
 func lateRoom() async throws {
     let parley = Parley(control("gateway").string!)
-    try await parley.chat.deleteRoom(parley.room(control("name").string!, user: "ann").id)
+    let room = parley.room(control("name").string!, user: "ann", create: true)
+    try await parley.chat.deleteRoom(room.id)
 }
 
 /// Rounds of concurrent calls, until a gateway has refused a bulk. All of them must succeed.

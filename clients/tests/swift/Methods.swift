@@ -280,7 +280,8 @@ func jobs() async throws {
 
 func chat() async throws {
     let parley = Parley()
-    let (ann, ben) = (parley.room("s-tea", user: "ann"), parley.room("s-tea", user: "ben"))
+    let ann = parley.room("s-tea", user: "ann", create: true)
+    let ben = parley.room("s-tea", user: "ben", create: true)
     async let joined: Void = ben.join()
     let long = String(repeating: "猫", count: 5_000)
     expectEqual([try await ann.send("hi"), try await ann.send(long)], [1, 2])
@@ -307,7 +308,7 @@ func chat() async throws {
 
 /// More messages than a room object keeps, while nobody iterates.
 func longHistory() async throws {
-    let room = Parley().room("s-long", user: "ann")
+    let room = Parley().room("s-long", user: "ann", create: true)
     for number in 1...1_050 {
         // The buffer is full by then, and drops the event.
         if number == 1_020 { try await Parley().chat.updateRoom(room.id, description: "dropped") }

@@ -121,7 +121,7 @@ def swap(_: str) -> None:
 def room() -> Room:
     with joining:
         if not joined:
-            joined.append(parley.room("trial", user=NAME))
+            joined.append(parley.room("trial", user=NAME, create=True))
         return joined[0]
 
 

@@ -123,7 +123,7 @@ async def swap(_: str) -> None:
 async def room() -> AsyncRoom:
     async with joining:
         if not joined:
-            joined.append(await parley.room("trial", user=NAME))
+            joined.append(await parley.room("trial", user=NAME, create=True))
         return joined[0]
 
 

@@ -145,7 +145,7 @@ struct Trial {
     }
 
     func run() async throws {
-        let room = parley.room("trial", user: name)
+        let room = parley.room("trial", user: name, create: true)
         let poster = loop("post", pause: 1) { id in
             Program.report(["posted": "\(id)", "sequence": .int(try await room.send(id))])
         }

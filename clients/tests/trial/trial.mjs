@@ -108,7 +108,7 @@ async function swap() {
   print({ swapped: data + 1 });
 }
 
-let room = parley.room("trial", { user: name });
+let room = parley.room("trial", { user: name, create: true });
 
 /** @param {string} id */
 async function post(id) {
@@ -117,7 +117,7 @@ async function post(id) {
 
 async function listen() {
   // A room gives up only if its first join fails, so no message is received twice.
-  if (room.state === "closed") room = parley.room("trial", { user: name });
+  if (room.state === "closed") room = parley.room("trial", { user: name, create: true });
   for await (const { content, sequence, gap } of room) print({ received: content, sequence, gap });
 }
 

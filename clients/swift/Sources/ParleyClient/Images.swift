@@ -36,6 +36,10 @@ extension Parley {
         }
     }
 
+    /// The `room` of an ordinary image. That parameter is not optional, so that a failed lookup such
+    /// as `findRoom(name)?.id` cannot publish an attachment.
+    public static let noRoom = "(no room)"
+
     /// Uploads a file, and returns the image ID. After a failure it resumes at any node.
     ///
     /// The client's `timeout` restarts whenever the upload makes progress.
@@ -49,7 +53,7 @@ extension Parley {
     ///   - progress: receives the number of durable bytes, and the total.
     @discardableResult
     public func upload(
-        _ path: String, name: String? = nil, room: String? = nil, user: String? = nil,
+        _ path: String, name: String? = nil, room: String = noRoom, user: String? = nil,
         pieceSize: Int? = nil,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String {
@@ -66,7 +70,7 @@ extension Parley {
     /// A pipe or a socket is first copied to a temporary file. Reading it blocks the task's thread.
     @discardableResult
     public func upload(
-        _ file: FileHandle, name: String? = nil, room: String? = nil, user: String? = nil,
+        _ file: FileHandle, name: String? = nil, room: String = noRoom, user: String? = nil,
         pieceSize: Int? = nil,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String {
@@ -98,7 +102,7 @@ extension Parley {
     ///   temporary file.
     @discardableResult
     public func upload<Chunks: AsyncSequence>(
-        _ chunks: Chunks, length: Int? = nil, name: String? = nil, room: String? = nil,
+        _ chunks: Chunks, length: Int? = nil, name: String? = nil, room: String = noRoom,
         user: String? = nil,
         pieceSize: Int? = nil,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
@@ -126,7 +130,7 @@ extension Parley {
     /// Uploads bytes from memory.
     @discardableResult
     public func upload(
-        _ bytes: Data, name: String? = nil, room: String? = nil, user: String? = nil,
+        _ bytes: Data, name: String? = nil, room: String = noRoom, user: String? = nil,
         pieceSize: Int? = nil,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String {

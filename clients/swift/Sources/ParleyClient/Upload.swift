@@ -11,10 +11,12 @@ struct Upload {
     private var cluster: Cluster { parley.cluster }
 
     init(
-        _ parley: Parley, total: Int, name: String?, room: String?, user: String?, pieceSize: Int?
+        _ parley: Parley, total: Int, name: String?, room: String, user: String?, pieceSize: Int?
     ) throws {
         guard pieceSize ?? 1 > 0 else { throw ParleyError("pieceSize must be greater than 0.") }
         let name = name == "" ? nil : name
+        // A node refuses an empty ID. Leaving it out would make the attachment an ordinary image.
+        let room = room == Parley.noRoom ? nil : room
         let pairs = [("filename", name), ("parley-room", room), ("parley-user", user)].compactMap {
             key, value in value.map { "\(key) \(Data($0.utf8).base64EncodedString())" }
         }

@@ -47,7 +47,7 @@ export class Conversation {
     this.entry = entry;
     this.#team = team;
     this.#read = entry.readSequence ?? 0;
-    this.#room = parley.room(entry.name, { user, create: false, history: PAGE_SIZE, onChange });
+    this.#room = parley.room(entry.name, { user, history: PAGE_SIZE, onChange });
     this.typing = new Typing(this.#room, onChange);
     this.#follow().catch((error) => {
       // The inbox reports a removal from a private room.

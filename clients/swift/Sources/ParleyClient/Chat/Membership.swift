@@ -264,7 +264,9 @@ final class Membership {
         if let room = rooms.first { return room.id }
         let url = link.node.address.url
         guard mayCreate else {
-            throw ParleyError("There is no room \(name).", status: 404, node: url)
+            let advice = "Use chat.createRoom, or join with create: true to create a public room."
+            throw ParleyError(
+                "There is no room \(name) that \(user) may read. \(advice)", status: 404, node: url)
         }
         // Over HTTP it has a key. Otherwise a late attempt could bring back a deleted room.
         var request = try Request("room.create")

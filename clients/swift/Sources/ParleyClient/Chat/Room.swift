@@ -138,7 +138,8 @@ extension Parley {
         public func close() async { await membership.close() }
     }
 
-    /// Returns the room with this name, which is created if it does not exist.
+    /// Returns the room with this name. If the user may read no such room, using it fails with
+    /// status 404.
     ///
     /// - Parameters:
     ///   - position: a stored `Room.position`. It overrides the next four parameters.
@@ -148,11 +149,12 @@ extension Parley {
     ///   - history: how many earlier messages come first; by default, all that the room has. It is
     ///     ignored if `since` is given, so that no message is skipped.
     ///   - watch: receive everything without appearing in the room, which must exist.
-    ///   - create: if false, a room that does not exist causes an error with status 404.
+    ///   - create: create a public room if the name is free. A room that is deleted while it is
+    ///     open is never created again.
     public func room(
         _ name: String, user: String, position: String? = nil, since: Int? = nil, epoch: Int? = nil,
         revision: Int? = nil, history: Int? = nil,
-        watch: Bool = false, create: Bool = true
+        watch: Bool = false, create: Bool = false
     ) -> Room {
         if since != nil, history != nil {
             cluster.log("The room \(name) ignores history, because since is given.")
