@@ -66,6 +66,10 @@ extension ImageAgent {
                     upload.request.flatMap { pendingCommands[$0] } == .lease(connection))
                 continue
             }
+            check(
+                "a piece waits only for a pending reservation",
+                upload.waitingPiece == nil
+                    || upload.request.flatMap { pendingCommands[$0] } == .reserve(connection))
             var end = lease.start
             for piece in upload.pieces {
                 check("an upload continues its safe bytes without a gap", piece.offset == end)

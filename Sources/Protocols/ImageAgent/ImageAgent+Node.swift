@@ -59,7 +59,7 @@ extension ImageAgent: ServiceAgent {
         guard let length, case let quota = node.imageQuota, quota > 0 else { return nil }
         let user = info.messages[0].command(to: Images.self)?.owner
         let owner = node.configuration.access == .closed ? user ?? info.caller?.text : nil
-        return node.state.images.hasRoom(for: length, of: owner, within: quota)
+        return node.state.images.space.hasRoom(forUpload: length, of: owner, within: quota)
             ? nil : .limit(.imageQuota)
     }
 
@@ -116,6 +116,7 @@ extension ImageAgent: ServiceAgent {
     public func orphanedWork(_ node: AgentContext) -> StaticString? {
         let isIdle = uploads.contains { connection, upload in
             !node.clients.isOpen(connection) && upload.lease != nil && upload.pieces.isEmpty
+                && upload.waitingPiece == nil
         }
         return isIdle ? "an upload" : nil
     }

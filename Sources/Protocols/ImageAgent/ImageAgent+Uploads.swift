@@ -56,7 +56,7 @@ extension ImageAgent {
             return Upload(
                 id: id, kind: kind, offset: offset, hasChecksum: hasChecksum, caller: caller,
                 requiredOwner: ImagePermissions(of: connection, node)?.requiredOwner(of: id),
-                lastProgressAt: node.now)
+                initialQuota: node.imageQuota, lastProgressAt: node.now)
         }
         reply(.failed(error), to: connection, &node)
         return nil
@@ -149,21 +149,24 @@ extension ImageAgent {
         reply(.readyForPiece(length), to: connection, &node)
     }
 
-    private mutating func add(
+    mutating func add(
         _ bytes: [UInt8], _ hash: [UInt8], from connection: ConnectionID, _ node: inout AgentContext
     ) {
         guard let upload = uploads[connection], let lease = upload.lease else { return }
         let offset = upload.pieces.last?.end ?? lease.start
         var piece = Upload.Piece(
             offset: offset, length: UInt64(bytes.count), hash: hash, bytes: bytes)
-        guard !bytes.isEmpty, piece.end <= lease.length else {
+        guard !bytes.isEmpty, piece.end <= lease.length, upload.waitingPiece == nil else {
             return end(connection, .failed(.invalidRequest), &node)
         }
         // No member stores a piece of an image that has been removed or has expired.
-        guard node.state.images[upload.id] != nil else { return end(connection, .notFound, &node) }
+        guard let reserved = node.state.images[upload.id]?.reserved else {
+            return end(connection, .notFound, &node)
+        }
         if let rejection = ImagePermissions(of: connection, node)?.refusal(ofUpload: upload.id) {
             return end(connection, .failed(node.reject(rejection, connection)), &node)
         }
+        guard piece.end <= reserved else { return reserveSpace(for: piece, connection, &node) }
         if hash.isEmpty {
             piece.digestOperation = performFileStep(.digest(bytes), for: .digest(connection), &node)
         }
@@ -270,13 +273,14 @@ extension ImageAgent {
             return
         }
         guard !upload.pieces.isEmpty else {
-            guard upload.isFinished else { return }
+            guard upload.isFinished, upload.waitingPiece == nil else { return }
             // A repetition without bytes asks how far the upload has come.
             let offset = lease.start == 0 ? upload.offset : lease.start
             return end(connection, .safe(offset, isComplete: offset == lease.length), &node)
         }
         guard !isOvertaken(upload, node) else { return }
         guard !upload.hasChecksum || upload.isFinished else { return }
+        guard !upload.hasChecksum || upload.waitingPiece == nil else { return }
         let safe = upload.majorityOffset(node)
         let count = upload.pieces.prefix(Images.maxPiecesPerEntry)
             .prefix { $0.end <= safe && !$0.hash.isEmpty }.count

@@ -35,8 +35,8 @@ public struct ImageAgent: Equatable, Sendable {
 
         let id: String
         let kind: Kind
-        /// The command that requests the lease. The client may begin another upload on the same
-        /// connection before it is answered. Nil if the client came with a lease.
+        /// The last command that has requested the lease or space. The client may begin another upload
+        /// on the same connection before it is answered.
         var request: UInt64?
         /// The offset from which pieces are stored. A repetition compares those before it.
         var offset: UInt64
@@ -46,10 +46,14 @@ public struct ImageAgent: Equatable, Sendable {
         let caller: TextKey?
         /// The caller, if it may upload only to its own images.
         let requiredOwner: TextKey?
+        /// The node's quota when the request began; 0 means no limit.
+        let initialQuota: UInt64
         /// Nil until the node may add pieces. Its start advances to the first of `pieces`.
         var lease: UploadLease?
         /// The consecutive pieces that are not yet in the log.
         var pieces: [Piece] = []
+        /// The piece after those, while the log reserves space for it.
+        var waitingPiece: Piece?
         /// The offset up to which each member has the image on disk.
         var stored = SortedMap<NodeID, UInt64>()
         /// An `add` entry for the first pieces is in flight.
@@ -132,6 +136,7 @@ public struct ImageAgent: Equatable, Sendable {
     /// Why a command was submitted.
     enum CommandPurpose: Equatable, Sendable {
         case lease(ConnectionID)
+        case reserve(ConnectionID)
         case add(ConnectionID, lease: UInt64, count: Int)
         /// Checks whether the image of an unknown file exists.
         case orphan(String)
@@ -319,6 +324,8 @@ public struct ImageAgent: Equatable, Sendable {
         switch purpose {
         case .lease(let connection):
             if uploads[connection]?.request == number { onLease(answer, for: connection, &node) }
+        case .reserve(let connection):
+            if uploads[connection]?.request == number { onReserved(answer, for: connection, &node) }
         case .add(let connection, let lease, let count):
             if uploads[connection]?.lease?.number == lease {
                 onAdded(answer, count, for: connection, &node)

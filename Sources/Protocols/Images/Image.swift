@@ -9,6 +9,10 @@ public struct Image: ExpiringValue {
     package private(set) var pieces = PieceList()
     /// The number of safe bytes: the length of all `pieces`.
     package var offset: UInt64 { pieces.offset(of: pieces.count) }
+    /// The bytes at the end for which there is no space yet. Snapshots store it as a separate part.
+    var unreserved: UInt64 = 0
+    /// The bytes that count against the quota. No node writes beyond them.
+    package var reserved: UInt64 { length - unreserved }
     /// The latest upload lease. Only the node that holds it may add pieces.
     package var lease: UInt64 = 0
     /// How many bytes each node has, from the start of the image.
@@ -68,7 +72,7 @@ public struct Image: ExpiringValue {
         members.count { holders[$0] ?? 0 >= offset } > members.count / 2
     }
 
-    /// Writes all fields except the owner and the room.
+    /// Writes all fields except those that are separate parts.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: length, name, metadata, at, Array(pieces), lease, expiresAt)
         writer.write(count: holders.count)

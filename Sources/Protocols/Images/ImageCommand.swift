@@ -21,6 +21,9 @@ public enum ImageCommand: Wire {
     case makeFor(NewImage, quota: UInt64?, owner: String)
     /// `makeFor` and `take` in one. The answer is `taken`, or `made` for an empty image.
     case begin(NewImage, quota: UInt64? = nil, owner: String? = nil)
+    /// Reserves space for the bytes that a node has received. No upload needs it before
+    /// `ClusterFeature.gradualReservations`.
+    case reserve(through: UInt64, quota: UInt64?)
 
     /// The image that the command creates, if any.
     public var newImage: NewImage? {
@@ -28,14 +31,14 @@ public enum ImageCommand: Wire {
         case .make(let new), .makeWithin(let new, _), .makeFor(let new, _, _),
             .begin(let new, _, _):
             new
-        case .take, .add, .hold, .lose, .remove, .appoint: nil
+        case .take, .add, .hold, .lose, .remove, .appoint, .reserve: nil
         }
     }
 
     package var quota: UInt64? {
         switch self {
         case .makeWithin(_, let quota): quota
-        case .makeFor(_, let quota, _), .begin(_, let quota, _): quota
+        case .makeFor(_, let quota, _), .begin(_, let quota, _), .reserve(_, let quota): quota
         case .make, .take, .add, .hold, .lose, .remove, .appoint: nil
         }
     }
@@ -45,7 +48,7 @@ public enum ImageCommand: Wire {
         switch self {
         case .makeFor(_, _, let owner): owner
         case .begin(_, _, let owner): owner
-        case .make, .makeWithin, .take, .add, .hold, .lose, .remove, .appoint: nil
+        case .make, .makeWithin, .take, .add, .hold, .lose, .remove, .appoint, .reserve: nil
         }
     }
 
@@ -69,6 +72,7 @@ public enum ImageCommand: Wire {
         case .makeWithin(let new, let quota): writer.write(kind: 7, new, quota)
         case .makeFor(let new, let quota, let owner): writer.write(kind: 8, new, quota, owner)
         case .begin(let new, let quota, let owner): writer.write(kind: 9, new, quota, owner)
+        case .reserve(let through, let quota): writer.write(kind: 10, through, quota)
         }
     }
 
@@ -84,6 +88,7 @@ public enum ImageCommand: Wire {
         case 7: self = .makeWithin(try reader.read(), quota: try reader.read())
         case 8: self = try reader.read(Self.makeFor)
         case 9: self = try reader.read(Self.begin)
+        case 10: self = try reader.read(Self.reserve)
         default: throw .malformed
         }
     }
@@ -233,7 +238,7 @@ public enum ImageAnswer: Wire {
     /// Nothing was added, because another coordinator was appointed or the membership changed. The
     /// node must recount which members have the pieces, and retry with this epoch.
     case otherEpoch(UInt64)
-    /// The state of the node's copy was recorded.
+    /// The state of the node's copy, or the reservation, was recorded.
     case noted
     /// The image was removed.
     case removed
@@ -245,7 +250,7 @@ public enum ImageAnswer: Wire {
     case list([NamedImage], next: String?)
     /// Unfinished uploads, ordered by id. `next` is the first that did not fit.
     case uploads([NamedUpload], next: String?)
-    /// The upload was rejected because it would exceed the quota or the caller's share of it.
+    /// The upload, or its next piece, would exceed the quota or the caller's share of it.
     case overQuota
     /// The upload was rejected because this cluster does not host its room.
     case roomNotFound

@@ -3,20 +3,18 @@
 extension Images {
     package func checkInvariants(_ check: inout Invariants) {
         table.checkInvariants(&check)
-        var length = 0 as UInt64
         var stored = 0
         var owned = 0
         var attached = 0
         var files = 0
-        var lengths = OwnerTotals()
+        var charged = ImageSpace()
         var held = SortedMap<NodeID, Int>()
         for (id, image) in table.values {
-            check("no piece lies beyond the end of its image", image.offset <= image.length)
+            check("no piece lies beyond the reserved bytes", image.offset <= image.reserved)
             check("exactly the uploads expire", (image.expiresAt == nil) == image.isComplete)
             check("an image is listed", (image.isComplete ? complete : unfinished).contains(id))
-            length += image.length
             stored += Int(image.offset)
-            lengths.add(Int(image.length), to: image.owner)
+            charged.charge(image)
             if let owner = image.owner {
                 check("an image is found by its owner", byOwner.contains(Pair(TextKey(owner), id)))
                 owned += 1
@@ -37,8 +35,8 @@ extension Images {
         check(
             "a deleted room is forgotten with its last image",
             deletedRooms.allSatisfy { firstImage(of: $0.key) != nil })
-        check("the lengths of the images add up", totalLength == length && storedLength == stored)
-        check("owners are charged for their images", lengthByOwner == lengths)
+        check("the safe bytes add up", storedLength == stored)
+        check("owners are charged for their images", space == charged)
         check("each member's files are counted", completeCount == files && heldCounts == held)
     }
 }

@@ -17,12 +17,9 @@ public struct Images: Service {
     package private(set) var table = ExpiringTable<Image>()
     /// The coordinator appointed by the log.
     public private(set) var coordinator: Coordinator?
-    /// The combined length of all images.
-    public private(set) var totalLength: UInt64 = 0
-    /// The part of `totalLength` that has been uploaded.
+    package private(set) var space = ImageSpace()
+    /// The safe bytes of all images.
     package private(set) var storedLength = 0
-    /// The combined length of each owner's images.
-    package private(set) var lengthByOwner = OwnerTotals()
     /// How many images are complete, and how many of those each node has. Empty images have no file
     /// and are not counted.
     private(set) var completeCount = 0
@@ -80,7 +77,7 @@ public struct Images: Service {
                     (1...maxLength).contains($0.length) && $0.hash.count == PieceList.hashBytes
                 })
             else { throw .nodesOnly }
-        case .take, .hold, .lose, .remove, .appoint: break
+        case .take, .hold, .lose, .remove, .appoint, .reserve: break
         }
     }
 
@@ -154,6 +151,9 @@ public struct Images: Service {
             set(key, nil)
             return .done(.removed)
         }
+        if case .reserve(let through, let quota) = command {
+            return .done(reserve(key, through: through, within: quota))
+        }
         let coordinator = coordinator
         updateCounts(key, by: -1)
         let answer = table.update(key) { Images.change(&$0, command, coordinator, entry) }
@@ -168,12 +168,19 @@ public struct Images: Service {
         let takesLease = if case .begin = command { true } else { false }
         guard table[key] == nil else { return .exists }
         let owner = command.owner ?? entry.caller
-        if let quota = command.quota, !hasRoom(for: new.length, of: owner, within: quota) {
+        if let quota = command.quota,
+            !space.hasRoom(forUpload: new.length, of: owner, within: quota)
+        {
             return .overQuota
         }
         var image = Image(
             new, expiresAt: new.length == 0 ? nil : entry.stamp + entry.limits.uploadExpiry)
         image.owner = owner
+        if let quota = command.quota, entry.version.supports(.gradualReservations),
+            !space.reservesAtOnce(new.length, stored: storedLength, within: quota)
+        {
+            image.unreserved = new.length
+        }
         if !entry.replays(.unattachedImages) { image.room = new.room }
         let answer =
             takesLease && !image.isComplete
@@ -192,14 +199,17 @@ public struct Images: Service {
         entry.report(change.kind) { change }
     }
 
-    /// True if `length` more bytes fit in the quota, whose last tenth is reserved for owners who
-    /// use little. An upload counts with its declared length, so that it can always be finished.
-    package func hasRoom(for length: UInt64, of owner: String?, within quota: UInt64) -> Bool {
-        guard totalLength + length <= quota else { return false }
-        guard let owner else { return true }
-        return Reserve.admits(
-            Int(length), held: lengthByOwner[owner], used: Int(totalLength),
-            limit: Int(clamping: quota))
+    private mutating func reserve(_ key: TextKey, through: UInt64, within quota: UInt64?)
+        -> ImageAnswer
+    {
+        // The bytes may be those of an earlier image with this id.
+        guard var image = table[key], through <= image.length else { return .absent }
+        guard let reserved = space.reservation(of: image, for: through, within: quota) else {
+            return .overQuota
+        }
+        image.unreserved = image.length - reserved
+        set(key, image)
+        return .noted
     }
 
     private static func change(
@@ -226,7 +236,7 @@ public struct Images: Service {
             guard entry.replays(.uncountedHolders) || holders > entry.members.count / 2
             else { return .otherEpoch(coordinator.epoch) }
             guard new.start == image.offset,
-                new.pieces.reduce(image.offset, { $0 + $1.length }) <= image.length
+                new.pieces.reduce(image.offset, { $0 + $1.length }) <= image.reserved
             else { return .superseded }
             image.append(new.pieces)
             for holder in new.holders { image.holders[holder] = image.offset }
@@ -238,31 +248,24 @@ public struct Images: Service {
         case .lose(let node, let from):
             if let held = image.holders[node] { image.holders[node] = min(held, from) }
             return .noted
-        case .make, .makeWithin, .makeFor, .begin, .remove, .appoint:
+        case .make, .makeWithin, .makeFor, .begin, .remove, .appoint, .reserve:
             preconditionFailure("\(command) does not modify an existing image")
         }
     }
 
     private mutating func set(_ key: TextKey, _ image: Image?) {
         if let old = table[key] {
-            release(old)
+            space.release(old)
             if image == nil { removeFromIndexes(key, old) }
         }
         if let image {
             if let owner = image.owner { byOwner[Pair(TextKey(owner), key)] = Nothing() }
             if let room = image.room { byRoom[Pair(room, key)] = Nothing() }
-            totalLength += image.length
-            lengthByOwner.add(Int(image.length), to: image.owner)
+            space.charge(image)
         }
         updateCounts(key, by: -1)
         table.set(key, image)
         updateCounts(key, by: 1)
-    }
-
-    /// Returns the length of a removed image to the quota.
-    private mutating func release(_ image: Image) {
-        totalLength -= image.length
-        lengthByOwner.add(-Int(image.length), to: image.owner)
     }
 
     private mutating func removeFromIndexes(_ key: TextKey, _ image: Image) {
@@ -318,7 +321,7 @@ public struct Images: Service {
         let limit = entry.limits.expiriesPerEntry
         let stalled = table.expire(through: entry.stamp, limit: limit)
         for (key, image) in stalled {
-            release(image)
+            space.release(image)
             removeFromIndexes(key, image)
             storedLength -= Int(image.offset)
             unfinished.removeValue(forKey: key)
@@ -443,6 +446,7 @@ public struct Images: Service {
         /// The owner of the image that was written last. Images have owners from cluster version 11 on.
         fileprivate var pendingOwner: String?
         fileprivate var pendingRoom: UniqueID?
+        fileprivate var pendingUnreserved: UInt64?
 
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             if let first = coordinator.take() {
@@ -451,10 +455,13 @@ public struct Images: Service {
                 writer.item { $0.write(kind: 3, owner) }
             } else if let room = pendingRoom.take() {
                 writer.item { $0.write(kind: 4, room) }
+            } else if let unreserved = pendingUnreserved.take() {
+                writer.item { $0.write(kind: 6, unreserved) }
             } else if let (key, image) = images.next() {
                 writer.item { $0.write(kind: 1, key.text, image) }
                 pendingOwner = image.owner
                 pendingRoom = image.room
+                pendingUnreserved = image.unreserved > 0 ? image.unreserved : nil
             } else if let (room, stamp) = deletedRooms.next() {
                 writer.item { $0.write(kind: 5, room, stamp) }
             } else {
@@ -470,7 +477,7 @@ public struct Images: Service {
             deletedRooms: deletedRooms.makeIterator())
     }
 
-    /// Restores the coordinator, the next image, the owner or room of the previous image, or a
+    /// Restores the coordinator, the next image, a separate part of the previous image, or a
     /// deleted room.
     public mutating func restore(
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
@@ -494,10 +501,16 @@ public struct Images: Service {
             let deletedAt: ClusterTime = try reader.stream.read()
             guard firstImage(of: room) != nil else { throw .malformed }
             deletedRooms[room] = deletedAt
+        } else if kind == 6 {
+            guard case (let key, var image)? = table.values.last, image.unreserved == 0
+            else { throw .malformed }
+            image.unreserved = try reader.stream.read()
+            guard image.unreserved <= image.length - image.offset else { throw .malformed }
+            set(key, image)
         } else {
             try table.restore(kind, from: &reader)
             guard let (key, image) = table.values.last else { return }
-            totalLength += image.length
+            space.charge(image)
             updateCounts(key, by: 1)
         }
     }

@@ -1,11 +1,15 @@
 // Rewrites a client's commands before they are proposed.
 extension ClientRequest {
-    /// On a closed node, the command for a new image carries the node's quota, so that uploads
-    /// started at several nodes at once cannot exceed it together. So it does on any node if the
-    /// disks allow less than the quota. Adding it again changes nothing.
+    /// The command for a new image carries the node's quota, so that uploads started at several nodes
+    /// at once cannot exceed it together. A node that only watches must not enforce callers' shares, so it
+    /// adds one only if the disks allow less than the quota. Adding it again changes nothing.
     mutating func addImageQuota(of node: AgentContext) {
         guard case .service(let message, let numbering) = self else { return }
-        var quota = node.configuration.access == .closed ? node.configuration.limits.imageQuota : 0
+        let access = node.configuration.access
+        let isEnforced =
+            access == .closed
+            || access == .open && node.state.effectiveVersion.supports(.gradualReservations)
+        var quota = isEnforced ? node.configuration.limits.imageQuota : 0
         if message.imageRequest != nil, node.imageQuota != node.configuration.limits.imageQuota {
             quota = node.imageQuota
         }

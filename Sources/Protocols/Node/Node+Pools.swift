@@ -22,8 +22,9 @@ extension Node {
         let rooms = core.state.rooms
         return [
             PoolUsage(
-                "image_quota", used: Int(clamping: images.totalLength),
-                limit: Int(clamping: limits.imageQuota), caller: images.lengthByOwner.largest),
+                "image_quota", used: Int(clamping: images.space.reserved),
+                limit: Int(clamping: limits.imageQuota),
+                caller: images.space.reservedByOwner.largest),
             PoolUsage(
                 "rooms", used: rooms.table.count, limit: limits.roomLimit,
                 caller: rooms.countByOwner.largest),

@@ -10,6 +10,8 @@ public struct ClusterFeature: Sendable {
 
     /// A command can name its `Call`. Before, that is an ordinary idempotency key.
     public static let calls = Self(version: 29)
+    /// A large upload gets its space as its bytes arrive. Before, it reserves its declared length.
+    public static let gradualReservations = Self(version: 29)
 }
 
 extension UInt32 {

@@ -2,8 +2,8 @@
 /// blocks between memory and packs.
 package protocol StoredState {
     var summary: StateSummary { get }
-    /// An upload counts with its `declared` length, so that it can always be finished.
-    var imageBytes: (stored: Int, declared: Int) { get }
+    /// The files of images never take more than is `reserved`.
+    var imageBytes: (stored: Int, reserved: Int) { get }
     /// How often the state has erased something, and the entry that last did; zero if unknown.
     var erasures: (count: UInt64, last: LogIndex) { get }
     /// What the log says that the member's disk can hold.

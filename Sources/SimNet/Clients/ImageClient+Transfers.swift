@@ -146,6 +146,11 @@ extension ImageClient {
         // Querying the offset first would use up the rate limit again.
         case .rateLimited where !isInvalid:
             return proceed(to: .sending(drawAppend()), after: 20..<300)
+        // Others may have taken the space since the upload began.
+        case .stateFull where settings.quota > 0:
+            dialer.disconnect(now, &prng, into: &out)
+            unwanted.append(current)
+            return finishTask(keeps: false)
         default: break
         }
         guard isInvalid, !settings.speaksHTTP else { return onRefusal() }

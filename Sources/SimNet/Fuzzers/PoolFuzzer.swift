@@ -6,6 +6,8 @@ struct PoolFuzzer {
         let name: String
         let caller: String
         var amount: Int
+        /// The declared length of an upload that has reserved nothing.
+        var unreserved = 0
     }
 
     /// A request that the node has accepted and not answered.
@@ -238,7 +240,8 @@ struct PoolFuzzer {
         }
     }
 
-    /// An unfinished upload counts with its declared length.
+    /// Uploads without bytes take at most an eighth of what is free. The others count only against
+    /// their own caller.
     private mutating func fillImageQuota() throws(Violation) {
         let connections = try connectCallers()
         let limit = Int(limits.imageQuota)
@@ -250,7 +253,8 @@ struct PoolFuzzer {
             }
             let used = charges.reduce(0) { $0 + $1.amount }
             try check(host.node.servicePools.first, used: used, limit: limit)
-            let room = room(for: Self.callers[who], used: used, limit: limit)
+            let declared = charges.filter { $0.caller == Self.callers[who] }.map(\.unreserved)
+            let room = declared.reduce(room(for: Self.callers[who], used: used, limit: limit), -)
             let length = max(1, drawAmount(room: room, limit: limit))
             let image = NewImage(
                 length: UInt64(length), name: "", metadata: "", at: WallTime(milliseconds: 0))
@@ -264,8 +268,11 @@ struct PoolFuzzer {
                 length <= room ? isMade : answer?.reportedError == .stateFull,
                 "\(Self.callers[who]) gets \(answer as Any) for \(length) at \(used) of \(limit)")
             if isMade {
+                let reserved = used + length <= (limit - used) / 8 ? length : 0
                 charges.append(
-                    Charge(name: "i\(number)", caller: Self.callers[who], amount: length))
+                    Charge(
+                        name: "i\(number)", caller: Self.callers[who], amount: reserved,
+                        unreserved: length - reserved))
             }
         }
     }

@@ -21,7 +21,7 @@ extension MessageCounts {
             "requests",
             [
                 "image.take", "image.add", "image.hold", "image.lose", "image.appoint",
-                "image.makeWithin", "image.makeFor", "member.announce",
+                "image.makeWithin", "image.makeFor", "image.reserve", "member.announce",
             ], "only nodes submit it"
         ),
         (

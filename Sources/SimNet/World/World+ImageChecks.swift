@@ -148,8 +148,11 @@ extension World {
             case .request(_, .service(let message, _)) = event,
             let new = message.command(to: Images.self)?.newImage, new.length <= Images.maxLength
         else { return step(host, event) }
-        let total = nodes[host].core.state.images.table.values.reduce(new.length) {
-            $0 + $1.value.length
+        let images = nodes[host].core.state.images.table.values
+        let total = images.reduce(new.length) { $0 + $1.value.reserved }
+        // The caller's own uploads count in full, and any upload with an owner may be one.
+        let declared = images.reduce(new.length) {
+            $0 + ($1.value.owner == nil ? $1.value.reserved : $1.value.length)
         }
         let quota = options.limits.imageQuota
         let pending = nodes[host].pendingCount
@@ -162,7 +165,7 @@ extension World {
         let room = nodes[host].core.imageQuota
         let unreserved = options.load.tokens ? room - room / 10 : room
         // A state that is nearly full causes the same error.
-        if total <= unreserved, imageChecks.refusal == .stateFull,
+        if declared <= unreserved, imageChecks.refusal == .stateFull,
             nodes[host].core.state.byteCount + 8_192 * hosts.count < nodes[host].core.stateLimit
                 / 10 * 9
         {

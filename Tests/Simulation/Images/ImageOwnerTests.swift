@@ -80,7 +80,7 @@ struct ImageOwnerTests {
         }
     }
 
-    @Test("one caller cannot reserve the whole quota, even through all nodes at once")
+    @Test("one caller cannot declare the whole quota, even through all nodes at once")
     func quota() {
         var net = NodeNet.closed { $0.limits.imageQuota = 10_000 }
         let ann = (1...3).map { net.connectUser("ann", at: $0, write: ["image*:"]) }
@@ -90,14 +90,13 @@ struct ImageOwnerTests {
             net.step(id, .request(ann[Int(id) - 1], request))
         }
         net.run(100)
-        #expect(net[1].state.images.totalLength == 9_000)
+        #expect(net[1].state.images.count == 1)
         #expect(net.error(of: make("more", length: 1), ann[0]) == .stateFull)
         #expect(
             net.error(of: make("b", length: 100), net.connectUser("ben", write: ownImageRights))
                 == nil)
-        #expect(net[3].servicePools.first { $0.name == "image_quota" }?.caller == "web/ann")
         for id in 1...3 { _ = net.error(of: .image("a\(id)", .remove), ann[0]) }
-        #expect(net[1].state.images.lengthByOwner["web/ann"] == 0)
+        #expect(net.error(of: make("again", length: 8_000), ann[0]) == nil)
     }
 
     @Test("an open cluster lets one upload use the whole quota, and sums those of a batch")

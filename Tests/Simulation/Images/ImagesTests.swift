@@ -325,6 +325,7 @@ struct ImagesTests {
         let cases: [(String, ImageCommand)] = [
             ("/../../x", .make(new)), ("", .make(new)), ("a", .add(huge)), ("a", .take),
             ("a", .lose(node(1), from: 0)), ("b", .appoint(node(2))),
+            ("a", .reserve(through: 1, quota: nil)),
         ]
         for (id, command) in cases where !id.isEmpty {
             let request = ClientRequest.service(.image(id, command), request: nil)
@@ -486,6 +487,6 @@ struct ImagesTests {
         _ = net.send(2, net.connectClient(2), .service(.image("a", .remove), request: nil))
         net.run(500)
         #expect(files(net, "a") == [nil, nil, nil])
-        #expect(net[1].state.images.totalLength == 0)
+        #expect(net[1].state.images.space.reserved == 0)
     }
 }

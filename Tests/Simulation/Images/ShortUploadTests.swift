@@ -89,12 +89,16 @@ struct ShortUploadTests {
     func repetitionNearQuota() {
         var net = NodeNet.ready(1) { $0.limits.imageQuota = 150 }
         let client = net.connectClient(1)
-        let keys = [("a", "k"), ("b", "k"), ("c", "other")]
-        #expect(
-            keys.map { answer(net.send(1, client, begin($0, key: $1)))?.key } == ["a", "a", nil])
+        #expect(answer(net.send(1, client, begin("a", key: "k")))?.key == "a")
+        let bytes = [UInt8](repeating: 7, count: 90)
+        _ = net.send(1, client, .images(.append(id: "a", at: 0, hasChecksum: false)))
+        _ = net.send(1, client, .images(.piece(bytes, hash: imageHash(of: bytes))))
+        _ = net.send(1, client, .images(.finish))
+        #expect(answer(net.send(1, client, begin("b", key: "k")))?.key == "a")
+        #expect(answer(net.send(1, client, begin("c", key: "other"))) == nil)
     }
 
-    @Test("concurrent requests with keys reserve no more than the disks hold")
+    @Test("large uploads with keys reserve nothing of the disks before their bytes arrive")
     func diskQuota() {
         var net = NodeNet.ready(1)
         var usage = DiskUsage(capacity: 100 << 20, free: 100 << 20)
@@ -106,6 +110,6 @@ struct ShortUploadTests {
             net.step(1, .request(net.connectClient(1), .service(batch, request: nil)))
         }
         net.run(100)
-        #expect((1...2).contains(net[1].state.images.count))
+        #expect(net[1].state.images.count == 4 && net[1].state.images.space.reserved == 0)
     }
 }

@@ -264,7 +264,7 @@ struct RefusalTests {
                 write: [Scope("*")].compactMap { $0 }, maxUploadSize: 8)
             fixture.net.step(1, .access(fixture.client, access, lasts: false))
             return fixture.repeating { makeImage("i\($1)") }
-        case .imageQuota: return Fixture { $0.imageQuota = 100 }.repeating { makeImage("i\($1)") }
+        case .imageQuota: return Fixture { $0.imageQuota = 8 }.repeating { makeImage("i\($1)") }
         default: return nil
         }
     }

@@ -31,7 +31,7 @@ struct FakeState: StoredState {
     /// The sizes of further blocks, which only count.
     var otherBlocks = BlockSizes()
     var erasures = (count: UInt64(0), last: LogIndex.zero)
-    let imageBytes = (stored: 0, declared: 0)
+    let imageBytes = (stored: 0, reserved: 0)
 
     var summary: StateSummary {
         var summary = StateSummary()

@@ -101,7 +101,8 @@ extension NodeCore {
 
     package var diskPool: PoolUsage? {
         guard let (used, limit, isMostlyImages) = storage.diskPool(state) else { return nil }
-        let caller = isMostlyImages ? state.images.lengthByOwner.largest : admission.largestHolder
+        let caller =
+            isMostlyImages ? state.images.space.reservedByOwner.largest : admission.largestHolder
         return PoolUsage("disk", used: used, limit: limit, caller: caller)
     }
 }

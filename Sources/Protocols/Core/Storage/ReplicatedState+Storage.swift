@@ -15,8 +15,8 @@ extension ReplicatedState: StoredState {
         return summary
     }
 
-    package var imageBytes: (stored: Int, declared: Int) {
-        (images.storedLength, min(Int(clamping: images.totalLength), DiskUsage.maxBytes))
+    package var imageBytes: (stored: Int, reserved: Int) {
+        (images.storedLength, min(Int(clamping: images.space.reserved), DiskUsage.maxBytes))
     }
 
     package var erasures: (count: UInt64, last: LogIndex) { (erasureCount, rooms.lastErasure) }

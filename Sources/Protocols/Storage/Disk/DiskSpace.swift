@@ -68,7 +68,7 @@ extension NodeStorage {
         budget.logRoom = logRoom(usage)
         let blockBytes = blockBytes
         let room = budget.without(blockBytes: blockBytes).room(
-            imageBytes: state.imageBytes.declared)
+            imageBytes: state.imageBytes.reserved)
         // Blocks that the state has dropped are garbage, like old entries.
         disk.writtenBytes += max(exchange(&disk.blockBytes, with: blockBytes) - blockBytes, 0)
         updateDeadBlocks(usage, budget)
@@ -112,8 +112,8 @@ extension NodeStorage {
         return healthy > peers.voters.count / 2
     }
 
-    /// A peer needs the budget before it admits anything: an upload reserves its whole length at
-    /// once. So this does not wait for the next measurement.
+    /// A peer needs the budget before it admits anything: an upload may reserve its whole length
+    /// at once. So this does not wait for the next measurement.
     mutating func sendDiskBudget(to peer: NodeID) {
         // Until the node has caught up, its state does not tell how much its images take.
         guard log.isCaughtUp || disk.usage?.isBlocked == true,
@@ -151,7 +151,7 @@ extension NodeStorage {
         updateDiskLimits(state)
     }
 
-    /// Call it when a budget or the total length of the images has changed.
+    /// Call it when a budget or the reserved space of the images has changed.
     mutating func updateDiskLimits(_ state: some StoredState) {
         guard let usage = disk.usage else { return }
         for (member, report) in disk.reports where now - report.at > DiskSpace.budgetLife {
@@ -173,7 +173,7 @@ extension NodeStorage {
             // Like any other failure of a minority, this must not stop the cluster.
             if budget.isOverrun, limits.hasHealthyMajority { continue }
             let limit =
-                budget.stateLimit(imageBytes: state.imageBytes.declared) - summary.snapshotExcess
+                budget.stateLimit(imageBytes: state.imageBytes.reserved) - summary.snapshotExcess
             if limit < limits.stateForJobs {
                 limits.stateForJobs = limit
                 limits.headroom = headroom(of: budget)
@@ -224,7 +224,7 @@ extension NodeStorage {
         used: Int, limit: Int, isMostlyImages: Bool
     )? {
         guard let budget = disk.reports[configuration.id]?.budget else { return nil }
-        let images = budget.holdsImages ? state.imageBytes.declared : 0
+        let images = budget.holdsImages ? state.imageBytes.reserved : 0
         let footprint = DiskBudget.footprint(stateBytes: stateBytes + headroom(of: budget))
         let used = budget.margin + images + blockBytes + footprint
         return (used, max(budget.bytes, 1), images > footprint)

@@ -6,6 +6,8 @@ struct ImageModel: Sendable {
         var room: UniqueID?
         /// When its room was deleted. Clients no longer see it.
         var hiddenAt: ClusterTime?
+        /// The bytes that count against the quota.
+        var reserved: UInt64
         var pieces: [ImagePiece] = []
         var lease: UInt64 = 0
         /// How many bytes each node has.
@@ -24,6 +26,8 @@ struct ImageModel: Sendable {
     /// The caller of the command that is being applied.
     var caller: String?
     var limits = StateLimits()
+    /// The cluster version.
+    var version: UInt32 = 0
 
     // MARK: Commands
 
@@ -39,11 +43,12 @@ struct ImageModel: Sendable {
         case (.make(let new), nil), (.makeWithin(let new, _), nil), (.makeFor(let new, _, _), nil),
             (.begin(let new, _, _), nil):
             let owner = command.owner ?? caller
-            if let quota = command.quota, !fits(new.length, in: quota, for: owner) {
+            guard let reserved = reservation(for: new.length, of: owner, in: command.quota) else {
                 return .refused(.overQuota)
             }
             images[id] = Image(
-                properties: new, owner: owner, room: new.room, progressAt: entry.stamp)
+                properties: new, owner: owner, room: new.room, reserved: reserved,
+                progressAt: entry.stamp)
             guard case .begin = command, new.length > 0 else { return .done(.made) }
             return apply(.take, to: id, entry)
         case (_, nil): return .refused(.absent)
@@ -61,6 +66,8 @@ struct ImageModel: Sendable {
                 epoch: coordinator?.epoch ?? 0)
             return .done(.taken(lease))
         case (.add(let new), let image?): return add(new, to: image, id, entry)
+        case (.reserve(let through, let quota), let image?):
+            return reserve(through, in: quota, for: image, id)
         case (.hold(let node, let through), var image?):
             image.held[node] = max(image.held[node] ?? 0, min(through, image.offset))
             images[id] = image
@@ -83,7 +90,7 @@ struct ImageModel: Sendable {
         }
         var image = current
         image.pieces += new.pieces
-        guard new.start == current.offset, image.offset <= image.properties.length else {
+        guard new.start == current.offset, image.offset <= image.reserved else {
             return .refused(.superseded)
         }
         for holder in new.holders { image.held[holder] = image.offset }
@@ -92,19 +99,47 @@ struct ImageModel: Sendable {
         return .done(.added(image.offset))
     }
 
-    /// An upload counts with its declared length. The last tenth of the quota is for callers who
-    /// hold at most an eighth of what is left.
+    /// Nil if a new upload does not fit beside all that its owner has declared. Bytes that have not
+    /// arrived get at most an eighth of what is free.
+    private func reservation(for length: UInt64, of owner: String?, in quota: UInt64?) -> UInt64? {
+        guard let quota else { return length }
+        let own = images.values.filter { owner != nil && $0.owner == owner }
+        let wanted = own.reduce(length) { $0 + $1.properties.length - $1.reserved }
+        guard fits(wanted, in: quota, for: owner) else { return nil }
+        let unsent = images.values.reduce(length) { $0 + $1.reserved - $1.offset }
+        return unsent <= (quota - used) / 8 || !version.supports(.gradualReservations) ? length : 0
+    }
+
+    /// Bytes that have arrived get their space, and an eighth more if that fits.
+    private mutating func reserve(
+        _ received: UInt64, in quota: UInt64?, for image: Image, _ id: TextKey
+    ) -> ExpectedOutcome<ImageAnswer> {
+        let length = image.properties.length
+        guard received <= length else { return .refused(.absent) }
+        guard received > image.reserved else { return .done(.noted) }
+        var granted = length
+        if let quota {
+            granted = min(received * 9 / 8, length)
+            if !fits(granted - image.reserved, in: quota, for: image.owner) { granted = received }
+            guard fits(granted - image.reserved, in: quota, for: image.owner) else {
+                return .refused(.overQuota)
+            }
+        }
+        images[id]?.reserved = granted
+        return .done(.noted)
+    }
+
+    /// The last tenth of the quota is for callers who hold at most an eighth of what is left.
     private func fits(_ length: UInt64, in quota: UInt64, for caller: String?) -> Bool {
-        let used = totalLength
         guard used + length <= quota else { return false }
         guard let caller, used + length > quota - quota / 10 else { return true }
         return self.length(of: caller) + length <= (quota - used) / 8
     }
 
-    private var totalLength: UInt64 { images.values.reduce(0) { $0 + $1.properties.length } }
+    private var used: UInt64 { images.values.reduce(0) { $0 + $1.reserved } }
 
     private func length(of owner: String) -> UInt64 {
-        images.values.reduce(0) { $0 + ($1.owner == owner ? $1.properties.length : 0) }
+        images.values.reduce(0) { $0 + ($1.owner == owner ? $1.reserved : 0) }
     }
 
     // MARK: Expiry

@@ -173,6 +173,7 @@ extension StepState {
         for number in 0..<size / count { node.submit(add(number)) }
         return [
             .submit("take", .image("i", .take)),
+            .submit("reserve", .image("i", .reserve(through: 1 << 30, quota: 1 << 40))),
             .submit("add", add(size / count)),
             .submit("hold", .image("i", .hold(NodeID(1), through: 1))),
             .submit("lose", .image("i", .lose(NodeID(1), from: 1))),
