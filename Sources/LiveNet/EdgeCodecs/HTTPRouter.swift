@@ -43,10 +43,9 @@ public enum HTTPRouter {
     ) -> HTTPSubject {
         guard !isRPCPort else { return .other }
         let subject = ImageEdge.subject(of: request)
-        guard subject == .other, let origin = request.fields["origin"],
-            host.allowedOrigins.contains(origin, requestHost: request.host)
-        else { return subject }
-        return .page
+        guard request.fields.contains("origin") else { return subject }
+        guard host.allowedOrigins.refusal(of: request) == nil else { return .other }
+        return subject == .other ? .page : subject
     }
 
     /// Authenticates the head of a request that has a body. Public routes need a token here too,
@@ -110,25 +109,10 @@ public enum HTTPRouter {
         {
             return .respond(preflight)
         }
-        let isCrossOrigin = request.isFromForeignPage && subject == .other
-        if isCrossOrigin, ![.get, .head, .options].contains(request.method) {
-            throw crossOriginProblem
-        }
         if isRPCPort, ![.get, .head].contains(request.method) { return try calls(request, host) }
         if isRPCPort, ChatEdge.serves(request) { throw wrongPortProblem }
         let action = try action(of: request, into: read, host)
-        try check(action, request, isRPCPort: isRPCPort, isCrossOrigin: isCrossOrigin)
-        // Any page may use images, but it must not use up the idempotency keys that programs need.
-        if subject == .images, action.hasIdempotencyKey, request.isFromForeignPage,
-            !host.allowedOrigins.contains(request.fields["origin"] ?? "", requestHost: request.host)
-        {
-            guard case .createImage = action else { throw crossOriginProblem }
-            // After a 400, the libraries upload without a key.
-            throw .invalid(
-                "Idempotency-Key",
-                "A page of another site cannot use Idempotency-Key unless the cluster requires tokens."
-            )
-        }
+        try check(action, request, isRPCPort: isRPCPort)
         return action
     }
 
@@ -157,10 +141,10 @@ public enum HTTPRouter {
 
     // MARK: Restrictions
 
-    /// Restricts cross-origin pages and the XML-RPC port to reads. The method is not enough to
+    /// Restricts a browser's GET and the XML-RPC port to reads. The method is not enough to
     /// tell: `GET /queue/{name}` consumes a message.
     private static func check(
-        _ action: HTTPAction, _ request: HTTPRequest, isRPCPort: Bool, isCrossOrigin: Bool
+        _ action: HTTPAction, _ request: HTTPRequest, isRPCPort: Bool
     ) throws(HTTPProblem) {
         let isCommand: Bool
         switch action {
@@ -175,7 +159,6 @@ public enum HTTPRouter {
         }
         guard isCommand else { return }
         if isRPCPort { throw wrongPortProblem }
-        if isCrossOrigin { throw crossOriginProblem }
         if request.isBrowsersGet, action != .queryNode(.backup) {
             if case .service(let lookup) = action, lookup.message.awaitsJob { return }
             throw HTTPProblem(
@@ -186,15 +169,6 @@ public enum HTTPRouter {
 
     private static let wrongPortProblem = HTTPProblem.unknownRoute("Use the HTTP port.")
 
-    private static let crossOriginProblem = HTTPProblem(
-        HTTPStatus(403), "Forbidden",
-        "A page of another site asked for this. Open nodes serve programs, and pages on their own hosts."
-    )
-
-    private static func isForOperators(_ method: HTTPMethod, _ first: String?) -> Bool {
-        first == "backup" || method != .get && ["members", "cluster", "access"].contains(first)
-    }
-
     // MARK: Routes
 
     private static func action(
@@ -202,11 +176,6 @@ public enum HTTPRouter {
     ) throws(HTTPProblem) -> HTTPAction {
         try read.target.parse(sent: request.target)
         let target = read.target
-        if request.mayBeRebound, isForOperators(request.method, target.segments.first) {
-            throw HTTPProblem(
-                HTTPStatus(403), "Forbidden",
-                "This host name could be a DNS rebinding attack: use the node's IP address.")
-        }
         if request.method == .get, target.segments.count == 1, target.segments[0] == "backup" {
             return .queryNode(.backup)
         }
@@ -256,16 +225,6 @@ public enum HTTPRouter {
             for (name, value) in ImageEdge.capabilities { response.fields.append(name, value) }
         }
         return response
-    }
-}
-
-extension HTTPAction {
-    fileprivate var hasIdempotencyKey: Bool {
-        switch self {
-        case .service(let request), .createImage(let request, _):
-            request.keyedCommand != nil && request.message.call == nil
-        default: false
-        }
     }
 }
 

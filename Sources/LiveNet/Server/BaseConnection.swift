@@ -41,6 +41,16 @@ class BaseConnection {
     /// The memory that the protocol holds for the client, excluding the stream's.
     var heldBytes: Int { 0 }
 
+    /// Which of the client's requests the node serves.
+    final var filter: ClientFilter { server.settings.filter(isLoopback: stream.isLoopback) }
+
+    /// Browsers and most WebSocket libraries hide the response, so the operator is told too.
+    final func log(_ refusal: ClientFilter.Refusal) {
+        server.warnRateLimited(
+            "a client is refused",
+            ["from": .text(stream.peerAddress ?? "unknown"), "why": .text(refusal.text)])
+    }
+
     /// The caller that is being served; nil without a valid token.
     final var callerName: String? { access?.caller }
 

@@ -293,6 +293,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
         case .closed(let code):
             server.log.info(
                 "disconnected", ["connection": .text(name), "code": .int(code.rawValue)])
+        case .filtered(let refusal): log(refusal)
         case .refused(let status):
             server.log.debug(
                 "request refused", ["connection": .text(name), "status": .int(status.code)])
@@ -513,7 +514,7 @@ extension ClientConnection: HTTPHost {
     var routeRequest: RouteRequest { server.routeRequest }
     var clusterVersion: UInt32 { server.view.version }
     func timeZoneFile(named name: String) -> [UInt8]? { SystemTimeZones.file(named: name) }
-    var allowedOrigins: AllowedOrigins { server.settings.pages }
+    var allowedOrigins: AllowedOrigins { filter.origins }
     func access(cachedFor fields: HTTPFields) -> Access? {
         guard let cachedToken,
             fields.withValue(

@@ -26,7 +26,8 @@ final class FrameConnection: BaseConnection, StreamHandler {
     private override init(_ stream: Stream, _ id: ConnectionID, _ server: ClientLoop) {
         frames = UploadFrames(server.settings.clientKey)
         acceptedAt = server.loop.now
-        conversation = FrameConversation(at: acceptedAt)
+        conversation = FrameConversation(
+            at: acceptedAt, filter: server.settings.filter(isLoopback: stream.isLoopback))
         super.init(stream, id, server)
     }
 
@@ -50,10 +51,12 @@ final class FrameConnection: BaseConnection, StreamHandler {
         guard received.count >= 8 else { return }
         prefix = nil
         if Array(received[4..<8]) == SecureChannel.magic {
+            if let refusal = filter.refusalOfLink { return refuse(refusal.text) }
             handOffToPeerLinks(leftover: received)
         } else if server.settings.access == .closed, server.settings.clientKey == .none {
             refuse("a closed cluster accepts images in frames only with ENCRYPTION_KEY")
         } else {
+            if let refusal = filter.refusalOfAddress { log(refusal) }
             received.withUnsafeBytes { read($0) }
         }
     }

@@ -62,8 +62,9 @@ extension LiveNode {
                 $0
             }
         guard settings.access != .closed, let endpoint = endpoints.first(where: { !$0.isLoopback })
-        else {
-            return
+        else { return }
+        guard !settings.servesOnlyLoopback else {
+            return log.info("ACCESS is not set: only clients with loopback addresses are served")
         }
         log.warning(
             "anyone who can reach this node can read and change everything: set ACCESS=closed to require "

@@ -165,6 +165,9 @@ enum NodeRoutes {
         }
         $0.member("ready", "It is ready to serve.") { $0.node.isReady }
         $0.member("access", "Its setting `ACCESS`.") { "\($0.settings.access)" }
+        $0.member("loopback_only", "It refuses other addresses, because `ACCESS` is not set.") {
+            $0.settings.servesOnlyLoopback
+        }
     }
     private static let finding = Shape<Finding> {
         $0.member("name", "Its kind, such as `cluster_full`.") { $0.name.rawValue }

@@ -113,7 +113,7 @@ private final class SimulatedHost: HTTPHost {
 
     // The simulated node authorizes its clients itself.
     let requiresTokens = false
-    let allowedOrigins = AllowedOrigins.on(hosts: [])
+    let allowedOrigins = AllowedOrigins.all
     func access(cachedFor fields: HTTPFields) -> Access? { nil }
     func access(by token: HTTPToken?) -> Access? { nil }
     func methods(at path: [String]) -> [HTTPMethod] { [] }

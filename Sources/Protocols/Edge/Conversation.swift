@@ -89,6 +89,7 @@ public struct Conversation: Equatable, Sendable {
         self.now = now
         swap(&self.out, &out)
         defer { swap(&self.out, &out) }
+        if !status.isOpen { edge.filter = codec.filter }
         switch event {
         case .edge(.endOfStream) where needsClient && isConnected: withdraw()
         case .edge(.endOfStream) where needsClient: stepEdge(.reset, codec)
@@ -221,7 +222,7 @@ public struct Conversation: Equatable, Sendable {
         case .text, .binary, .compressed:
             if codec.isAbandoned(at: now) { session.end() }
             return session.receive(effect, edge.limits, codec, into: &out)
-        case .opened(let isForeign):
+        case .opened:
             // On an HTTP port, other requests may have preceded the upgrade.
             isHeldBack = false
             transfer = nil
@@ -233,11 +234,11 @@ public struct Conversation: Equatable, Sendable {
             // token yet.
             access = nil
             setJob(nil)
-            session = WebSocketSession(isForeign: isForeign, isAnonymous: codec.enforcesTokens)
+            session = WebSocketSession(isAnonymous: codec.enforcesTokens)
             if codec.requiresTokens { out.emit(.sessionAccess(nil)) }
             return
         case .closed, .upgradePeer, .disconnect: disconnect()
-        case .refused, .endOutput: break
+        case .filtered, .refused, .endOutput: break
         }
         out.emit(.edge(effect))
     }

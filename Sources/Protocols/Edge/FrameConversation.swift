@@ -40,12 +40,16 @@ public struct FrameConversation: Equatable, Sendable {
     /// The client has finished sending.
     private var hasEnded = false
     private var lastReceivedAt: Instant
+    private let refusal: ClientFilter.Refusal?
 
     /// How long to wait for the rest of a frame.
     static let frameTimeout = Interval.seconds(10)
 
     /// `now` is when the first frame started to arrive.
-    public init(at now: Instant) { lastReceivedAt = now }
+    public init(at now: Instant, filter: ClientFilter = .unrestricted) {
+        lastReceivedAt = now
+        refusal = filter.refusalOfAddress
+    }
 
     /// False while an image is being stored.
     public var wantsBytes: Bool { images.isEmpty }
@@ -80,6 +84,8 @@ public struct FrameConversation: Equatable, Sendable {
         case .other: break
         case .leaderQuery: out.emit(.sendLeader)
         case .image(let image):
+            // Only the reply to an image can carry a reason, so a refused client gets this far.
+            if let refusal { return out.emit(.finished(image, error: refusal.text)) }
             images.append(image)
             if images.count == 1 { out.emit(.begin(image)) }
         }

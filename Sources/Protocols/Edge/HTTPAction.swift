@@ -153,6 +153,8 @@ public protocol ConversationCodec: WebSocketCodec {
     /// Routes a request, and determines what its token allows.
     func route(of request: HTTPRequest) -> (HTTPAction, HTTPSubject, Access?)
     var requiresTokens: Bool { get }
+    /// Which of the connection's requests the node serves.
+    var filter: ClientFilter { get }
     /// Encodes a service's answer.
     func response(_ answer: ServiceMessage, to request: ServiceRequest) -> HTTPResponse
     /// Encodes an error.
@@ -190,6 +192,7 @@ public protocol ConversationCodec: WebSocketCodec {
 
 extension ConversationCodec {
     public var dateField: HTTPFields { ["Date": date(in: .zero)] }
+    public var filter: ClientFilter { .unrestricted }
     public func takeBuffer() -> [UInt8] { [] }
     public func recycle(body: inout [UInt8]) {}
     public func refusal(ofHead head: HTTPRequest) -> HTTPProblem? { nil }

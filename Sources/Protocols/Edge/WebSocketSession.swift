@@ -21,8 +21,6 @@ struct WebSocketSession: Equatable, Sendable {
 
     /// Messages are dropped before the handshake, and after the end or an unreadable message.
     private var acceptsMessages = false
-    /// A page of another site has opened the connection.
-    private var isForeign = false
     /// The node requires a token, and the client has not presented a valid one yet.
     private(set) var isAnonymous = false
     private var anonymousMessages = 0
@@ -38,9 +36,8 @@ struct WebSocketSession: Equatable, Sendable {
     /// The session of a connection that has no WebSocket.
     init() {}
 
-    init(isForeign: Bool, isAnonymous: Bool) {
+    init(isAnonymous: Bool) {
         acceptsMessages = true
-        self.isForeign = isForeign
         self.isAnonymous = isAnonymous
     }
 
@@ -167,29 +164,24 @@ struct WebSocketSession: Equatable, Sendable {
     }
 
     /// Why a request is not accepted over WebSocket; nil if it is. Clients may chat and use the
-    /// services, but not change the membership. A page of another site may only chat.
+    /// services, but not change the membership.
     private func refusal(of request: ClientRequest, _ codec: any ConversationCodec) -> LocalAnswer?
     {
-        if case .chat = request { return nil }
-        if case .service(let message, _) = request {
-            let isClosed = codec.enforcesTokens
-            if isClosed, message.operations.contains(where: \.hasIdempotencyKey) {
-                let text = "Idempotency keys are only supported over HTTP, where they have an owner"
-                return .refused(.forbidden, text)
-            }
-            let commands = message.batch?.commands ?? [message]
-            if commands.contains(where: { Services.scope(of: $0.service) == Permission.node }) {
-                return .refused(.unauthorized, "Members and revocations are changed over HTTP only")
-            }
-            // Over HTTP the node chooses the id. A caller that chose it could reuse a deleted image's.
-            if isClosed, commands.contains(where: { $0.command(to: Images.self)?.newImage != nil })
-            {
-                return .refused(.unauthorized, "Images are uploaded over HTTP only")
-            }
+        guard case .service(let message, _) = request else { return nil }
+        let isClosed = codec.enforcesTokens
+        if isClosed, message.operations.contains(where: \.hasIdempotencyKey) {
+            let text = "Idempotency keys are only supported over HTTP, where they have an owner"
+            return .refused(.forbidden, text)
         }
-        guard isForeign else { return nil }
-        return .refused(
-            .unauthorized, "A page of another site may only chat; send this request from a program")
+        let commands = message.batch?.commands ?? [message]
+        if commands.contains(where: { Services.scope(of: $0.service) == Permission.node }) {
+            return .refused(.unauthorized, "Members and revocations are changed over HTTP only")
+        }
+        // Over HTTP the node chooses the id. A caller that chose it could reuse a deleted image's.
+        if isClosed, commands.contains(where: { $0.command(to: Images.self)?.newImage != nil }) {
+            return .refused(.unauthorized, "Images are uploaded over HTTP only")
+        }
+        return nil
     }
 
     private func answer(_ answer: LocalAnswer, _ codec: any ConversationCodec, _ out: inout Effects)

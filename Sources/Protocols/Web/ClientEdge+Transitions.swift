@@ -54,6 +54,9 @@ extension ClientEdge {
                     if limits.reportsHeads, !reading.isHeadReported, requests.isInLongBody {
                         reading.isHeadReported = true
                         let head = requests.partialHead
+                        if let refusal = filter.refusal(of: head) {
+                            return refuse(refusal, to: head, now, &out)
+                        }
                         out.emit(.head(head, expectsContinue: expectsContinue))
                     }
                     return .reading(reading)
@@ -76,15 +79,19 @@ extension ClientEdge {
     private mutating func begin(
         _ request: consuming HTTPRequest, _ now: Instant, _ out: inout Effects
     ) -> State {
+        let isLink = kind == .http && request.asksUpgrade(to: "parley-peer")
+        if let refusal = isLink ? filter.refusalOfLink : filter.refusal(of: request) {
+            return refuse(refusal, to: request, now, &out)
+        }
         switch kind {
-        case .webSocket: return beginWebSocket(request, now, &out)
-        case .http where limits.allowsWebSocket && request.asksUpgrade(to: "websocket"):
-            return beginWebSocket(request, now, &out)
-        case .http where request.asksUpgrade(to: "parley-peer"):
+        case .http where isLink:
             let response = HTTPResponse(.switchingProtocols, fields: ["Upgrade": "parley-peer"])
             out.emit(.write(response.encoded(keepsAlive: true)))
             out.emit(.upgradePeer(request, leftover: requests.takeRest()))
             return .finished
+        case .webSocket: return beginWebSocket(request, now, &out)
+        case .http where limits.allowsWebSocket && request.asksUpgrade(to: "websocket"):
+            return beginWebSocket(request, now, &out)
         case .http:
             let responding = Responding(
                 isHead: request.method == .head, version: request.version,
@@ -113,7 +120,7 @@ extension ClientEdge {
         } catch {
             return refuse(error.response, to: request, now, &out)
         }
-        out.emit(.opened(isForeign: request.isFromForeignPage))
+        out.emit(.opened)
         frames = WebSocketParser(
             role: .server, maximumMessageBytes: limits.maximumMessageBytes,
             allowsCompression: isCompressionNegotiated)
@@ -344,6 +351,13 @@ extension ClientEdge {
         out.emit(.write(response.encoded(keepsAlive: false)))
         out.emit(.refused(response.status))
         return linger(now, &out)
+    }
+
+    private func refuse(
+        _ refusal: ClientFilter.Refusal, to head: HTTPRequest, _ now: Instant, _ out: inout Effects
+    ) -> State {
+        out.emit(.filtered(refusal))
+        return refuse(refusal.response, to: head, now, &out)
     }
 
     private func linger(_ now: Instant, _ out: inout Effects) -> State {

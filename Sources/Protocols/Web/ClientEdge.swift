@@ -16,6 +16,8 @@
 public struct ClientEdge: Equatable, Sendable {
     public let kind: EdgeKind
     public let limits: EdgeLimits
+    /// Applies to each request and handshake.
+    public var filter = ClientFilter.unrestricted
     /// What the driver needs to know between steps.
     public private(set) var status = ConnectionStatus()
     private var state: State

@@ -83,9 +83,8 @@ public enum EdgeEvent: Equatable, Sendable {
 public enum EdgeEffect: Equatable, Sendable {
     /// Send these bytes, after all earlier writes.
     case write([UInt8])
-    /// The WebSocket is open; frames may be sent until `closed`. `isForeign` is true if a
-    /// cross-site page opened it.
-    case opened(isForeign: Bool)
+    /// The WebSocket is open; frames may be sent until `closed`.
+    case opened
     /// A complete text message, valid UTF-8.
     case text([UInt8])
     /// A complete binary message.
@@ -113,6 +112,8 @@ public enum EdgeEffect: Equatable, Sendable {
     /// first, and otherwise the server's. It is 1005 for a close frame without a code, and 1006 if
     /// there was no close frame.
     case closed(WebSocketCloseCode)
+    /// The `ClientFilter` rejects a request; the response follows. Used for a log line.
+    indirect case filtered(ClientFilter.Refusal)
     /// A request was rejected or timed out with this status. Used for a debug log line.
     case refused(HTTPStatus)
     /// Flush, then shut down the write side and keep reading, so that a client that is still

@@ -22,7 +22,6 @@ package struct SessionModel: Sendable {
     package static let maxAnonymousMessages = 4
 
     private let requiresTokens: Bool
-    private let isForeign: Bool
     /// How many more messages the client may send; nil if it needs no further token.
     private var remainingMessages: Int?
     /// What the node has yet to get, oldest first.
@@ -31,19 +30,16 @@ package struct SessionModel: Sendable {
     /// The type of each outstanding local answer, and how many deliveries must precede it.
     private var answers: [(type: String, after: Int)] = []
 
-    /// `isForeign` is true for a page of another site.
-    package init(requiresTokens: Bool, isForeign: Bool) {
+    package init(requiresTokens: Bool) {
         self.requiresTokens = requiresTokens
-        self.isForeign = isForeign
         remainingMessages = requiresTokens ? Self.maxAnonymousMessages : nil
         deliveries = requiresTokens ? [.token(nil)] : []
     }
 
-    /// False for a request that a node accepts only over HTTP, or not from this page.
+    /// False for a request that a node accepts only over HTTP.
     package func permits(_ request: ClientRequest) -> Bool {
         switch request {
-        case .chat: return true
-        case .openSession, .images: return !isForeign
+        case .chat, .openSession, .images: return true
         case .service(let message, _), .watch(let message, _, _):
             let commands = message.batch?.commands ?? [message]
             let isForOperators = commands.contains {
@@ -52,7 +48,7 @@ package struct SessionModel: Sendable {
             let needsOwner =
                 message.operations.contains { $0.batch?.key != nil }
                 || commands.contains { $0.command(to: Images.self)?.newImage != nil }
-            return !isForeign && !isForOperators && !(requiresTokens && needsOwner)
+            return !isForOperators && !(requiresTokens && needsOwner)
         }
     }
 

@@ -31,7 +31,7 @@ private struct Driver {
 
     static func opened() -> Driver {
         var driver = Driver(.webSocket)
-        #expect(driver.receive(handshake) == [.write(accepted), .opened(isForeign: false)])
+        #expect(driver.receive(handshake) == [.write(accepted), .opened])
         #expect(driver.edge.isOpen)
         return driver
     }
@@ -65,7 +65,7 @@ struct ClientEdgeWebSocketTests {
         var driver = Driver(.webSocket)
         let effects = driver.step(.received(Array(handshake.utf8) + frame(.text, "hi")))
         #expect(
-            effects == [.write(accepted), .opened(isForeign: false), .text([0x68, 0x69])])
+            effects == [.write(accepted), .opened, .text([0x68, 0x69])])
         #expect(driver.step(.received(frame(.binary, "b"))) == [.binary([0x62])])
         #expect(driver.step(.respond(ok)) == [])
     }
@@ -77,22 +77,13 @@ struct ClientEdgeWebSocketTests {
         var driver = Driver(.http, limits: limits)
         #expect(driver.receive(health) == [.request(healthRequest)])
         _ = driver.step(.respond(ok))
-        #expect(driver.receive(handshake) == [.write(accepted), .opened(isForeign: false)])
+        #expect(driver.receive(handshake) == [.write(accepted), .opened])
         #expect(driver.step(.received(frame(.text, "hi"))) == [.text([0x68, 0x69])])
         var other = Driver(.http)
         guard case .request? = other.receive(handshake).first else {
             Issue.record("it is no plain request")
             return
         }
-    }
-
-    @Test("a cross-origin handshake is flagged")
-    func foreignPage() {
-        var driver = Driver(.webSocket)
-        // "\r\n" is a single `Character`.
-        let fields = handshake.dropLast() + "Origin: http://b\r\n\r\n"
-        #expect(
-            driver.receive(String(fields)) == [.write(accepted), .opened(isForeign: true)])
     }
 
     @Test("plain HTTP on the WebSocket port gets 426")

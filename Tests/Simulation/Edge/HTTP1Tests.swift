@@ -123,45 +123,6 @@ struct HTTP1ParserTests {
         #expect(keeps("1.7", "") == true)
     }
 
-    @Test("cross-site browser requests are recognized")
-    func foreignPages() {
-        func isForeign(_ fields: String) -> Bool? {
-            parse("POST / HTTP/1.1\r\nHost: node1:8001\r\n\(fields)\r\n\r\n").requests.first?
-                .isFromForeignPage
-        }
-        for fields in [
-            "Accept: a", "Origin: http://node1:8001", "Origin: http://Node1:3000",
-            "Sec-Fetch-Site: same-origin", "Sec-Fetch-Site: none\r\nOrigin: http://b",
-        ] {
-            #expect(isForeign(fields) == false, "\(fields)")
-        }
-        for fields in ["Origin: http://b:8001", "Origin: null", "Sec-Fetch-Site: cross-site"] {
-            #expect(isForeign(fields) == true, "\(fields)")
-        }
-    }
-
-    @Test("possible DNS rebinding and a browser's GET are recognized")
-    func browsers() {
-        func request(_ host: String, _ fields: String) -> HTTPRequest? {
-            parse("GET / HTTP/1.1\r\nHost: \(host)\r\n\(fields)\r\n\r\n").requests.first
-        }
-        let page = "Accept-Language: en"
-        for host in ["evil.example:8000", "evil.example", "evil.example.", "10.0.0.5.example"] {
-            #expect(request(host, page)?.mayBeRebound == true, "\(host)")
-            #expect(request(host, "Origin: http://\(host)")?.mayBeRebound == true, "\(host)")
-            #expect(request(host, "User-Agent: curl/8.5.0")?.mayBeRebound == false, "\(host)")
-            #expect(request(host, page + "\r\nSec-Fetch-Mode: cors")?.mayBeRebound == false)
-        }
-        for host in ["10.0.0.5:8000", "[fe80::1.2.3.4]:8000", "localhost:8000", "node1"] {
-            #expect(request(host, page)?.mayBeRebound == false, "\(host)")
-        }
-        let browser = "User-Agent: Mozilla/5.0 (X11)"
-        #expect(request("a", "\(browser)\r\n\(page)")?.isBrowsersGet == true)
-        // PowerShell.
-        #expect(request("a", browser)?.isBrowsersGet == false)
-        #expect(request("a", "User-Agent: curl/8.5.0")?.isBrowsersGet == false)
-    }
-
     @Test("an absolute target overrides Host (RFC 9112 3.2.2)")
     func absoluteForm() {
         let request = parse("GET HTTP://b:81?x HTTP/1.1\r\nHost: a\r\n\r\n").requests.first

@@ -227,7 +227,7 @@ struct WebSocketDeflateEdgeTests {
                 + "Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n"
             return [
                 .write(Array((head + fields + "Connection: Upgrade\r\n\r\n").utf8)),
-                .opened(isForeign: false),
+                .opened,
             ]
         }
         let agreed = opened(offer)

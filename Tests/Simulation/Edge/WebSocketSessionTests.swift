@@ -174,7 +174,7 @@ struct WebSocketSessionTests {
             if case .edge(.write) = $0 { false } else { true }
         }
         let opening: [ConversationEffect] = [
-            .connected, .access(access("ann")), .edge(.opened(isForeign: false)),
+            .connected, .access(access("ann")), .edge(.opened),
             .sessionAccess(nil),
         ]
         #expect(effects == opening + accepted("ben"))
@@ -265,16 +265,14 @@ struct WebSocketSessionTests {
             ])
     }
 
-    @Test("a page of another site may only chat")
-    func foreignPage() {
+    @Test("a page that has been admitted may use all services")
+    func page() {
         let read = ClientRequest.readRegister(key: "a")
-        let bytes = list + frame(.openSession) + frame(read)
         var client = Client(.open, origin: "https://other.example")
-        let refused = refusal(
-            "A page of another site may only chat; send this request from a program")
-        #expect(client.send(bytes) == [listed, refused, refused])
-        client = Client(.open, origin: "https://node")
-        #expect(client.send(bytes) == [listed, .submit(.openSession), .submit(read)])
+        #expect(
+            client.send(list + frame(.openSession) + frame(read)) == [
+                listed, .submit(.openSession), .submit(read),
+            ])
     }
 
     @Test("revocations need HTTP, and on a closed node so do idempotency keys and uploads")

@@ -26,7 +26,7 @@ struct JobRoutesTests {
             let routeRequest = RouteRequest(JSONReader())
             let requiresTokens = false
             let clusterVersion = NodeConfiguration.newestVersion
-            let allowedOrigins = AllowedOrigins.on(hosts: [])
+            let allowedOrigins = AllowedOrigins.all
             func access(cachedFor fields: HTTPFields) -> Access? { nil }
             func access(by token: HTTPToken?) -> Access? { nil }
             func methods(at path: [String]) -> [HTTPMethod] { [] }

@@ -115,14 +115,15 @@ public enum ImageEdge: ServiceEdge {
         return isUpload ? .upload : .images
     }
 
-    /// The header fields of all image responses: the tus version, and CORS headers that let any
-    /// page read them.
+    /// The header fields of all image responses: the tus version, and CORS headers that let an
+    /// allowed page read them. A cache must not pass them on to a page that the node would refuse.
     public static let fields: HTTPFields = [
         "Tus-Resumable": version, "Tus-Version": version, "Access-Control-Allow-Origin": "*",
         "Access-Control-Expose-Headers": "Location, ETag, Upload-Offset, Upload-Length, "
             + "Upload-Metadata, Upload-Expires, Tus-Resumable, Tus-Version, Tus-Extension, "
             + "Tus-Max-Size, Tus-Checksum-Algorithm, Age, Retry-After, WWW-Authenticate, "
             + "Content-Disposition, Content-Range, Accept-Ranges, Parley-Owner",
+        "Vary": "Origin",
     ]
 
     /// The server's capabilities, for OPTIONS.

@@ -22,9 +22,6 @@ extension NodeSettings {
         }
     }
 
-    /// The web pages that may use the node.
-    var pages: AllowedOrigins { access == .closed ? .all : .on(hosts: publicURLs) }
-
     /// The identity providers, by every `iss` that their tokens may have.
     public var issuers: [String: Issuer] { IdentityProvider.issuers(of: providers) }
 

@@ -105,7 +105,7 @@ extension NodeSettings {
         return "http://\(edge)"
     }
 
-    private static var hostName: String {
+    static var hostName: String {
         var name = [CChar](repeating: 0, count: 256)
         guard gethostname(&name, name.count - 1) == 0 else { return "localhost" }
         return String(nulTerminated: name).unlessEmpty ?? "localhost"

@@ -32,6 +32,8 @@ public struct NodeSettings: Sendable {
     /// The members' shared key.
     public var key = EncryptionKey.none
     public var keySource = KeySource.none
+    /// Members on other machines need no key.
+    var isInsecure = false
     /// The key of clients that send images in frames.
     public var clientKey = EncryptionKey.none
     /// `ACCESS`; nil if it is not set.
@@ -42,6 +44,8 @@ public struct NodeSettings: Sendable {
     public var providers: [IdentityProvider] = []
     /// `PUBLIC_URLS`; empty if it is not set.
     var configuredURLs: [String] = []
+    /// The pages that the node serves unless it is closed.
+    var allowedOrigins = AllowedOrigins.only([])
     /// The paths of the TLS certificate for clients and of its private key.
     public var certificate: (certificate: String, key: String)?
     /// Whether tokens from other machines are refused without TLS.
@@ -101,6 +105,7 @@ public struct NodeSettings: Sendable {
         try readKeys(source)
         try readAccess(source)
         try readEdges(source)
+        try readAllowedOrigins(source)
         try readFederation(source)
         try readRaftTimeouts(source)
         try readLog(source)
@@ -183,7 +188,7 @@ public struct NodeSettings: Sendable {
             self.key = shared
             keySource = .clients
         }
-        let isInsecure = try source.flag("INSECURE")
+        isInsecure = try source.flag("INSECURE")
         if keySource == .none, !isInsecure,
             let remote = members.first(where: { !$0.endpoint.isLoopback })
         {
@@ -241,12 +246,13 @@ public struct NodeSettings: Sendable {
         func endpoint(_ host: String?, _ port: UInt16?) -> Endpoint? {
             port.map { Endpoint(host: host?.filter { !"[]".contains($0) } ?? "0.0.0.0", port: $0) }
         }
-        webSocket = endpoint(source["WEBSOCKET_HOST"], try port("WEBSOCKET_PORT", 8080))
+        webSocket = endpoint(
+            source["WEBSOCKET_HOST"] ?? bind.host, try port("WEBSOCKET_PORT", 8080))
         edge.allowsCompression =
             try source.value("WEBSOCKET_DEFLATE", "on or off") {
                 ["on": true, "off": false][$0.lowercased()]
             } ?? true
-        xmlRPC = endpoint(source["XMLRPC_HOST"], try port("XMLRPC_PORT", 9090))
+        xmlRPC = endpoint(source["XMLRPC_HOST"] ?? bind.host, try port("XMLRPC_PORT", 9090))
         http = endpoint(bind.host, try port("PORT", 8000))
         // In a list of TCP addresses, this node's entry determines where it listens for peer links.
         var listed = localMember?.transport == .plain ? localMember?.endpoint : nil

@@ -52,25 +52,30 @@ extension Setting {
         .withheld("insecure", "1", "allow members on other machines without a key"),
         .withheld(
             "access", "open|watch|closed",
-            "closed: clients need tokens; watch: only log what closed would refuse (open)"),
+            "closed: clients need tokens; watch: only log what closed would refuse (only loopback is served)"
+        ),
         .passed(
             "access_issuers", "https://id.example.org=/etc/parley/id.json,...",
             "trusted identity providers, each with a file or a JWKS URL"),
         .withheld(
             "public_urls", "http://host:port,...",
             "where browsers reach the nodes, for the console (the addresses in PEERS)"),
-        .withheld("websocket_host", "address", "where the WebSocket edge listens (0.0.0.0)"),
+        .passed(
+            "allowed_origins", "https://host:port,host,...",
+            "further sites whose pages may use an open node, and its further host names"),
+        .withheld("websocket_host", "address", "where the WebSocket edge listens (as BIND)"),
         .withheld("websocket_port", "port", "chat clients (8080)"),
         .passed(
             "websocket_deflate", "on|off",
             "compress messages of chat clients that ask for it (on)"),
-        .withheld("xmlrpc_host", "address", "where the XML-RPC edge listens (0.0.0.0)"),
+        .withheld("xmlrpc_host", "address", "where the XML-RPC edge listens (as BIND)"),
         .withheld("xmlrpc_port", "port", "other clusters, and links of members (9090)"),
         .withheld(
             "xmlrpc_address", "http://host:port", "the XML-RPC address advertised to other clusters"
         ),
         .withheld("port", "port", "HTTP: health, status, metrics (8000)"),
-        .withheld("bind", "address[:port]", "where the HTTP and TCP edges listen (0.0.0.0:7000)"),
+        .withheld(
+            "bind", "address[:port]", "where all edges listen, and the TCP port (0.0.0.0:7000)"),
         .withheld("shared_dir", "directory", "where uploaded images go (DATA_DIR/images)"),
         .passed(
             "image_cache_lifetime", "seconds",

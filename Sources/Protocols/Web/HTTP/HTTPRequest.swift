@@ -63,38 +63,6 @@ public struct HTTPRequest: Equatable, Sendable {
             && (version == .http11 || fields.contains(token: "keep-alive", in: "connection"))
     }
 
-    /// True for a cross-site request from a browser. Browsers send forms and plain text to any host
-    /// without a CORS preflight, even to hosts that the site itself cannot reach.
-    public var isFromForeignPage: Bool {
-        if let site = fields["sec-fetch-site"] { return site == "cross-site" }
-        guard let origin = fields["origin"] else { return false }
-        func name(_ host: Substring) -> String {
-            host.prefix { $0 != ":" || host.hasPrefix("[") }.lowercased()
-        }
-        return name(origin.split(separator: "/").last ?? "") != name(host[...])
-    }
-
-    /// True for a GET from a browser. Without TLS, browsers do not reveal which page caused it.
-    /// PowerShell's user agent also starts with `Mozilla/`, but it sends no `Accept-Language`.
-    public var isBrowsersGet: Bool {
-        method == .get && fields.contains("accept-language")
-            && fields["user-agent"]?.hasPrefix("Mozilla/") == true
-    }
-
-    /// True if the request may be a DNS rebinding attack: a site has pointed its own name at the
-    /// node, so that the browser treats its page as the node's origin.
-    ///
-    /// Every browser sends `Accept-Language`, which a page can change but not remove. With TLS it
-    /// also sends `Sec-Fetch-Mode`, and the node has no certificate for another site's name. An IP
-    /// address or a name without a dot cannot belong to such a site.
-    public var mayBeRebound: Bool {
-        guard fields.contains("accept-language") || fields.contains("origin"),
-            !fields.contains("sec-fetch-mode"), !host.hasPrefix("[")
-        else { return false }
-        let labels = host.prefix { $0 != ":" }.split(separator: ".")
-        return labels.count > 1 && labels.last?.allSatisfy(\.isNumber) == false
-    }
-
     /// True if the query has the parameter `access_token` (RFC 6750, 2.3).
     package var hasTokenInQuery: Bool {
         target.withSpan { target in

@@ -13,7 +13,6 @@ extension ConversationFuzzer {
 
     /// What the client knows of its session.
     private struct Session {
-        let isForeign: Bool
         var isAnonymous: Bool
         var anonymousMessages = 0
         /// The token that waits for its key.
@@ -34,20 +33,14 @@ extension ConversationFuzzer {
         ]
         if unread > 0 { try step(report(unread), []) }
         isHeldBack = false
-        let isForeign = prng.oneIn(2)
-        var bytes = WebSocketHandshake.request(
+        let bytes = WebSocketHandshake.request(
             host: "node", target: "/", key: key, offersCompression: true)
-        let origin = "Origin: http://\(isForeign ? "other" : "node")\r\n"
-        bytes.insert(contentsOf: origin.utf8, at: bytes.count - 2)
         try step(
             .edge(.received(bytes)),
-            [
-                .response(101, fields: fields.sorted(), body: []),
-                .edge(.opened(isForeign: isForeign)),
-            ]
+            [.response(101, fields: fields.sorted(), body: []), .edge(.opened)]
                 + connection() + (codec.requiresTokens ? [.conversation(.sessionAccess(nil))] : []))
         try checkFlow(pending: 0...0)
-        var session = Session(isForeign: isForeign, isAnonymous: codec.enforcesTokens, heardAt: now)
+        var session = Session(isAnonymous: codec.enforcesTokens, heardAt: now)
         for _ in 0..<prng.int(in: 0..<5) where !isOver { try sendMessages(&session) }
         if !isOver {
             try step(.localAnswer([1]), [.conversation(.sendText([1]))])
@@ -124,7 +117,7 @@ extension ConversationFuzzer {
         case 2: message.input = .invalid(reply: prng.letters(3))
         case 3, 4: message.input = .authenticate(token: prng.oneOf(ScriptedCodec.tokens))
         default:
-            let (request, refusal) = drawRequest(isForeign: session.isForeign)
+            let (request, refusal) = drawRequest()
             message.input = .request(request, ignored: nil)
             message.refusal = refusal
         }
@@ -143,19 +136,18 @@ extension ConversationFuzzer {
         return message
     }
 
-    private mutating func drawRequest(isForeign: Bool) -> (ClientRequest, RequestError?) {
+    private mutating func drawRequest() -> (ClientRequest, RequestError?) {
         let revocation = ServiceMessage(Revocations.self, "web", command: RevocationCommand.revoke)
         let removal = ServiceMessage.cache("a", .remove(ifVersion: nil))
         let keyed = ServiceMessage(Batch([removal], key: "key"))
         let image = NewImage(length: 1, name: "", metadata: "", at: WallTime(milliseconds: 0))
         let upload = ServiceMessage.image("a", .make(image))
-        let ifForeign: RequestError? = isForeign ? .unauthorized : nil
-        let ifKeyed = codec.enforcesTokens ? .forbidden : ifForeign
-        let ifUpload = codec.enforcesTokens ? .unauthorized : ifForeign
+        let ifKeyed: RequestError? = codec.enforcesTokens ? .forbidden : nil
+        let ifUpload: RequestError? = codec.enforcesTokens ? .unauthorized : nil
         guard prng.chance(2, in: 3) else { return (.chat(.listRooms), nil) }
-        guard prng.chance(5, in: 6) else { return (.openSession, ifForeign) }
+        guard prng.chance(5, in: 6) else { return (.openSession, nil) }
         let (message, refusal): (ServiceMessage, RequestError?) = prng.oneOf([
-            (removal, ifForeign), (ServiceMessage(Batch([removal])), ifForeign),
+            (removal, nil), (ServiceMessage(Batch([removal])), nil),
             (revocation, .unauthorized),
             (ServiceMessage(Batch([removal, revocation])), .unauthorized),
             (keyed, ifKeyed), (ServiceMessage(Bulk([.message(keyed)])), ifKeyed),

@@ -1,5 +1,4 @@
-/// Builds request targets, URLs and the fields that browsers send from their parts, and expects
-/// the edge to find those parts again.
+/// Builds request targets and URLs from their parts, and expects the edge to find those parts again.
 struct AddressFuzzer {
     private var prng: Prng
 
@@ -8,7 +7,7 @@ struct AddressFuzzer {
         for _ in 0..<3 {
             try fuzzer.checkTarget()
             try fuzzer.checkURL()
-            try fuzzer.checkBrowser()
+            try FilterFuzzer.run(fuzzer.prng.split())
         }
     }
 
@@ -72,39 +71,5 @@ struct AddressFuzzer {
             "ws://a b", "ws://a\u{7F}",
         ])
         try expect(WebSocketURL(invalid), nil, invalid)
-    }
-
-    // MARK: Browsers
-
-    private mutating func checkBrowser() throws(Violation) {
-        // Only a name with a dot can belong to another site.
-        let hosts = [
-            ("node", false), ("shop.example", true), ("a.b.c1", true), ("10.0.0.1", false),
-            ("[::1]", false), ("[::ffff:10.0.0.1]", false),
-        ]
-        let (host, isPublicName) = prng.oneOf(hosts)
-        let port = host.hasPrefix("[") ? "" : prng.oneOf(["", ":8000"])
-        var request = HTTPRequest(
-            method: prng.oneOf([.get, .post]), target: "/", host: host + port)
-        let origin = prng.oneOf([nil, host, prng.oneOf(hosts).0])
-        let site = prng.oneOf([nil, nil, "cross-site", "same-site"])
-        let agent = prng.oneOf([nil, "Mozilla/5.0", "Mozilla/5.0", "curl/8"])
-        let hasLanguage = prng.oneIn(2)
-        let hasMode = prng.oneIn(4)
-        if let origin {
-            let port = origin.hasPrefix("[") ? "" : prng.oneOf(["", ":3000"])
-            request.fields.append("Origin", "http://" + prng.anyCase(origin) + port)
-        }
-        if let site { request.fields.append("Sec-Fetch-Site", site) }
-        if let agent { request.fields.append("User-Agent", agent) }
-        if hasLanguage { request.fields.append("Accept-Language", "en") }
-        if hasMode { request.fields.append("Sec-Fetch-Mode", "cors") }
-        try expect(
-            [request.isFromForeignPage, request.isBrowsersGet, request.mayBeRebound],
-            [
-                site.map { $0 == "cross-site" } ?? (origin != nil && origin != host),
-                request.method == .get && hasLanguage && agent == "Mozilla/5.0",
-                isPublicName && !hasMode && (hasLanguage || origin != nil),
-            ], "foreign, browser and rebound for \(RequestSummary(request))")
     }
 }

@@ -43,10 +43,7 @@ struct HandshakeGenerator {
         let subprotocols = prng.oneOf([[], [], [""], ["chat"], ["chat\t , other"]])
         if subprotocols.first?.isEmpty == false { fields.append("Sec-WebSocket-Protocol: chat") }
         let origins = prng.oneOf([[], ["http://node"], ["http://other"]])
-        expected = [
-            .response(101, fields: fields.sorted(), body: []),
-            .edge(.opened(isForeign: origins == ["http://other"])),
-        ]
+        expected = [.response(101, fields: fields.sorted(), body: []), .edge(.opened)]
         if prng.oneIn(4) { addDefect() }
         var text = line + "\r\nHost: node\r\n"
         for (name, values) in [

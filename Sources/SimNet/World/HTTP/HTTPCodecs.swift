@@ -37,6 +37,11 @@ struct HostCodec: ConversationCodec {
     let backup = Backup()
     var hasLeader: Bool { true }
     var mayListRooms: Bool { true }
+    var filter: ClientFilter {
+        ClientFilter(
+            isClosed: requiresTokens, hasAccessSetting: true, admitsRemoteMembers: true,
+            origins: .only([]), isLoopback: false)
+    }
 
     /// The response field that carries the service's answer in binary form, for the simulated
     /// client and the checkers.

@@ -11,9 +11,7 @@ extension World {
         var end = HTTPServerEnd(
             conversation: Conversation(
                 kind: .webSocket, limits: limits, at: Instant(nanoseconds: now)))
-        end.session = SessionModel(
-            requiresTokens: options.load.tokens,
-            isForeign: clientLinks[Int(connection.slot)].webSocket?.isForeign == true)
+        end.session = SessionModel(requiresTokens: options.load.tokens)
         hosts[host].http[connection] = end
         scheduleHTTPTick(connection, host)
     }

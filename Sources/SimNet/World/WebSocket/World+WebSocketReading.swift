@@ -2,8 +2,8 @@
 struct WebSocketClientEnd: Sendable {
     /// The handshake key; nil once the handshake is complete.
     var key: String?
-    /// The client is a page of another site.
-    let isForeign: Bool
+    /// The client is a web page that the node allows.
+    let isPage: Bool
     /// The client offers compression, and compresses some of its messages.
     let compresses: Bool
     var parser = WebSocketParser(role: .client, maximumMessageBytes: 1 << 24)
@@ -33,7 +33,7 @@ extension World {
         }
         return WebSocketClientEnd(
             key: WebSocketHandshake.key(drawing: &clientLinks[client].prng),
-            isForeign: clients[client].isChat && clientLinks[client].prng.chance(1, in: 2),
+            isPage: clients[client].isChat && clientLinks[client].prng.chance(1, in: 2),
             compresses: codecs.session != nil && clientLinks[client].prng.chance(1, in: 4))
     }
 

@@ -8,8 +8,9 @@ extension World {
         else { return }
         var bytes = WebSocketHandshake.request(
             host: "node:8080", target: "/", key: key, offersCompression: end.compresses)
-        if end.isForeign {
-            bytes.insert(contentsOf: "Origin: https://other.example\r\n".utf8, at: bytes.count - 2)
+        if end.isPage {
+            let origin = options.load.tokens ? "https://other.example" : "http://localhost:3000"
+            bytes.insert(contentsOf: "Origin: \(origin)\r\n".utf8, at: bytes.count - 2)
         }
         sendToHost(client, bytes)
     }

@@ -123,7 +123,7 @@ final class EchoConnection: StreamHandler {
             case .compressed(let kind, let bytes): inflate(kind, bytes)
             case .endOutput: stream.endWriting()
             case .disconnect: stream.closeAfterFlush()
-            case .opened, .closed, .refused: break
+            case .opened, .closed, .filtered, .refused: break
             case .request, .head, .refusing, .part, .bodyEnd, .upgradePeer:
                 preconditionFailure("unexpected effect on a WebSocket port")
             }

@@ -54,7 +54,7 @@ struct ClusterDiagnostics {
         let isOpen = ["open", "watch"].contains(answer.report.text("access"))
         let node = Node(
             address: address, report: answer.report, clockOffset: answer.clockOffset,
-            isOpenToOthers: isOpen && isReachable(server.endpoint))
+            isOpenToOthers: isOpen && !answer.report.isLoopbackOnly && isReachable(server.endpoint))
         timeZones.add(node.name, answer.response)
         nodes.append(node)
         if node.report.isReady {

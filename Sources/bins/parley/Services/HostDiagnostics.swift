@@ -31,7 +31,9 @@ struct HostDiagnostics {
                 "Run this check as the node's user, who must be able to read both files.")
         }
         let endpoints = [settings.webSocket, settings.http, settings.xmlRPC, settings.tcp]
-        if settings.access != .closed, endpoints.contains(where: { $0?.isLoopback == false }) {
+        if settings.access != .closed, !settings.servesOnlyLoopback,
+            endpoints.contains(where: { $0?.isLoopback == false })
+        {
             report.warnAboutOpenAccess(to: "\(settings.node)")
         }
         checkProviders(settings)

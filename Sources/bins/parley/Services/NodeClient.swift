@@ -402,6 +402,7 @@ struct NodeReport {
     /// keeps reporting the last coordinator.
     var activeCoordinator: String? { leader == nil ? nil : reader.string("coordinator") }
     var isReady: Bool { reader.bool("ready") == true }
+    var isLoopbackOnly: Bool { reader.bool("loopback_only") == true }
 
     /// The members that lack images, and how many each one lacks.
     var missingImages: [(name: String, count: Int64)] {

@@ -179,7 +179,7 @@ struct UpCommand {
             // Benchmarks send requests as fast as they can.
             "RATE_LIMIT": "0",
         ]
-        for name in ["BIND", "WEBSOCKET_HOST", "XMLRPC_HOST"] { variables[name] = "127.0.0.1" }
+        variables["BIND"] = "127.0.0.1"
         for (name, port) in ["PORT": Port.http, "WEBSOCKET_PORT": .chat, "XMLRPC_PORT": .xmlRPC] {
             variables[name] = "\(endpoint(port, node.number).port)"
         }
