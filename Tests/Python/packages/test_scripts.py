@@ -89,17 +89,17 @@ def test_make_up_starts_a_closed_cluster_that_stays_closed(checkout: Checkout) -
 
 
 @pytest.mark.long
-def test_make_up_lifts_the_limits_of_a_new_cluster_only(checkout: Checkout) -> None:
+def test_make_up_overrides_the_limits_of_an_older_cluster_only(checkout: Checkout) -> None:
     def limits(variables: str = "") -> list[str]:
         checkout.shell(f"make down up DOWN_SECONDS=0 {variables}")
         environment = checkout.shell(r"tr '\0' '\n' </proc/$(<.parley/node1/pid)/environ")
         return sorted(re.findall(r"^(?:HISTORY_\w+|ROOM_LIMIT)=.*", environment, re.M))
 
+    assert limits() == []
+    # The clusters of release 1.3.0 have this file.
+    (checkout.directory / ".parley/unlimited").touch()
     assert limits("ROOM_LIMIT=7") == ["HISTORY_BYTES=0", "HISTORY_COUNT=0", "ROOM_LIMIT=7"]
     assert limits() == ["HISTORY_BYTES=0", "HISTORY_COUNT=0", "ROOM_LIMIT=0"]
-    # The clusters of earlier releases lack this file.
-    (checkout.directory / ".parley/unlimited").unlink()
-    assert limits() == []
 
 
 @pytest.mark.long

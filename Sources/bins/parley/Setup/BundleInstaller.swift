@@ -192,11 +192,7 @@ struct BundleInstaller {
     }
 
     private func install(_ settings: [String: String]) throws {
-        // If the file is missing, it gets the limits that other servers have from their installers.
-        if !SetupFiles.exists(settingsFile) {
-            try SetupFiles.write(
-                "HISTORY_COUNT=0\nHISTORY_BYTES=0\nROOM_LIMIT=0\n", to: settingsFile)
-        }
+        if !SetupFiles.exists(settingsFile) { try SetupFiles.write("", to: settingsFile) }
         try edit(settingsFile, settings, addsMissing: true)
         // The node's own file overrides the other.
         if options.updatesSettings, SetupFiles.exists(nodeFile) {

@@ -69,7 +69,7 @@ struct UpCommand {
         let nodes = try LocalNode.lockAll()
         // Check all nodes first, to avoid starting only part of the cluster.
         for node in nodes { try checkCanRun(node) }
-        try prepareFiles(isNew: !nodes.contains { SetupFiles.exists($0.dataDirectory) })
+        try prepareFiles()
         let key = try SetupFiles.clusterKey(at: "\(state)/key")
         var notes: [String] = []
         var started: [String] = []
@@ -145,11 +145,9 @@ struct UpCommand {
         }
     }
 
-    private func prepareFiles(isNew: Bool) throws {
+    private func prepareFiles() throws {
         try SetupFiles.write("*\n", to: "\(state)/.gitignore", mode: 0o666)
         try SetupFiles.write(access + "\n", to: "\(state)/access", mode: 0o666)
-        // A new cluster has no limits on histories and rooms. An older one keeps the defaults.
-        if isNew { try SetupFiles.write("", to: "\(state)/unlimited", mode: 0o666) }
 
         let tls = "\(state)/tls"
         if ["ca.crt", "node.key"].allSatisfy({ SetupFiles.exists("\(tls)/\($0)") }),
@@ -183,6 +181,7 @@ struct UpCommand {
         for (name, port) in ["PORT": Port.http, "WEBSOCKET_PORT": .chat, "XMLRPC_PORT": .xmlRPC] {
             variables[name] = "\(endpoint(port, node.number).port)"
         }
+        // Release 1.3.0 made this file, and its nodes delete history without these settings.
         if SetupFiles.exists("\(state)/unlimited") {
             for name in ["HISTORY_COUNT", "HISTORY_BYTES", "ROOM_LIMIT"] { variables[name] = "0" }
         }
