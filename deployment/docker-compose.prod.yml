@@ -1,7 +1,7 @@
 # Three nodes on three machines of a Docker Swarm; node N runs where node_type=nodeN.
 #
-# scripts/deploy.sh deploys this with a key for the peer links. To try it without a key:
-#   docker stack deploy -c docker-compose.prod.yml chat-system
+# scripts/deploy.sh deploys this with a key for the peer links. To try it without a key or tokens:
+#   ACCESS=open docker stack deploy -c docker-compose.prod.yml chat-system
 # Every ${VARIABLE} is explained in .env.example.
 version: "3.8"
 
@@ -22,8 +22,9 @@ x-settings: &settings
   # deploy.sh sets this to 0 and provides a key.
   INSECURE: "1"
   # closed needs that key, so it works only with deploy.sh.
-  ACCESS: ${ACCESS:-open}
+  ACCESS: ${ACCESS:-}
   PUBLIC_URLS: ${PUBLIC_URLS:-}
+  ALLOWED_ORIGINS: ${ALLOWED_ORIGINS:-}
   LOG_LEVEL: ${LOG_LEVEL:-info}
   LOG_FORMAT: ${LOG_FORMAT:-text}
   STATE_LIMIT: ${STATE_LIMIT:-256M}

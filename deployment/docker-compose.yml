@@ -15,9 +15,11 @@ x-node: &node
 
 x-settings: &settings
   PEERS: 1=node1:7000,2=node2:7000,3=node3:7000
-  # The peer links stay on a private network within this machine. Clients need no tokens, because only this machine
-  # can reach the ports.
+  # The peer links stay on a private network within this machine.
   INSECURE: "1"
+  # The ports are published only on 127.0.0.1, but a node sees its clients at the address of Docker's bridge.
+  ACCESS: open
+  ALLOWED_ORIGINS: ${ALLOWED_ORIGINS:-}
   PUBLIC_URLS: 127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003
   LOG_LEVEL: ${LOG_LEVEL:-info}
   REDIS_HOST: ${REDIS_HOST:-}

@@ -12,8 +12,11 @@ scrape_configs:
   - job_name: parley
     # Nodes with ACCESS=closed require a token. On one of their servers, as root:
     #   parley access token --user prometheus --read 'node*:' --for 365d
-    # For open nodes, remove these two lines.
+    # For nodes with ACCESS=open, remove these two lines.
     authorization:
       credentials_file: parley.token
+    # Nodes with a certificate take the token only over TLS:
+    # scheme: https
+    # tls_config: {ca_file: ca.crt}
     static_configs:
       - targets: ["192.168.1.10:8001", "192.168.1.11:8002", "192.168.1.12:8003"]

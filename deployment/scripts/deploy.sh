@@ -2,7 +2,8 @@
 # Usage: deploy.sh [options]
 #
 # Deploys the stack. If it is already running, the nodes are updated one at a time, each after the previous one is
-# ready again. A node that does not come up is rolled back.
+# ready again. A node that does not come up is rolled back. Unless the settings have ACCESS, a new stack requires
+# tokens, and a running one keeps its mode.
 #
 #   -e, --env FILE     the settings (.env.prod; .env.example explains them)
 #   -s, --stack NAME   the stack (chat-system)
@@ -33,6 +34,7 @@ main() {
     read_settings
     need_our_stack
     need_labels
+    [[ -n ${ACCESS:-} ]] || choose_access
     [[ -z $build ]] || build_image
     make_secret
     local node serving=() others=()
@@ -60,6 +62,40 @@ main() {
     fi
     say "Stack $stack serves: $(addresses)"
     [[ -z $verify ]] || "$deployment/scripts/health-check.sh" -s "$stack"
+    if [[ ${ACCESS,,} == closed ]]; then
+        say "Clients need a token. To get one, on the machine of node1:"
+        say "  docker exec \$(docker ps -q -f name=${stack}_node1) parley access token --user ann --write 'room*:' --for 30d"
+    fi
+}
+
+# The mode is saved, because `docker stack rm` removes the services that have it.
+choose_access() {
+    ACCESS=$(for node in "${nodes[@]}"; do setting_of "$node" ACCESS; done | sort -u)
+    if [[ -z $ACCESS ]] && ! has_run_before; then ACCESS=closed; fi
+    [[ -n $ACCESS && $ACCESS != *$'\n'* ]] ||
+        die "the stack $stack has run before, but its services do not tell in which mode. Add ACCESS=closed to $file" \
+            "if clients need a token, or else ACCESS=open"
+    export ACCESS
+    save_setting ACCESS "closed: clients need a token. open: everyone may do everything."
+    say "Wrote ACCESS=$ACCESS to $file."
+}
+
+# setting_of NODE NAME: prints a variable of the node's service, unless it is missing or empty.
+setting_of() {
+    service_field "$1" '{{range .Spec.TaskTemplate.ContainerSpec.Env}}{{println .}}{{end}}' 2>/dev/null |
+        sed -n "s/^$2=\(.\)/\1/p" || true
+}
+
+# Secrets and volumes outlive their stack.
+has_run_before() {
+    [[ -n $(docker secret ls --quiet --filter "name=${stack}_keys_") ]] ||
+        [[ -n $(docker volume ls --quiet --filter "name=^${stack}_node.-data$") ]]
+}
+
+# save_setting NAME COMMENT: appends a variable to the settings, in place of a line that leaves it empty.
+save_setting() {
+    sed -i -E "/^(\xef\xbb\xbf)?$1=[[:space:]]*\$/d" "$file"
+    printf '\n# %s\n%s=%s\n' "$2" "$1" "${!1}" >>"$file"
 }
 
 # The legacy chat system has a stack of the same name. Its nodes have no HTTP port, and cannot be upgraded in place.
@@ -130,16 +166,15 @@ read_settings() {
     # shellcheck source=/dev/null
     source /dev/stdin <<<"$text"
     set +a
+    file=$found
     for name in CLUSTER_KEY ENCRYPTION_KEY; do
         [[ -z ${!name:-} || ${!name} =~ ^[0-9A-Fa-f]{64}$ ]] ||
             die "$name in $found must be 64 hexadecimal digits, as openssl rand -hex 32 prints them"
     done
     if [[ -z ${CLUSTER_KEY:-} ]]; then
         CLUSTER_KEY=$(openssl rand -hex 32)
-        sed -i -E '/^(\xef\xbb\xbf)?CLUSTER_KEY=[[:space:]]*$/d' "$found"
-        printf '\n# Made by deploy.sh. Who has it can read and write everything.\nCLUSTER_KEY=%s\n' \
-            "$CLUSTER_KEY" >>"$found"
         chmod 600 "$found"
+        save_setting CLUSTER_KEY "Made by deploy.sh. Who has it can read and write everything."
         say "Made a CLUSTER_KEY and wrote it to $found: keep that file."
     fi
     # health-check.sh needs it, too.

@@ -3,7 +3,7 @@
 # IMAGE=name uses an existing image.
 #
 # Every machine accepts connections for all nodes. With PORT_MODE=host, for kernels without IPVS, each publishes only
-# its own. The nodes require no tokens, because only this machine can reach the virtual ones.
+# its own. The nodes have ACCESS=open, because only this machine can reach the virtual ones.
 set -euo pipefail
 case ${1:-} in
     "") ;;
@@ -44,6 +44,7 @@ done
 endpoint=vip
 [[ ${PORT_MODE:-ingress} == ingress ]] || endpoint=dnsrr
 sed -e 's/^  image: .*/  image: chat-node:demo/' \
+    -e 's/^  ACCESS: .*/  ACCESS: open/' \
     -e "s/\${PORT_MODE:-host}/${PORT_MODE:-ingress}/" \
     -e "s/\${ENDPOINT_MODE:-dnsrr}/$endpoint/" ../docker-compose.prod.yml |
     at node1 "cat >/vagrant/docker-compose.demo.yml"
