@@ -231,12 +231,17 @@ link_quick_programs() {
     done
 }
 
-# Builds the Debian package of the previous release, or of the commit EARLIER, unless the cache has it.
+# Prints the commit of the previous release, or EARLIER.
+earlier_commit() {
+    git rev-parse --short=12 "${EARLIER:-$(sed -n 's/^RELEASE = "\(.*\)"/\1/p' scripts/release/signatures.py)}^{commit}"
+}
+
+# Builds the Debian package of that commit, unless the cache has it.
 # Sets `earlier` to its directory, which is named after the commit and has the programs in bin/.
 # shellcheck disable=SC2154
 build_earlier_release() {
-    local commit=${EARLIER:-$(sed -n 's/^RELEASE = "\(.*\)"/\1/p' scripts/release/signatures.py)}
-    commit=$(git rev-parse --short=12 "$commit^{commit}")
+    local commit
+    commit=$(earlier_commit)
     earlier=$cache/$commit
     ! compgen -G "$earlier/*.deb" >/dev/null || return 0
     git clone --quiet --no-checkout . "$work/earlier"

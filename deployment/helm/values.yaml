@@ -18,9 +18,6 @@ existingSecret: ""
 settings:
   ACCESS: closed
   BIND: 0.0.0.0:7000
-  HISTORY_COUNT: 0
-  HISTORY_BYTES: 0
-  ROOM_LIMIT: 0
 
 # Each node's volume. Kubernetes does not allow changing these values after the installation.
 storage:
@@ -41,8 +38,9 @@ service:
 tls:
   # A Secret with the entries tls.crt and tls.key.
   secret: ""
-  # Refuses tokens without TLS. The Secret then also needs ca.crt: docs/operating/Kubernetes.md#tls.
-  required: false
+  # Whether closed nodes refuse tokens without TLS; the Secret then also needs ca.crt. The default is true,
+  # but a release that already has a certificate keeps its value: docs/operating/Kubernetes.md#tls.
+  required: null
 
 backup:
   # An existing PersistentVolumeClaim. Naming one enables the CronJob.
@@ -71,8 +69,9 @@ monitoring:
   # The labels by which your Prometheus selects monitors and rules.
   labels: {}
 
-# With `required`, two nodes never share a machine. With `preferred`, they may.
-antiAffinity: preferred
+# With `required`, two nodes never share a machine. With `preferred`, they may. The default is `required`,
+# but a running release keeps its value.
+antiAffinity: ""
 nodeSelector: {}
 tolerations: []
 topologySpreadConstraints: []

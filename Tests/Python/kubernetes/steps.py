@@ -13,11 +13,13 @@ from typing import Any
 
 from kube_load import Load
 from kube_shell import attempt, block, get, page, refused, run, secret, until, unused_blocks
+from kube_upgrades import check_releases
 
 from parley import Parley
 
 UPGRADE = "helm upgrade parley deployment/helm --reset-then-reuse-values"
 ROLLOUT = "kubectl rollout status statefulset/parley"
+ONE_MACHINE = "antiAffinity=preferred"
 
 
 def pods() -> list[Any]:
@@ -46,9 +48,13 @@ def wait_for_members(load: Load, count: int = 3) -> None:
     assert len(cluster(load)["members"]) == count
 
 
+def install_on_one_machine() -> str:
+    return run(block("install").replace("--wait", f"--wait --set {ONE_MACHINE}"))
+
+
 def install() -> Load:
     run("helm lint --strict deployment/helm")
-    notes = page("install")
+    notes = install_on_one_machine()
     for command in re.findall(r"kubectl .* exec .*", notes):
         run(command)
     page("connect")
@@ -74,6 +80,7 @@ def values(load: Load) -> None:
         "settings.PORT=80": "the chart sets",
         "settings.stateLimit=1G": "STATE_LIMIT",
         "settings.BIND=::": "the port 7000",
+        "settings.ACCESS=null": "Set settings.ACCESS",
         "tls.required=true": "needs tls.secret",
         "restore.claim=backups": "needs replicas=1",
         "monitoring.enabled=true": "Set monitoring.tokenSecret",
@@ -87,6 +94,37 @@ def values(load: Load) -> None:
     text = run(other)
     assert '"2592000"' in text and ":20260301" in text
     assert "runAsUser" not in text and "ROOM_LIMIT" not in text
+
+
+def add_operator() -> None:
+    run("kubectl apply -f Tests/Python/kubernetes/operator.yaml")
+    run("kubectl wait --for condition=Established crd --all")
+
+
+def remove(release: str) -> None:
+    selector = f"--selector app.kubernetes.io/instance={release}"
+    run(f"helm uninstall {release}")
+    until(lambda: not get(f"pods {selector}")["items"], "its pods to end")
+    run(f"kubectl delete pvc {selector}")
+
+
+def releases(load: Load) -> None:
+    add_operator()
+    check_releases()
+    remove("idle")
+
+
+def placement(load: Load) -> None:
+    """By default, this one machine takes only one node of a release."""
+    run("helm install apart deployment/helm")
+
+    def schedules() -> list[str]:
+        items = get("pods --selector app.kubernetes.io/instance=apart")["items"]
+        conditions = [each for pod in items for each in pod["status"].get("conditions", [])]
+        return [each.get("message", "") for each in conditions if each["type"] == "PodScheduled"]
+
+    until(lambda: sum("anti-affinity" in each for each in schedules()) == 2, "two pods to wait")
+    remove("apart")
 
 
 def roll(load: Load, what: str, script: str) -> None:
@@ -203,10 +241,10 @@ def certificate(load: Load) -> None:
 
 
 def strict(load: Load) -> None:
-    """A second release, which requires TLS."""
+    """A second release, which has a certificate from the start, and so requires TLS."""
     issue()
     page("backups")
-    options = "tls.secret=parley-tls,tls.required=true,backup.claim=backups"
+    options = f"{ONE_MACHINE},tls.secret=parley-tls,backup.claim=backups"
     run(f"helm install shop deployment/helm --set {options} --wait")
     command = "kubectl exec shop-parley-1 -- "
     doctor = f"{command} parley doctor"
@@ -220,8 +258,7 @@ def strict(load: Load) -> None:
 
 
 def monitoring(load: Load) -> None:
-    run("kubectl apply -f Tests/Python/kubernetes/operator.yaml")
-    run("kubectl wait --for condition=Established crd --all")
+    add_operator()
     page("monitor")
     monitor = get("podmonitor/parley")["spec"]
     [endpoint] = monitor["podMetricsEndpoints"]
@@ -243,7 +280,7 @@ def reinstall(load: Load) -> None:
         assert pods() == []
         restoring = "--set replicas=1,restore.claim=backups"
         refused(f"helm install parley deployment/helm {restoring}", "needs a new volume")
-        page("install")
+        install_on_one_machine()
         wait_for_members(load)
 
 
@@ -284,8 +321,8 @@ def restore(load: Load) -> None:
     refused("helm upgrade parley-new deployment/helm --reset-values", "parley-new-key is missing")
 
 
-STEPS = [console, values, rollouts, quick, rollback, deletions, volume, scale]
-STEPS += [reinstall, certificate, strict, monitoring, restore]
+STEPS = [console, values, releases, placement, rollouts, quick, rollback, deletions, volume]
+STEPS += [scale, reinstall, certificate, strict, monitoring, restore]
 
 
 def main() -> None:

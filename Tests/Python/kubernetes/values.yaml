@@ -5,7 +5,6 @@ settings: {HISTORY_AGE: 2592000, ROOM_LIMIT: null, BIND: "[::]:7000", DRAIN_TIME
 storage: {className: fast}
 service: {type: NodePort, annotations: {team: shop}}
 backup: {claim: backups}
-antiAffinity: required
 nodeSelector: {disk: ssd}
 tolerations: [{key: storage, operator: Exists}]
 topologySpreadConstraints:

@@ -49,8 +49,8 @@ securityContext:
       name: {{ .Values.existingSecret | default (print (include "parley.name" .) "-key") | quote }}
       key: CLUSTER_KEY
 - name: PARLEY_HTTP_NODES
-  value: {{ ternary "https" "http" .Values.tls.required }}://{{ include "parley.members" . }}:8000
-{{- if .Values.tls.required }}
+  value: http{{ if include "parley.requiresTLS" . }}s{{ end }}://{{ include "parley.members" . }}:8000
+{{- if include "parley.requiresTLS" . }}
 - {name: PARLEY_CA, value: /tls/ca.crt}
 {{- end }}
 {{- end }}

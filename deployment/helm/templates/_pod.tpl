@@ -13,7 +13,7 @@ spec:
   {{- end }}
   affinity:
     podAntiAffinity:
-      {{- if eq .Values.antiAffinity "required" }}
+      {{- if eq (include "parley.antiAffinity" .) "required" }}
       requiredDuringSchedulingIgnoredDuringExecution:
         - topologyKey: kubernetes.io/hostname
           labelSelector: {matchLabels: {{ toJson $labels }}}
@@ -67,10 +67,10 @@ spec:
         - {name: TLS_CERT, value: /tls/tls.crt}
         - {name: TLS_KEY, value: /tls/tls.key}
         {{- end }}
-        {{- if .Values.tls.required }}
-        - {name: TLS_REQUIRED, value: "1"}
+        {{- with include "parley.tlsSetting" . }}
+        - {name: TLS_REQUIRED, value: {{ quote . }}}
         {{- end }}
-        {{- range $name, $value := .Values.settings }}
+        {{- range $name, $value := include "parley.settings" . | fromJson }}
         {{- if not (kindIs "invalid" $value) }}
         - {name: {{ quote $name }}, value: {{ include "parley.string" $value | quote }}}
         {{- end }}
@@ -81,6 +81,7 @@ spec:
       ports:
         - {name: client, containerPort: 8000}
         - {name: peer, containerPort: 7000}
+      # The probes need no token, and so no TLS.
       # /health also succeeds while the node loads its data, so no startup probe is needed.
       livenessProbe:
         httpGet: {path: /health, port: client}
@@ -113,7 +114,7 @@ spec:
         items:
           - {key: tls.crt, path: tls.crt}
           - {key: tls.key, path: tls.key}
-          {{- if $.Values.tls.required }}
+          {{- if include "parley.requiresTLS" $ }}
           - {key: ca.crt, path: ca.crt}
           {{- end }}
     {{- end }}

@@ -38,13 +38,13 @@ spec:
               volumeMounts:
                 - {name: backups, mountPath: /backups}
                 - {name: tmp, mountPath: /tmp}
-                {{- if .Values.tls.required }}
+                {{- if include "parley.requiresTLS" . }}
                 - {name: tls, mountPath: /tls, readOnly: true}
                 {{- end }}
           volumes:
             - {name: backups, persistentVolumeClaim: {claimName: {{ quote .Values.backup.claim }}}}
             - {name: tmp, emptyDir: {}}
-            {{- if .Values.tls.required }}
+            {{- if include "parley.requiresTLS" . }}
             - {name: tls, secret: {secretName: {{ quote .Values.tls.secret }}, items: [{key: ca.crt, path: ca.crt}]}}
             {{- end }}
 {{- end }}

@@ -18,8 +18,21 @@
 {{- if not (hasSuffix ":7000" (toString .Values.settings.BIND)) }}
   {{- fail "settings.BIND must have the port 7000, as in [::]:7000." }}
 {{- end }}
-{{- if and .Values.tls.required (not .Values.tls.secret) }}
-  {{- fail "tls.required needs tls.secret." }}
+{{- $given := include "parley.givenEnv" . | fromJson }}
+{{- if not (or (hasKey $given "ACCESS") (hasKey $given "CONFIG_FILE")) }}
+  {{- fail "Set settings.ACCESS to closed, watch or open. A node without it serves only its own pod." }}
+{{- end }}
+{{- if include "parley.requiresTLS" . }}
+  {{- $alternative := "To accept tokens without TLS, set tls.required=false." }}
+  {{- if not .Values.tls.secret }}
+    {{- fail (print "Requiring TLS needs tls.secret. " $alternative) }}
+  {{- end }}
+  {{- /* The pods could not mount it. cert-manager may not have created it yet. */}}
+  {{- with (lookup "v1" "Secret" $namespace .Values.tls.secret).data }}
+    {{- if not (hasKey . "ca.crt") }}
+      {{- fail (printf "Requiring TLS needs ca.crt in the Secret %s. %s" $.Values.tls.secret $alternative) }}
+    {{- end }}
+  {{- end }}
 {{- end }}
 
 {{- if .Values.restore.claim }}

@@ -13,7 +13,7 @@ spec:
   podMetricsEndpoints:
     - port: client
       interval: 15s
-      {{- if .Values.tls.required }}
+      {{- if include "parley.requiresTLS" . }}
       scheme: https
       tlsConfig:
         serverName: {{ include "parley.members" . }}
