@@ -139,6 +139,9 @@ public final class TLSContext {
         return context
     }
 
+    /// Creates a client context that accepts no certificate.
+    package static func distrustingAll() -> TLSContext { TLSContext(isServer: false) }
+
     package func addSystemAuthorities() {
         SSL_CTX_set_default_verify_paths(raw)
         if let file = Self.systemAuthorities { SSL_CTX_load_verify_locations(raw, file, nil) }

@@ -1,3 +1,4 @@
+import LiveCodecs
 import LiveCore
 import Protocols
 
@@ -79,18 +80,20 @@ final class FederationLinks {
     private let loop: Loop
     private let log: Log
     private let peers: [Peer]
+    private let trust: TLSContext
     private let onResult: (CallID, CallResult) -> Void
     private let timer: Timer
     private var isTimerRunning = false
     private var refusalLimiter = LogRateLimiter()
 
     init(
-        loop: Loop, log: Log, peers: [FederationPeer],
+        loop: Loop, log: Log, peers: [FederationPeer], trust: TLSContext,
         onResult: @escaping (CallID, CallResult) -> Void
     ) {
         self.loop = loop
         self.log = log
         self.peers = peers.map(Peer.init)
+        self.trust = trust
         self.onResult = onResult
         timer = Timer(loop: loop)
     }
@@ -173,7 +176,7 @@ final class FederationLinks {
         let index = ((first ?? peer.preferred) + (first == nil ? 0 : 1)) % count
         let limits = Self.connectMilliseconds
         let connection = RPCConnection(
-            loop: loop, address: peer.addresses[index],
+            loop: loop, address: peer.addresses[index], trust: trust,
             connectMilliseconds: attempt + 1 < count ? limits.shared : limits.sole
         ) { [weak self, unowned peer] connection, event in
             guard let self, let link = peer.links.first(where: { $0.connection === connection })

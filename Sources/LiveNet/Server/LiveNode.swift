@@ -108,9 +108,13 @@ public final class LiveNode: PeerLinkOwner {
         let configuration = LiveNode.configuration(of: opened, settings)
         let now = loop.now
         let recorded = isRecording ? opened.durable : DurableState()
+        let trust: TLSContext
         do {
             node = try Node(configuration, taking: &opened.durable, now: now)
             certificate = try CertificateMonitor(settings, log: log)
+            trust = try .forFederation(
+                with: settings.federation.peers.flatMap(\.addresses),
+                authorities: settings.federation.authorities)
             images = try ImageStore(
                 loop: loop, path: settings.imageDirectory, dataPath: settings.dataDirectory,
                 user: DirectorySharer(node: settings.node, boot: opened.identity.boot),
@@ -128,7 +132,7 @@ public final class LiveNode: PeerLinkOwner {
         }
         links = makeLinks()
         federation = FederationLinks(
-            loop: loop, log: log, peers: settings.federation.peers,
+            loop: loop, log: log, peers: settings.federation.peers, trust: trust,
             onResult: { [unowned self] in step(.called($0, $1)) })
         recorder = Recorder.begin(settings, log: log, node, recorded, storage: storage, now: now)
         attach()

@@ -1,20 +1,23 @@
 import EdgeCodecs
+import LiveCodecs
 import LiveCore
 import Protocols
 
-/// The URL of an XML-RPC server: `http://host:port/path`, or `http://name:token@host:port` for one
-/// that requires a token.
+/// The URL of an XML-RPC server: `http://host:port/path`, or `https://name:token@host:port` for one
+/// that requires TLS and a token.
 public struct RPCAddress: Equatable, Sendable, CustomStringConvertible {
+    public var usesTLS: Bool
     public var endpoint: Endpoint
     /// Never empty.
     public var path: String
     /// `name:token`, if any. It is never displayed or logged.
     private(set) var credentials: String?
 
-    /// Parses a URL; `nil` if it is invalid. The port defaults to 80 and the path to `/`.
+    /// Parses a URL; `nil` if it is invalid. The port defaults to 80 or 443, and the path to `/`.
     public init?(_ text: some StringProtocol) {
-        guard text.lowercased().hasPrefix("http://") else { return nil }
-        let rest = text.dropFirst(7)
+        usesTLS = text.lowercased().hasPrefix("https://")
+        guard usesTLS || text.lowercased().hasPrefix("http://") else { return nil }
+        let rest = text.dropFirst(usesTLS ? 8 : 7)
         let end = rest.firstIndex(of: "/") ?? rest.endIndex
         var authority = rest[..<end]
         if let separator = authority.lastIndex(of: "@") {
@@ -23,7 +26,8 @@ public struct RPCAddress: Equatable, Sendable, CustomStringConvertible {
             credentials = userInfo
             authority = authority[authority.index(after: separator)...]
         }
-        guard let endpoint = Endpoint(authority) ?? Endpoint("\(authority):80") else { return nil }
+        guard let endpoint = Endpoint(authority) ?? Endpoint("\(authority):\(usesTLS ? 443 : 80)")
+        else { return nil }
         let path = String(rest[end...])
         // The host and path are copied into the request verbatim.
         let isPlain = (endpoint.host + path).utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
@@ -33,13 +37,17 @@ public struct RPCAddress: Equatable, Sendable, CustomStringConvertible {
     }
 
     /// The address without its token.
-    public var description: String { "http://\(endpoint)\(path == "/" ? "" : path)" }
+    public var description: String {
+        "\(usesTLS ? "https" : "http")://\(endpoint)\(path == "/" ? "" : path)"
+    }
 }
 
 /// Why a call got no answer.
 public enum RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {
     /// Connecting failed, so nothing was sent.
     case noConnection(ConnectError)
+    /// For example, the server's certificate is not trusted.
+    case tls(TLSError)
     /// The connection closed before the first byte of the response.
     case closedWithoutAnswer
     /// Bytes arrived while no call was in flight.
@@ -54,6 +62,7 @@ public enum RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .noConnection(let error): "\(error)"
+        case .tls(let error): "\(error)"
         case .closedWithoutAnswer: "closed without an answer"
         case .unsolicitedBytes: "received unsolicited bytes"
         case .notHTTP(let error): "the answer is not valid HTTP: \(error.explanation)"
@@ -98,8 +107,10 @@ public final class RPCConnection: StreamHandler {
         limits: HTTP1Limits(maximumBodyBytes: RPCLimits.reply.maximumBytes))
 
     /// Starts connecting. Events arrive in later loop iterations.
+    ///
+    /// - Parameter trust: Verifies the certificate at an `https://` address.
     public init(
-        loop: Loop, address: RPCAddress, connectMilliseconds: Int64,
+        loop: Loop, address: RPCAddress, trust: TLSContext, connectMilliseconds: Int64,
         onEvent: @escaping (RPCConnection, Event) -> Void
     ) {
         self.address = address
@@ -112,6 +123,7 @@ public final class RPCConnection: StreamHandler {
             switch result {
             case .success(let stream):
                 state = .idle(stream)
+                if address.usesTLS { stream.encrypt(trust, host: address.endpoint.host) }
                 stream.start(self)
                 onEvent(self, .connected)
             case .failure(let error): end(.noConnection(error))
@@ -168,7 +180,10 @@ public final class RPCConnection: StreamHandler {
     /// The end of the stream may delimit a response.
     public func streamReachedEnd(_ stream: Stream) { readResponse(isAtEnd: true) }
 
-    public func stream(_ stream: Stream, closed end: StreamEnd) { readResponse(isAtEnd: true) }
+    public func stream(_ stream: Stream, closed reason: StreamEnd) {
+        if case .tlsFailed(let error) = reason, case .calling = state { return end(.tls(error)) }
+        readResponse(isAtEnd: true)
+    }
 
     private func readResponse(isAtEnd: Bool) {
         switch state {

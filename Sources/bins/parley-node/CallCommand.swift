@@ -1,8 +1,10 @@
 import Console
 import EdgeCodecs
+import LiveCodecs
 import LiveCore
 import LiveNet
 import Protocols
+import Glibc
 
 /// `parley-node call METHOD URL [ARGUMENT ...]`: makes one XML-RPC call and prints the result as
 /// JSON.
@@ -21,12 +23,16 @@ struct CallCommand {
 
         --timeout SECONDS   how long to wait for the response (default 5)
 
+        The certificate at an https:// URL is verified against FEDERATION_CA, or else the
+        system's CAs.
+
         Exit status: 0 success, 1 no response, 2 bad arguments, 3 the response is a fault.
 
         """
 
     private let method: String
     private let address: RPCAddress
+    private let trust: TLSContext
     private let parameters: [RPCValue]
     private let timeout: Interval
 
@@ -41,7 +47,13 @@ struct CallCommand {
             throw UsageError("expected METHOD URL")
         }
         guard let address = RPCAddress(url) else {
-            throw UsageError("\(url): expected http://host:port")
+            throw UsageError("\(url): expected http://host:port or https://host:port")
+        }
+        do {
+            let file = getenv("FEDERATION_CA").map { String(cString: $0) }
+            trust = try .forFederation(with: [address], authorities: file == "" ? nil : file)
+        } catch {
+            throw UsageError("\(error)")
         }
         var parameters: [RPCValue] = []
         for text in arguments.remaining { parameters.append(try Self.value(text)) }
@@ -80,7 +92,7 @@ struct CallCommand {
         var outcome: Result<RPCReply, RPCFailure>?
         let body = RPCWriter.encode(RPCCall(method, parameters))
         let connection = RPCConnection(
-            loop: loop, address: address, connectMilliseconds: timeout.milliseconds
+            loop: loop, address: address, trust: trust, connectMilliseconds: timeout.milliseconds
         ) { connection, event in
             switch event {
             case .connected: connection.send(body)

@@ -1,3 +1,4 @@
+import LiveCodecs
 import LiveCore
 import EdgeCodecs
 import Protocols
@@ -90,6 +91,7 @@ final class FederationCalls {
         }
         links = FederationLinks(
             loop: loop, log: Log(level: .error, format: .text), peers: peers,
+            trust: try .forFederation(with: [], authorities: nil),
             onResult: { [unowned self] in
                 #expect(results[$0] == nil, "a second result of one call")
                 results[$0] = $1

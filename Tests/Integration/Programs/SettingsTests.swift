@@ -311,7 +311,7 @@ struct SettingsTests {
             ("WEBSOCKET_DEFLATE", "yes", "on or off"),
             ("CONFIG_FILE", "/nowhere/config.json", "cannot be read"),
             ("FEDERATION_PEERS", "http://host:9090", "node2:http://host:port"),
-            ("FEDERATION_PEERS", "node2:https://host:9090", "node2:http://host:port"),
+            ("FEDERATION_PEERS", "node2:ftp://host:9090", "node2:http://host:port"),
             ("FEDERATION_PEERS", "node2:http://host:port", "node2:http://host:port"),
             ("FEDERATION_PEERS", "node1:http://host:9090", "this cluster itself"),
             ("FEDERATION_ID", "two words", "expected a name"),
@@ -352,6 +352,7 @@ struct SettingsTests {
         expected.address = "http://127.0.0.1:9094"
         #expect(settings == expected)
         #expect(try read(["XMLRPC_ADDRESS": "http://me"]).federation.address == "http://me:80")
+        #expect(try read(["XMLRPC_ADDRESS": "https://me"]).federation.address == "https://me:443")
         #expect(try read(["PORT": "8000"]).federation.address == nil)
         let anywhere = try read(["XMLRPC_PORT": "9090"]).federation.address
         #expect(anywhere?.hasPrefix("http://") == true && anywhere?.contains("0.0.0.0") == false)

@@ -9,6 +9,8 @@ public struct FederationSettings: Equatable, Sendable {
     public var name: ClusterName
     /// The other clusters, sorted by name.
     public var peers: [FederationPeer] = []
+    /// The file of the CAs that sign the peers' certificates; `nil` for the system's.
+    public var authorities: String?
     public var heartbeatInterval = Interval.seconds(30)
     public var heartbeatTimeout = Interval.seconds(2)
     /// The XML-RPC address advertised to other clusters; `nil` if this node has none.
@@ -17,11 +19,27 @@ public struct FederationSettings: Equatable, Sendable {
     public init(name: ClusterName) { self.name = name }
 }
 
+extension TLSContext {
+    /// Verifies the certificates at these addresses with the CAs in a file, or with the system's.
+    public static func forFederation(
+        with addresses: [RPCAddress], authorities file: String?
+    ) throws(SettingError) -> TLSContext {
+        // Most nodes need not parse the system's CAs.
+        guard addresses.contains(where: \.usesTLS) else { return .distrustingAll() }
+        do {
+            return try .client(trusting: file)
+        } catch {
+            throw SettingError("FEDERATION_CA: \(error)")
+        }
+    }
+}
+
 extension NodeSettings {
     mutating func readFederation(_ source: SettingSource) throws(SettingError) {
         let peers = try Self.peers(source)
         federation = FederationSettings(name: try Self.clusterName(source, node, members, peers))
         federation.peers = peers
+        federation.authorities = source.path("FEDERATION_CA")
         if let duplicate = peers.first(where: { $0.name == federation.name }) {
             throw SettingError(
                 "FEDERATION_PEERS", source["FEDERATION_PEERS"] ?? "",

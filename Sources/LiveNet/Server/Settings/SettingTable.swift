@@ -108,7 +108,9 @@ extension Setting {
             "redis_password_file", "path", "a file with REDIS_PASSWORD, used if that is not set"),
         .passed(
             "federation_peers", "node2:http://host:port,...",
-            "other clusters, by their XML-RPC addresses; a name may be repeated"),
+            "other clusters, by their XML-RPC addresses (http or https); a name may be repeated"),
+        .passed(
+            "federation_ca", "file", "the CAs of other clusters' certificates (the system's)"),
         .passed(
             "federation_id", "name",
             "what the other clusters call this one (nodeN in a cluster of one)"),
