@@ -92,7 +92,9 @@ extension Chat {
         case .restrict(let name, let restriction?, let terms):
             let new = RestrictionRecord(
                 restriction, terms, by: initiator, at: origin.at, stamp: entry.stamp)
-            return .restricted(rooms.impose(new, on: name, in: room, at: origin.at, &entry))
+            let records = rooms.impose(new, on: name, in: room, at: origin.at, &entry)
+            expelGuests(named: name, from: room, at: origin.at, &entry)
+            return .restricted(records)
         }
         return .done
     }

@@ -149,6 +149,13 @@ public struct ChatMessage: Equatable, Sendable {
         ChatMessage(id: id, sequence: sequence, user: userText, content: contentText, at: at)
     }
 
+    /// The message without its data, as other clusters receive a change.
+    public var withoutData: ChatMessage {
+        var message = self
+        message.data = nil
+        return message
+    }
+
     /// The size of the content and the data.
     public var payloadBytes: Int { Int(contentLength) + (isPlain ? 0 : data?.count ?? 0) }
 

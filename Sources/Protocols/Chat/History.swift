@@ -106,6 +106,17 @@ public struct History: Equatable, Sendable {
         revisions.remove(numbers: dropped)
     }
 
+    /// Drops the messages of a mirror before `sequence`. Returns true if there were any.
+    mutating func drop(before sequence: UInt64) -> Bool {
+        guard count > 0, sequence > firstSequence else { return false }
+        let dropped = blockIndex(of: sequence)
+        count -= Int(min(sequence, lastSequence + 1) - firstSequence)
+        byteCount -= blocks[..<dropped].reduce(0) { $0 + $1.byteCount }
+        if dropped < blocks.count { update(dropped) { $0.drop(before: sequence) } }
+        removeFirstBlocks(dropped)
+        return true
+    }
+
     /// Drops the blocks whose newest message is too old. Returns true if there were any.
     package mutating func expire(at stamp: ClusterTime, age: Interval) -> Bool {
         var dropped = 0
@@ -222,6 +233,9 @@ public struct History: Equatable, Sendable {
         }
         splitIfLong(index, limits)
     }
+
+    /// Skips the revisions of messages that a mirror does not have.
+    mutating func advance(to revision: UInt64) { self.revision = max(self.revision, revision) }
 
     /// Like `replace`, for `OldRule.editsInMemory`.
     mutating func replaceOutsideBlock(_ old: ChatMessage, with new: ChatMessage) {

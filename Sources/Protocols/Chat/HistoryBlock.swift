@@ -142,6 +142,12 @@ struct HistoryBlock: Equatable, Sendable {
         return second
     }
 
+    /// Removes the messages before one of its own. The block must have no copy.
+    mutating func drop(before sequence: UInt64) {
+        removeFirst(position(of: sequence))
+        firstSequence = sequence
+    }
+
     private mutating func removeFirst(_ count: Int) {
         let start = offset(at: count)
         bytes = Array(bytes[start...])

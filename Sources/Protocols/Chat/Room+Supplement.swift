@@ -157,7 +157,7 @@ extension Room {
     /// False if the part would be out of order after those that were restored.
     fileprivate func canBeFollowed(by part: RoomSupplement.Part) -> Bool {
         if part == .restrictionRecords { return !restrictions.isEmpty }
-        guard host == nil, restrictionRecords == nil,
+        guard host == nil || part == .revision || part == .revisionPage, restrictionRecords == nil,
             !isClosed && restrictions.isEmpty || part == .restriction,
             roles.isEmpty || part == .role || part == .closure
         else {

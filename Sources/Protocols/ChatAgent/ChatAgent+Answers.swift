@@ -12,6 +12,7 @@ extension ChatAgent {
                 to: fanOut.receivers(of: message.sequence, in: room),
                 chargedBytes: message.payloadBytes, &node)
         case .messageChanged(let room, let message):
+            federation.onMessageChanged(in: room, node)
             ChatReply.messageChanged(room: room, message).deliver(
                 to: fanOut.receivers(ofRevision: message.revision, in: room),
                 chargedBytes: message.payloadBytes, &node)

@@ -109,6 +109,9 @@ extension ChatAgent {
         switch action {
         case .joinRoom(let room, let user, _, _):
             if fanOut.isExpiring(connection) { return .error(.unavailable) }
+            if let rejection = refusal(ofGuestName: user, from: connection, node) {
+                return rejection
+            }
             // Joining a room of another cluster copies its history into the state.
             let isNew = node.state.room(room) == nil
             if isNew, node.state.byteCount >= node.stateLimit {
@@ -130,6 +133,7 @@ extension ChatAgent {
             return refusal(of: command, for: key, among: 1, from: connection, node)
         case .signal(let signal, _):
             return RoomAuthorizer(of: connection, node).refusal(ofActingUser: signal.user)
+                ?? refusal(ofGuestName: signal.user, from: connection, node)
         case .listen(let user, _, _):
             let users = fanOut.followers.listenedUsers(of: connection)
             return users.count < ChatRequest.maxListenedUsers || users.contains(TextKey(user))
@@ -147,6 +151,9 @@ extension ChatAgent {
             let rejection = RoomAuthorizer(of: connection, node)
                 .refusal(ofActingUser: command.requester.user)
         {
+            return rejection
+        }
+        if let rejection = refusal(ofGuestName: command.requester.user, from: connection, node) {
             return rejection
         }
         switch command.action {

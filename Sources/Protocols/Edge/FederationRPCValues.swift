@@ -16,6 +16,9 @@ extension RPCValue {
             "message_id": .id(message.id), "room_id": room,
             "username": .string(message.user), "content": .string(message.content),
             "sequence_number": .number(message.sequence), "timestamp": .time(message.at),
+            "revision": message.revision > 0 ? .number(message.revision) : nil,
+            "edited_at": message.editedAt.map { .time($0) },
+            "changed_by": message.changedBy.map { .string($0) },
         ])
     }
 
@@ -35,6 +38,23 @@ extension RPCValue {
             "number": context.number.map { .number($0) },
             "since": context.since.map { .number($0) },
             "client_message_id": context.clientMessageID.map { .string($0) },
+            "revision": context.revision.map { .number($0) },
+            "rooms": context.rooms.map { rooms in .array(rooms.map { .progress($0) }) },
+        ])
+    }
+
+    private static func progress(_ progress: RoomProgress) -> RPCValue {
+        .record([
+            "room_id": .id(progress.room), "revision": .number(progress.revision),
+            "first_sequence": .number(progress.firstSequence),
+        ])
+    }
+
+    private static func changes(_ changes: RoomChanges, in room: UniqueID) -> RPCValue {
+        .record([
+            "after": .number(changes.after), "through": .number(changes.through),
+            "revision": .number(changes.revision), "first_sequence": .number(changes.firstSequence),
+            "messages": .array(changes.messages.map { .message($0, in: .id(room)) }),
         ])
     }
 
@@ -47,6 +67,7 @@ extension RPCValue {
             "member_count": .int(Int64(room.memberCount)), "admin_node": .string(room.host.text),
             "node_address": room.address.map { .string($0) },
             "last_sequence": room.lastSequence.map { .number($0) },
+            "changes": room.changes.map { .changes($0, in: room.id) },
             "members": members.map { names in .array(names.map { .string($0) }) },
         ])
     }
@@ -113,6 +134,32 @@ extension CallContext {
             caller: value["caller"]?.text.map { ClusterName($0) }, stream: value["stream"]?.number,
             number: value["number"]?.number, since: value["since"]?.number,
             clientMessageID: value["client_message_id"]?.text)
+        revision = value["revision"]?.number
+        rooms = value["rooms"]?.elements?.compactMap { RoomProgress($0) }
+    }
+}
+
+extension RoomProgress {
+    fileprivate init?(_ value: RPCValue) {
+        guard let room = value["room_id"]?.id, let revision = value["revision"]?.number,
+            let first = value["first_sequence"]?.number
+        else { return nil }
+        self.init(room: room, revision: revision, firstSequence: first)
+    }
+}
+
+extension RoomChanges {
+    /// Nil also if a message cannot be decoded, because a mirror must not skip its change.
+    fileprivate init?(_ value: RPCValue) {
+        guard let after = value["after"]?.number, let through = value["through"]?.number,
+            let revision = value["revision"]?.number, let first = value["first_sequence"]?.number,
+            let elements = value["messages"]?.elements
+        else { return nil }
+        let messages = elements.compactMap { ChatMessage(changed: $0) }
+        guard messages.count == elements.count else { return nil }
+        self.init(
+            after: after, through: through, revision: revision, firstSequence: first,
+            messages: messages)
     }
 }
 
@@ -125,6 +172,16 @@ extension ChatMessage {
         self.init(
             id: UniqueID(naming: id), sequence: sequence, user: user, content: content,
             at: value.timestamp)
+    }
+
+    /// A changed message without the time of an edit is deleted.
+    fileprivate init?(changed value: RPCValue) {
+        guard let revision = value["revision"]?.number else { return nil }
+        self.init(value)
+        self.revision = revision
+        editedAt = value["edited_at"]?.time
+        isDeleted = editedAt == nil
+        changedBy = value["changed_by"]?.text
     }
 }
 
@@ -155,5 +212,6 @@ extension HostedRoom {
             creator: value["creator_id"]?.text ?? "",
             memberCount: count ?? value["members"]?.elements?.count ?? 0, host: host,
             address: value["node_address"]?.text, lastSequence: value["last_sequence"]?.number)
+        changes = value["changes"].flatMap { RoomChanges($0) }
     }
 }

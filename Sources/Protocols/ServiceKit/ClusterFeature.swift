@@ -10,6 +10,10 @@ public struct ClusterFeature: Sendable {
 
     /// A command can name its `Call`. Before, that is an ordinary idempotency key.
     public static let calls = Self(version: 29)
+    /// A closed host records its peers' tokens, and names their users as guests.
+    public static let peerGrants = Self(version: 29)
+    /// Mirrors follow their host's edits, deletions and history limits.
+    public static let mirroredChanges = Self(version: 29)
     /// A large upload gets its space as its bytes arrive. Before, it reserves its declared length.
     public static let gradualReservations = Self(version: 29)
 }

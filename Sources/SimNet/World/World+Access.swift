@@ -69,7 +69,9 @@ extension World {
 
     /// Draws a token that allows everything that the client does.
     mutating func drawAccess(_ client: Int, _ host: Int) -> Access {
-        let rooms = String(options.load.rooms.prefix(clientLinks[client].prng.int(in: 0..<3)))
+        let length = clientLinks[client].prng.int(in: 0..<3)
+        // A guest needs the permission for all rooms.
+        let rooms = remoteClusters == nil ? String(options.load.rooms.prefix(length)) : ""
         let scopes: [String] =
             switch clients[client] {
             case .service, .raw: ["*"]

@@ -180,7 +180,7 @@ struct RoomDeliveryTests {
                 == [.chat(.requestFailed(.signal(.room(room)), .invalidState))])
     }
 
-    @Test("other clusters get only texts, and cannot see private rooms")
+    @Test("other clusters get no data, and cannot see private rooms")
     func federation() throws {
         var net = FederationNet.ready([1, 1])
         let (room, ann, bob) = net.shareRoom()

@@ -349,13 +349,14 @@ struct FederationTests {
                 content: String(repeating: "x", count: 50_000), at: WallTime(milliseconds: 1))
         }
         let long = FederationAnswer.joined(room, members: ["ann"], messages: messages)
-        guard case .joined(_, _, let kept) = long.truncated else {
-            Issue.record("\(long.truncated)")
+        guard case .joined(_, _, let kept) = long.truncated(keepsChanges: true) else {
+            Issue.record("\(long.truncated(keepsChanges: true))")
             return
         }
         #expect(kept == Array(messages.suffix(83)))
         let crowd = [String](repeating: String(repeating: "x", count: 1 << 20), count: 5)
-        guard case .refused = FederationAnswer.joined(room, members: crowd, messages: []).truncated
+        let crowded = FederationAnswer.joined(room, members: crowd, messages: [])
+        guard case .refused = crowded.truncated(keepsChanges: true)
         else {
             Issue.record("5 MB of members fit")
             return

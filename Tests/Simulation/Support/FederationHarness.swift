@@ -25,6 +25,8 @@ struct FederationNet {
     var oversizedJoins: [(Int, Int)] = []
     /// Clusters that act as a legacy system, which knows only the documented calls.
     var legacy: [Int] = []
+    /// The token that each cluster presents, if any.
+    var tokens: [Int: Access] = [:]
     /// Calls that reached their cluster, in order.
     private(set) var calls: [(from: Int, to: Int, call: FederationCall, CallContext)] = []
     /// Unanswered calls, by their connection at the called node.
@@ -119,7 +121,8 @@ struct FederationNet {
         open[caller] = pending
         // Any node of the called cluster may receive it.
         let count = UInt32(nets[pending.to].nodes.count)
-        nets[pending.to].call(incoming % count + 1, caller, pending.call, pending.context)
+        nets[pending.to].call(
+            incoming % count + 1, caller, pending.call, pending.context, token: tokens[from])
     }
 
     private mutating func answer(_ caller: ConnectionID, _ answer: FederationAnswer) {

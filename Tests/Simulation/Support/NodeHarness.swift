@@ -210,9 +210,10 @@ struct NodeNet {
     /// Delivers a call from another cluster on a new connection.
     mutating func call(
         _ id: UInt32, _ caller: ConnectionID, _ call: FederationCall,
-        _ context: CallContext = CallContext()
+        _ context: CallContext = CallContext(), token: Access? = nil
     ) {
         step(id, .connected(caller))
+        if let token { step(id, .access(caller, token, lasts: false)) }
         step(id, .request(caller, .chat(.call(call, context))))
     }
 

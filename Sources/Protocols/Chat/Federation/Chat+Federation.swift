@@ -10,6 +10,7 @@ extension Chat {
             if !rooms.hasMembership(.guest, of: guest.session, in: room) {
                 discardStaleEvents(of: position.caller, in: room, entry)
             }
+            guard sharedRestriction(of: user, in: room, entry) != .banned else { throw .banned }
             return try rooms.join(room, user: user, via: guest, at: at, &entry)
         case .leave(let position, let room, let user, let reason, let at):
             let guest = try admit(position, to: room, at: at, &entry)
@@ -18,6 +19,7 @@ extension Chat {
             clusters.register(from)
             guard let visit = clusters.table[from]?.visit else { throw .malformed }
             guard !rooms.isPrivate(submission.room) else { throw .roomNotFound }
+            try checkSharedRestriction(of: submission, entry)
             submission.connection = .guest
             return try rooms.send(
                 SubmissionView(submission), via: visit, limits: limits(of: entry), &entry)
@@ -47,6 +49,12 @@ extension Chat {
             joinAnswered(cluster, number, answer, since: since, at: at, &entry)
         case .setAway(let cluster, let isAway, let at): setAway(cluster, isAway, at: at, &entry)
         case .visit(let cluster, let visit): updateVisit(visit, to: cluster)
+        case .grant(let cluster, let grant, let at):
+            guard entry.version.supports(.peerGrants) else { throw .malformed }
+            setGrant(grant, of: cluster, at: at, &entry)
+        case .refresh(let mirrors):
+            guard entry.version.supports(.mirroredChanges) else { throw .malformed }
+            refresh(mirrors, &entry)
         }
         return .done
     }
@@ -133,7 +141,11 @@ extension Chat {
             event.memberCount = members.count
             // The mirror must learn of a ban, but not of one that has been lifted.
             if event.reason == .removed { event.reason = .disconnected }
-            if rooms.restriction(of: event.user, in: room) == .banned { event.reason = .removed }
+            if rooms.restriction(of: event.user, in: room) == .banned
+                || sharedRestriction(of: event.user, in: room, entry) == .banned
+            {
+                event.reason = .removed
+            }
             clusters.push(.memberEvent(room: room, event), to: name)
         }
     }
@@ -185,7 +197,7 @@ extension Chat {
 
     /// Removes all users of a cluster from the rooms hosted here. Users who join later belong to a
     /// new visit.
-    private mutating func beginVisit(
+    mutating func beginVisit(
         of name: ClusterName, at: WallTime, _ entry: inout AppliedEntry
     ) {
         guard let visit = clusters.table[name]?.visit else { return }
@@ -357,6 +369,7 @@ extension Chat {
         rooms.mirror(
             hosted, of: name, members: members, messages: messages, at: at,
             limits: limits(of: entry), &entry)
+        let lacksChanges = hosted.changes.map { rooms.receive($0, in: room, &entry) } ?? false
         if let requester {
             rooms.completeLeave(TextKey(user), of: room, at: at, &entry)
             _ = try? rooms.join(room, user: user, via: requester, at: at, &entry)
@@ -370,6 +383,7 @@ extension Chat {
         {
             rejoin(user, room)
         }
+        if lacksChanges, let user = rooms.anyLocalUser(in: room) { rejoin(user, room) }
         guard rooms.table[room]?.members[TextKey(user)] ?? 0 <= 0 else {
             // The user left through another connection after this join was sent. That leave is
             // still queued, so it must be followed by another join.

@@ -43,6 +43,7 @@ public enum FederationRefusal: UInt8, WireCase, CaseIterable {
     /// The protocol has no codes for these, so guests recognize the texts of an `invalidRequest`.
     package static let bannedText = "The user is banned from the room"
     package static let mutedText = "The user is muted in the room"
+    package static let readOnlyText = "The cluster's token may not write to the room"
 }
 
 /// The answer to a heartbeat.
@@ -80,6 +81,8 @@ public struct HostedRoom: Equatable, Sendable {
     /// The sequence number of the newest message, which may already have been dropped from the
     /// history. Set only in the answer to a join with `since`.
     public var lastSequence: UInt64?
+    /// Set only in the answer to a join with `revision`.
+    public var changes: RoomChanges?
 
     package init(
         id: UniqueID, name: String, description: String, creator: String = "", memberCount: Int,
@@ -118,15 +121,17 @@ extension FederationAnswer {
     private static let maximumBytes = 4 << 20
 
     /// The answer without its oldest messages, if it is too large for one entry. Legacy systems
-    /// send their entire history.
-    package var truncated: FederationAnswer {
+    /// send their entire history. Changes stay only if they are valid, and the log can hold them.
+    package func truncated(keepsChanges: Bool) -> FederationAnswer {
         if case .refused(let refusal, let reason) = self, reason.utf8.count > 1_000 {
             return .refused(refusal, "")
         }
-        guard case .joined(let room, let members, let messages) = self else { return self }
+        guard case .joined(var room, let members, let messages) = self else { return self }
+        if !keepsChanges || room.changes?.isValid == false { room.changes = nil }
         let texts = [room.name, room.description, room.creator, room.address ?? ""]
         var bytes = texts.reduce(0) { $0 + $1.utf8.count }
         bytes += members.reduce(0) { $0 + $1.utf8.count + 8 }
+        bytes += room.changes?.encoded().count ?? 0
         guard bytes <= FederationAnswer.maximumBytes else {
             return .refused(.invalidRequest, "The room has too many members")
         }
@@ -205,11 +210,17 @@ extension HeartbeatAnswer: Wire {
 
 extension HostedRoom: Wire {
     public func write(to writer: inout ByteWriter) {
-        writer.write(
-            fields: id, name, description, creator, memberCount, host, address, lastSequence)
+        writer.write(fields: id, name, description, creator, memberCount, host, address)
+        writer.write(addedFederationField: changes)
+        writer.write(fields: lastSequence)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self = try reader.read(Self.init)
+        self.init(
+            id: try reader.read(), name: try reader.read(), description: try reader.read(),
+            creator: try reader.read(), memberCount: try reader.read(), host: try reader.read(),
+            address: try reader.read())
+        changes = try reader.addedFederationField()
+        lastSequence = try reader.read()
     }
 }

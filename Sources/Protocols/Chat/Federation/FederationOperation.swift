@@ -11,6 +11,8 @@ public enum FederationOperation: Equatable, Sendable {
     case leave(CallPosition, room: UniqueID, user: String, reason: LeaveReason, at: WallTime)
     /// A guest sends a message. The submission's connection is ignored.
     case send(from: ClusterName, MessageSubmission)
+    /// The cluster has shown another token. Nil if it needs none, or may not read its guests' rooms.
+    case grant(ClusterName, PeerGrant?, at: WallTime)
 
     // At a cluster with a mirror, caused by a call from the host.
 
@@ -31,6 +33,8 @@ public enum FederationOperation: Equatable, Sendable {
         room: UniqueID, host: ClusterName, user: String, connection: ConnectionID, at: WallTime)
     /// The host does not know one of the members, so all local users rejoin the room.
     case rejoin(room: UniqueID)
+    /// These mirrors lack changes of their host.
+    case refresh([UniqueID])
 
     // Submitted by the leader, about another cluster.
 
@@ -85,6 +89,8 @@ extension FederationOperation: Wire {
             writer.write(kind: 11, cluster, number, answer, since, at)
         case .setAway(let cluster, let isAway, let at): writer.write(kind: 12, cluster, isAway, at)
         case .visit(let cluster, let visit): writer.write(kind: 13, cluster, visit)
+        case .grant(let cluster, let grant, let at): writer.write(kind: 14, cluster, grant, at)
+        case .refresh(let rooms): writer.write(kind: 15, rooms)
         }
     }
 
@@ -103,6 +109,8 @@ extension FederationOperation: Wire {
         case 11: self = try reader.read(Self.joinAnswered)
         case 12: self = try reader.read(Self.setAway)
         case 13: self = try reader.read(Self.visit)
+        case 14: self = try reader.read(Self.grant)
+        case 15: self = try reader.read(Self.refresh)
         default: throw .malformed
         }
     }

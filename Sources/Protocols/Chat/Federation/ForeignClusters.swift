@@ -8,6 +8,8 @@ public struct ForeignCluster: Equatable, Sendable {
     public package(set) var outgoingVisit: UInt64 = 0
     /// The cluster is unreachable and receives no room events.
     public internal(set) var isAway = false
+    /// Nil on an open host, and until the cluster has shown a token that covers its guests' rooms.
+    public internal(set) var grant: PeerGrant?
     /// The items that the cluster has not confirmed.
     public package(set) var outbox = ForeignOutbox()
     /// The stream of the cluster's last call, and the lowest number in it that is not a duplicate.
@@ -32,7 +34,7 @@ public struct ForeignCluster: Equatable, Sendable {
 
     public static func == (a: ForeignCluster, b: ForeignCluster) -> Bool {
         a.visit == b.visit && a.outgoingVisit == b.outgoingVisit && a.isAway == b.isAway
-            && a.watermark == b.watermark && a.outbox == b.outbox
+            && a.watermark == b.watermark && a.outbox == b.outbox && a.grant == b.grant
     }
 }
 
@@ -80,9 +82,10 @@ public struct ForeignClusters: Equatable, Sendable {
         writer.item { $0.write(fields: visits, UInt64(table.count)) }
         for (name, cluster) in table {
             writer.item { stream in
+                stream.write(fields: name, cluster.visit, cluster.outgoingVisit)
+                stream.write(addedFederationField: cluster.grant)
                 stream.write(
-                    fields: name, cluster.visit, cluster.outgoingVisit, cluster.isAway,
-                    cluster.watermark.stream, cluster.watermark.number)
+                    fields: cluster.isAway, cluster.watermark.stream, cluster.watermark.number)
                 cluster.outbox.encode(into: &stream)
             }
         }
@@ -100,6 +103,7 @@ public struct ForeignClusters: Equatable, Sendable {
             else { throw .malformed }
             var cluster = ForeignCluster(visit: SessionID(visit))
             cluster.outgoingVisit = try reader.stream.number()
+            cluster.grant = try reader.stream.addedFederationField()
             cluster.isAway = try reader.stream.flag()
             cluster.watermark = (try reader.stream.number(), try reader.stream.number())
             cluster.outbox = try ForeignOutbox(reading: &reader.stream)

@@ -47,6 +47,14 @@ public struct ForeignOutbox: Equatable, Sendable {
         joins.contains(Pair(room, TextKey(user)))
     }
 
+    /// True if such a join is queued behind the first item.
+    func hasUnsentJoin(_ user: String, _ room: UniqueID) -> Bool {
+        let count = joins[Pair(room, TextKey(user))] ?? 0
+        guard case .join(room, let first, _)? = items.first?.value, TextKey(first) == TextKey(user)
+        else { return count > 0 }
+        return count > 1
+    }
+
     /// The number of the newest item, if it equals `item`.
     package func lastNumber(of item: OutboxItem) -> UInt64? {
         items[lastNumber] == item ? lastNumber : nil

@@ -58,7 +58,11 @@ extension Rooms {
         guard Rooms.validSequences.contains(message.sequence), message.sequence > last else {
             return true
         }
-        let isGap = message.sequence > last + 1
+        // The revisions of a history belong to one epoch.
+        let endsRevisions =
+            History.epoch(of: message.sequence) != History.epoch(of: last)
+            && table.read(id) { $0.history.revision } != 0
+        let isGap = message.sequence > last + 1 || endsRevisions
         guard canSkip || !isGap else { return false }
         guard History.fits(message) else { return true }
         var limits = limits

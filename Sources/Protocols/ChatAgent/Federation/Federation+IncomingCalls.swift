@@ -1,30 +1,53 @@
 // Handles calls from other clusters.
 extension Federation {
-    /// The approximate maximum size of a room list or a room's history, as XML.
-    private static let maximumHostedBytes = 12 << 20
-    private static let xmlPerMessage = 700
-    /// The answer to a join with `since` ends after this many bytes of content.
-    private static let maximumCatchUpBytes = 256 << 10
-
     /// Handles a call from another cluster. `pendingCount` is the number of unanswered requests.
     mutating func onCall(
         _ call: FederationCall, _ context: CallContext, from connection: ConnectionID,
         _ pendingCount: Int, _ node: inout AgentContext
     ) {
         if case .heartbeat = call {
+            if let caller = context.caller, overload(pendingCount, node) == nil {
+                recordGrant(of: caller, from: connection, &node)
+                onProgress(context.rooms ?? [], of: caller, &node)
+            }
             return node.reply(connection, .answer(heartbeat(context, node)))
         }
         if let from = call.caller, !node.configuration.federation.peers.contains(from) {
             return node.reply(connection, .answer(answer(call, fromUnknownCluster: from, node)))
         }
-        if let (refusal, text) = refusal(of: call, pendingCount, node) {
+        if let text = overload(pendingCount, node) {
+            return node.reply(connection, .answer(.refused(.unavailable, text)))
+        }
+        guard call != .hostedRooms, !mustCatchUp(for: call, node) else {
+            reads[node.submitRead()] = PendingRead(caller: connection, call: call, context: context)
+            return
+        }
+        execute(call, context, from: connection, &node)
+    }
+
+    private mutating func execute(
+        _ received: FederationCall, _ context: CallContext, from connection: ConnectionID,
+        _ node: inout AgentContext
+    ) {
+        if let answer = refusal(ofRoomIn: received, from: connection, node) {
+            return node.reply(connection, .answer(answer))
+        }
+        guard let call = GuestNames(node).map({ $0.imported(received) }) ?? received else {
+            let text = "The name is invalid, or ends in @ and the name of a cluster"
+            return node.reply(connection, .answer(.refused(.invalidRequest, text)))
+        }
+        if let (refusal, text) = refusal(of: call, node) {
             return node.reply(connection, .answer(.refused(refusal, text)))
         }
-        if let caller = call.caller ?? context.caller { probeIfAway(caller, &node) }
+        if let caller = call.caller ?? context.caller {
+            probeIfAway(caller, &node)
+            recordGrant(of: caller, from: connection, &node)
+        }
         if let operation = operation(for: call, context, &node) {
-            submit(operation, since: context.since, for: connection, &node)
+            submit(operation, context: context, for: connection, &node)
         } else {
-            reads[node.submitRead()] = connection
+            let rooms = hostedRooms(readableRooms(of: connection, node), node)
+            node.reply(connection, .answer(.hostedRooms(rooms)))
         }
     }
 
@@ -68,16 +91,22 @@ extension Federation {
 
     private static let otherHost = "Another node hosts the room"
 
-    /// Why a call must be refused before it reaches the log, if at all.
-    private func refusal(
-        of call: FederationCall, _ pendingCount: Int, _ node: AgentContext
-    ) -> (FederationRefusal, String)? {
+    /// Why the node takes on no more work just now, if at all.
+    private func overload(_ pendingCount: Int, _ node: AgentContext) -> String? {
         let limits = node.configuration.limits
-        if node.isDraining { return (.unavailable, "The node is stopping") }
+        if node.isDraining { return "The node is stopping" }
         // Allow twice the client limit, because all client requests may be waiting for the calling
         // cluster.
         guard pendingCount / 2 < limits.pendingRequests, node.pendingBytes < limits.pendingBytes
-        else { return (.unavailable, "The node has too many unfinished requests") }
+        else { return "The node has too many unfinished requests" }
+        return nil
+    }
+
+    /// Why a call must be refused before it reaches the log, if at all.
+    private func refusal(of call: FederationCall, _ node: AgentContext)
+        -> (FederationRefusal, String)?
+    {
+        let limits = node.configuration.limits
         // How many bytes beyond the state limit the call may use; nil if it adds nothing to the
         // state.
         var spare: Int?
@@ -191,20 +220,20 @@ extension Federation {
         refuse(caller, mayHaveHappened ? .unknown : .unavailable, &node)
     }
 
-    /// Sends the rooms hosted here to another cluster.
+    /// This node knows all rooms that existed when the call arrived.
     mutating func onReadReady(_ number: UInt64, _ node: inout AgentContext) {
-        guard let caller = reads.removeValue(forKey: number), node.clients.isOpen(caller) else {
+        guard let read = reads.removeValue(forKey: number), node.clients.isOpen(read.caller) else {
             return
         }
-        node.reply(caller, .answer(.hostedRooms(hostedRooms(node))))
+        execute(read.call, read.context, from: read.caller, &node)
     }
 
-    /// No leader confirmed that the list of rooms is current.
+    /// No leader confirmed that this node's rooms are current.
     mutating func onReadFailed(_ number: UInt64, _ node: inout AgentContext) {
-        guard let caller = reads.removeValue(forKey: number), node.clients.isOpen(caller) else {
+        guard let read = reads.removeValue(forKey: number), node.clients.isOpen(read.caller) else {
             return
         }
-        refuse(caller, .unavailable, &node)
+        refuse(read.caller, .unavailable, &node)
     }
 
     private func refuse(
@@ -275,8 +304,9 @@ extension Federation {
         to pending: PendingOperation, _ result: Result<ChatAnswer, Refusal>, _ node: AgentContext
     ) -> FederationAnswer {
         switch (pending.operation, result) {
-        case (.join(_, let room, _, _), .success(.joined)):
-            return joined(room, since: pending.since, node)
+        case (.join(let position, let room, _, _), .success(.joined)):
+            let answer = joined(room, since: pending.since, revision: pending.revision, node)
+            return GuestNames(node)?.exported(answer, to: position.caller) ?? answer
         case (.join, .failure(.superseded)):
             return .refused(.outOfOrder, "A later call was taken before")
         // A later call from the caller's outbox was accepted, so this one was too.
@@ -314,88 +344,13 @@ extension Federation {
         case (_, .success): return .refused(.unknown, "The outcome is not known")
         }
     }
-
-    // MARK: Rooms and histories
-
-    /// True if the answer to a join needs messages that are evicted.
-    private func awaitsHistory(for held: HeldAnswer, _ node: inout AgentContext) -> Bool {
-        guard case (.join(_, let room, _, _), .success) = (held.pending.operation, held.result),
-            let caller = held.pending.caller, let history = node.state.room(room)?.history
-        else { return false }
-        let since = held.pending.since
-        let needed = node.state.rooms.blocks(
-            of: room, in: sequences(after: since, in: history, node), isForward: since != nil,
-            maxBytes: since == nil ? Self.maximumHostedBytes : Self.maximumCatchUpBytes)
-        return node.awaits(needed, for: .call(caller))
-    }
-
-    /// The messages that the answer to a join has at most. A legacy system sends no `since`.
-    private func sequences(after since: UInt64?, in history: History, _ node: AgentContext)
-        -> Range<UInt64>
-    {
-        let all = history.firstSequence..<history.lastSequence + 1
-        guard let since else { return all.suffix(Self.maximumHostedBytes / Self.xmlPerMessage) }
-        let missed = (min(since, history.lastSequence) + 1..<all.upperBound).clamped(to: all)
-        return missed.prefix(max(1, node.configuration.limits.joinHistory))
-    }
-
-    private func joined(_ id: UniqueID, since: UInt64?, _ node: AgentContext) -> FederationAnswer {
-        guard let room = node.state.room(id) else { return .refused(.roomNotFound) }
-        var hosted = hosted(room, node)
-        if since != nil { hosted.lastSequence = room.history.lastSequence }
-        let wanted = sequences(after: since, in: room.history, node)
-        let messages =
-            since == nil ? newest(of: wanted, in: room.history) : page(of: wanted, in: room.history)
-        return .joined(hosted, members: node.state.members(of: id), messages: messages.map(\.plain))
-    }
-
-    /// The first messages, as many as fit in one answer. The cluster requests the rest with another
-    /// join.
-    private func page(of sequences: Range<UInt64>, in history: History) -> [ChatMessage] {
-        var bytes = 0
-        return history.lazyMessages(sequences).prefix { message in
-            defer { bytes += message.content.utf8.count }
-            return bytes < Federation.maximumCatchUpBytes
-        }
-    }
-
-    /// The newest messages that fit in one answer, for a legacy system. It asks only once, and its
-    /// clients display a message only after all earlier ones.
-    private func newest(of sequences: Range<UInt64>, in history: History) -> [ChatMessage] {
-        var bytes = 0
-        let fitting: [ChatMessage] = history.lazyMessages(sequences.reversed()).prefix { message in
-            bytes += Self.xmlPerMessage + 2 * message.content.utf8.count
-            return bytes <= Federation.maximumHostedBytes
-        }
-        return fitting.reversed().map(\.withoutEpoch)
-    }
-
-    /// The rooms hosted here, as many as fit in one answer.
-    private func hostedRooms(_ node: AgentContext) -> [HostedRoom] {
-        var bytes = 0
-        var rooms: [HostedRoom] = []
-        for id in node.state.hostedRooms {
-            guard let room = node.state.sharedRoom(id) else { continue }
-            // In the worst case, a byte is escaped as `&amp;`.
-            bytes += 700 + 5 * (room.name.utf8.count + room.description.utf8.count)
-            guard bytes <= Federation.maximumHostedBytes else { break }
-            rooms.append(hosted(room, node))
-        }
-        return rooms
-    }
-
-    private func hosted(_ room: Room, _ node: AgentContext) -> HostedRoom {
-        HostedRoom(
-            id: room.id, name: room.name, description: room.description, creator: room.creator,
-            memberCount: room.memberCount, host: node.configuration.federation.name)
-    }
 }
 
 extension FederationAnswer {
     fileprivate static let notInRoom = Self.refused(.notInRoom, "The user is not in the room")
 
     /// The refusal that corresponds to a client's error.
-    fileprivate static func refused(_ error: RequestError) -> FederationAnswer {
+    static func refused(_ error: RequestError) -> FederationAnswer {
         .refused(FederationRefusal(error), "\(error.explanation)")
     }
 }
@@ -456,6 +411,7 @@ extension RequestError {
             case .invalidRequest where text == FederationRefusal.storageFullText: .stateFull
             case .invalidRequest where text == FederationRefusal.bannedText: .banned
             case .invalidRequest where text == FederationRefusal.mutedText: .muted
+            case .invalidRequest where text == FederationRefusal.readOnlyText: .forbidden
             case .invalidRequest: .invalidRequest
             case .invalidContent: .invalidContent
             case .roomNotFound: .roomNotFound

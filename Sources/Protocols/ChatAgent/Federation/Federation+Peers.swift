@@ -24,11 +24,11 @@ extension Federation {
 
     /// Submits a command. Its outcome is the answer to `caller`, if there is one.
     mutating func submit(
-        _ operation: FederationOperation, since: UInt64? = nil, for caller: ConnectionID? = nil,
-        _ node: inout AgentContext
+        _ operation: FederationOperation, context: CallContext = CallContext(),
+        for caller: ConnectionID? = nil, _ node: inout AgentContext
     ) {
         operations[node.submit(.chat(.federation(operation)))] = PendingOperation(
-            operation: operation, caller: caller, since: since)
+            operation: operation, caller: caller, since: context.since, revision: context.revision)
     }
 
     // MARK: Calls
@@ -42,7 +42,7 @@ extension Federation {
         let limit = limit ?? node.configuration.federation.timeout(of: call)
         let deadline = node.now + limit
         let id = open(OpenCall(cluster: cluster, purpose: purpose, deadline: deadline))
-        var call = call
+        var call = GuestNames(node)?.exported(call, to: cluster) ?? call
         var context = context
         if peerStatuses[cluster]?.understandsContext != true {
             context = CallContext()
@@ -111,6 +111,8 @@ extension Federation {
                 status.isDelivering = false
                 status.isHeartbeatPending = false
                 status.hasResponded = false
+                status.hasChanges = false
+                status.nextRoom = .minimum
                 status.retryAt = node.now
                 status.proposeAt = node.now
             }
@@ -131,11 +133,11 @@ extension Federation {
 
     private mutating func sendHeartbeat(_ peer: ClusterName, _ node: inout AgentContext) {
         guard let status = peerStatuses[peer], !status.isHeartbeatPending else { return }
-        guard status.heartbeatAt <= node.now else { return wake(status.heartbeatAt) }
+        guard status.nextHeartbeat <= node.now else { return wake(status.nextHeartbeat) }
         peerStatuses.update(peer) { $0.isHeartbeatPending = true }
-        call(
-            peer, .heartbeat, CallContext(caller: node.configuration.federation.name),
-            for: .heartbeat, &node)
+        var context = CallContext(caller: node.configuration.federation.name)
+        context.rooms = nextProgress(for: peer, node)
+        call(peer, .heartbeat, context, for: .heartbeat, &node)
     }
 
     private mutating func onHeartbeat(
@@ -215,6 +217,16 @@ extension Federation {
             for (number, item) in items.elements(from: cursor + 1) {
                 // A join waits until all items before it are confirmed.
                 if case .join = item, items.first?.key != number { break }
+                if let room = item.pushedRoom, !isShared(room: room, with: peer, node) {
+                    // The item is skipped only once the guests are gone. If they rejoin, the answer
+                    // makes up for it.
+                    if node.state.services.chat.guests(of: room).contains(peer) {
+                        submit(nil, of: peer, &node)
+                        break
+                    }
+                    cursor = number
+                    continue
+                }
                 if case .message(let room, let sequence) = item,
                     node.awaits(
                         node.state.rooms.blocks(of: room, holding: [sequence]), for: .outbox(peer))
@@ -222,7 +234,7 @@ extension Federation {
                     break
                 }
                 cursor = number
-                guard let call = call(for: item, node) else { continue }
+                guard let call = call(for: item, to: peer, node) else { continue }
                 peerStatuses.update(peer) { status in
                     status.cursor = number - 1
                     status.isDelivering = true
@@ -236,6 +248,9 @@ extension Federation {
                     // part of it.
                     mirrored = node.state.lastSequence(in: room)
                     context.since = mirrored ?? 0
+                    if node.state.effectiveVersion.supports(.mirroredChanges) {
+                        context.revision = node.state.room(room)?.history.revision ?? 0
+                    }
                 }
                 self.call(peer, call, context, for: .outbox(number, since: mirrored), &node)
                 return
@@ -255,7 +270,9 @@ extension Federation {
     }
 
     /// The call that delivers an item; `nil` for a message that the history no longer has.
-    private func call(for item: OutboxItem, _ node: AgentContext) -> FederationCall? {
+    private func call(for item: OutboxItem, to peer: ClusterName, _ node: AgentContext)
+        -> FederationCall?
+    {
         let localName = node.configuration.federation.name
         switch item {
         case .join(let room, let user, _):
@@ -271,6 +288,7 @@ extension Federation {
         case .memberEvent(let room, let event):
             return .memberEventBroadcast(room: room, event)
         case .commitDeletion(let room, let transaction, let name):
+            let name = isShared(name, with: peer, node) ? name : nil
             return .commitDeletion(room: room, transaction: transaction, name: name)
         case .rollbackDeletion(let room, let transaction):
             return .rollbackDeletion(room: room, transaction: transaction)
@@ -313,10 +331,10 @@ extension Federation {
             status.backoff = Federation.initialBackoff
         }
         if isJoin {
+            let logged = answer.truncated(
+                keepsChanges: node.state.effectiveVersion.supports(.mirroredChanges))
             submit(
-                .joinAnswered(
-                    peer, number: number, answer.truncated, since: since, at: node.wallTime),
-                &node)
+                .joinAnswered(peer, number: number, logged, since: since, at: node.wallTime), &node)
         }
         if let first = outbox(of: peer, node).first?.key, number - min(first, number) >= 64 {
             confirm(peer, through: number, &node)
@@ -381,7 +399,9 @@ extension Federation {
             let transaction = deletion.transaction
             let known = votes[transaction] ?? Votes(retryAt: node.now, proposeAt: node.now)
             votes[transaction] = known
-            let missing = deletion.participants.filter { !known.ready.contains($0) }
+            let missing = deletion.participants.filter {
+                !known.ready.contains($0) && isShared(room: room, with: $0, node)
+            }
             let limit = node.configuration.federation.voteTimeout
             let elapsed = (node.leaderTime ?? deletion.since) - deletion.since
             let isAwaited = missing.contains { node.state.clusters.table[$0]?.isAway != true }
@@ -438,5 +458,15 @@ extension Federation {
         let again = node.now + node.configuration.limits.requestTimeout
         votes.update(transaction) { $0.proposeAt = again }
         _ = node.submit(.chat(.decideDeletion(room: room, transaction: transaction, verdict)))
+    }
+}
+
+extension OutboxItem {
+    /// The room hosted here whose content the item discloses.
+    fileprivate var pushedRoom: UniqueID? {
+        switch self {
+        case .message(let room, _), .memberEvent(let room, _): room
+        case .join, .leave, .commitDeletion, .rollbackDeletion: nil
+        }
     }
 }

@@ -31,6 +31,15 @@ struct Federation: Equatable, Sendable {
         var caller: ConnectionID?
         /// For a join by another cluster: the last sequence number that it has.
         var since: UInt64?
+        /// For such a join: the last revision that it has.
+        var revision: UInt64?
+    }
+
+    /// An incoming call that waits until this node has caught up.
+    struct PendingRead: Equatable, Sendable {
+        var caller: ConnectionID
+        var call: FederationCall
+        var context: CallContext
     }
 
     /// This node's local view of another cluster.
@@ -62,6 +71,18 @@ struct Federation: Equatable, Sendable {
         var proposeAt: Instant
         /// A request for the peer's rooms is in flight.
         var isListing = false
+        /// A room with guests has changed since the leader last began to report them.
+        var hasChanges = false
+        /// The first room that the leader reports in its next heartbeat.
+        var nextRoom = UniqueID.minimum
+        /// The earliest time of a heartbeat that is sent only to report rooms.
+        var reportAt = Instant.zero
+
+        /// When the next heartbeat is due.
+        var nextHeartbeat: Instant {
+            let hasReport = (hasChanges || nextRoom != .minimum) && understandsContext
+            return hasReport && misses == 0 ? min(heartbeatAt, reportAt) : heartbeatAt
+        }
     }
 
     /// A message being forwarded to a room's host. Each connection has at most one in flight, which
@@ -124,8 +145,7 @@ struct Federation: Equatable, Sendable {
     private(set) var calls = OrderedMap<CallID, OpenCall>()
     private var lastCall: UInt64 = 0
     var operations = OrderedMap<UInt64, PendingOperation>()
-    /// Incoming calls that request the rooms hosted here.
-    var reads = OrderedMap<UInt64, ConnectionID>()
+    var reads = OrderedMap<UInt64, PendingRead>()
     var peerStatuses = SortedMap<ClusterName, PeerStatus>()
     var forwards: [Forward] = []
     var joins: [WaitingJoin] = []
@@ -178,7 +198,7 @@ struct Federation: Equatable, Sendable {
                 }
             }
             || operations.contains { $0.value.caller == connection }
-            || reads.contains { $0.value == connection }
+            || reads.contains { $0.value.caller == connection }
     }
 
     mutating func open(_ call: OpenCall) -> CallID {

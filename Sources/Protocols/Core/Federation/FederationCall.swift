@@ -79,6 +79,10 @@ public struct CallContext: Wire {
     public var since: UInt64?
     /// For a forwarded message: its client's ID for it, which makes retries idempotent.
     public var clientMessageID: String?
+    /// For a join: the caller has the room's changes up to this one.
+    public var revision: UInt64?
+    /// For a heartbeat: some of the caller's rooms in which the receiver has guests.
+    public var rooms: [RoomProgress]?
 
     package init(
         caller: ClusterName? = nil, stream: UInt64? = nil, number: UInt64? = nil,
@@ -94,11 +98,20 @@ public struct CallContext: Wire {
     public var isEmpty: Bool { self == CallContext() }
 
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: caller, stream, number, since, clientMessageID)
+        writer.write(addedFederationField: revision)
+        writer.write(fields: caller)
+        writer.write(addedFederationField: rooms)
+        writer.write(fields: stream, number, since, clientMessageID)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self = try reader.read(Self.init(caller:stream:number:since:clientMessageID:))
+        revision = try reader.addedFederationField()
+        caller = try reader.read()
+        rooms = try reader.addedFederationField()
+        stream = try reader.read()
+        number = try reader.read()
+        since = try reader.read()
+        clientMessageID = try reader.read()
     }
 }
 

@@ -27,11 +27,21 @@ struct FederationRPCFuzzer {
     // MARK: Calls
 
     private mutating func room() -> HostedRoom {
-        HostedRoom(
+        var room = HostedRoom(
             id: UniqueID(drawing: &prng), name: "tea", description: prng.oneOf(["", "green"]),
             creator: prng.oneOf(["", "ann"]), memberCount: prng.int(in: 0..<3),
             host: prng.oneOf([Self.cluster, ClusterName("other")]),
             address: prng.oneOf([nil, "there"]), lastSequence: prng.oneOf([nil, 0, .max]))
+        guard prng.oneIn(3) else { return room }
+        var changed = ChatMessage(
+            id: room.id, sequence: 2, user: "ann", content: "a", at: Self.time)
+        changed.revision = 4
+        changed.editedAt = prng.oneOf([nil, Self.time])
+        changed.isDeleted = changed.editedAt == nil
+        changed.changedBy = prng.oneOf([nil, "ben"])
+        room.changes = RoomChanges(
+            after: 3, through: 5, revision: 6, firstSequence: 1, messages: [changed])
+        return room
     }
 
     /// A call with a successful answer, and the members of that answer.
@@ -91,6 +101,9 @@ struct FederationRPCFuzzer {
             context = CallContext(
                 caller: ClusterName("guest"), stream: .max, number: 1, since: prng.oneOf([nil, 0]),
                 clientMessageID: prng.oneOf([nil, "m"]))
+            context.revision = prng.oneOf([nil, 7])
+            let progress = RoomProgress(room: Self.transaction, revision: 1, firstSequence: 2)
+            context.rooms = prng.oneOf([nil, [progress]])
         }
         var exchange = Exchange(sent: RPCCall(call, context))
         if prng.oneIn(3) {

@@ -7,6 +7,7 @@ struct FederationModel: Sendable {
         /// The number that the peer has given to the visit of this cluster's users.
         var outgoingVisit: UInt64 = 0
         var isAway = false
+        var hasGrant = false
         var outbox: [Queued] = []
         var lastNumber: UInt64 = 0
         /// The stream of the peer's calls, and the lowest number in it that is still executed.
@@ -60,6 +61,15 @@ struct FederationModel: Sendable {
     mutating func newVisit() -> SessionID {
         visits += 1
         return SessionID(1 << 62 + visits)
+    }
+
+    /// The name that a guest with a qualified name has in its own cluster.
+    func ownName(of user: String) -> String? {
+        guard let sign = user.utf8.lastIndex(of: UInt8(ascii: "@")),
+            known(ClusterName(String(decoding: user.utf8[sign...].dropFirst(), as: UTF8.self)))
+                != nil
+        else { return nil }
+        return String(decoding: user.utf8[..<sign], as: UTF8.self)
     }
 
     func known(_ name: ClusterName) -> Peer? { peers.first { $0.name == name } }

@@ -115,6 +115,18 @@ struct HistoryModel: Sendable {
         blocks.first.map { stamp - $0.lastStamp >= age } ?? false
     }
 
+    /// A mirror drops single messages, as its host's blocks are not its own.
+    mutating func drop(before sequence: UInt64) {
+        while count > 0, first < sequence {
+            guard blocks[0].count > 1 else {
+                dropOldest()
+                continue
+            }
+            byteCount -= blocks[0].messages.removeFirst() + 4
+            count -= 1
+        }
+    }
+
     mutating func dropOldest() {
         let block = blocks.removeFirst()
         count -= block.count

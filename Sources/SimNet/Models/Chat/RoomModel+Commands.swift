@@ -170,9 +170,7 @@ extension RoomModel {
             let isReplaced =
                 edit.map { $0.content != nil && ($0.data != .keep || old.data == nil) } ?? true
             new.changedBy = other ?? (isReplaced ? nil : old.changedBy)
-            self[number].revision = new.revision
-            self[number].history.replace(with: new, limits)
-            records[number].revisions.append(new)
+            revise(new, in: number)
             replaced.append(old)
             if edit == nil { markUnreadable(old.sequence..<old.sequence + 1, in: number) }
             report(
@@ -185,6 +183,15 @@ extension RoomModel {
             ChangeReceipt(
                 id: new.id, sequence: new.sequence, revision: new.revision, editedAt: new.editedAt,
                 hasRemoteCopies: !federation.peers.isEmpty && !self[number].isPrivate))
+    }
+
+    mutating func revise(_ new: ChatMessage, in number: Int) {
+        let position = records[number].revisions.count
+        let start = self[number].changes.first ?? position
+        records[number].revisions.append(new)
+        self[number].changes = start..<position + 1
+        self[number].revision = new.revision
+        self[number].history.replace(with: new, limits)
     }
 
     mutating func markUnreadable(_ sequences: Range<UInt64>, in number: Int) {

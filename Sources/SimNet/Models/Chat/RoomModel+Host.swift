@@ -9,13 +9,14 @@ extension RoomModel {
             if !guestClusters(of: number).contains(call.caller) {
                 replaceEvents(of: number, for: call.caller)
             }
-            guard !self[number].bans(user) else { throw .banned }
+            guard !bansGuest(user, in: number) else { throw .banned }
             return join(number, TextKey(user), guest, at)
         case .leave(let call, let room, let user, let reason, let at):
             return try leave(room, TextKey(user), admit(call, to: room, at).guest, reason, at)
         case .send(let from, let submission):
             let guest = guest(from: from)
-            guard findShared(submission.room) != nil else { throw .roomNotFound }
+            guard let number = findShared(submission.room) else { throw .roomNotFound }
+            try checkOwnName(of: submission, in: number)
             return try send(submission, via: guest)
         case .message(let call, let room, let message):
             onBroadcast(message, in: try mirror(room, for: call))
@@ -48,6 +49,10 @@ extension RoomModel {
                 federation[name].push(join)
             }
             rejoinAll(at: name)
+        case .grant(let name, let grant, let at):
+            let hadGrant = exchange(&federation[name].hasGrant, with: grant != nil)
+            if !hadGrant || grant == nil { endVisit(of: name, at) }
+        case .refresh(let rooms): for number in rooms.compactMap(find) { refresh(number) }
         }
         return .done
     }
@@ -61,6 +66,31 @@ extension RoomModel {
 
     private mutating func guest(from name: ClusterName) -> MemberConnection {
         MemberConnection(session: federation[name].visit, connection: .guest)
+    }
+
+    private func bansGuest(_ user: String, in number: Int) -> Bool {
+        self[number].bans(user) || self[number].bans(federation.ownName(of: user))
+    }
+
+    /// A restriction of a plain name binds its guests too. A muted one may retry a message.
+    private func checkOwnName(of new: MessageSubmission, in number: Int) throws(Refusal) {
+        let restriction = self[number].restriction(of: federation.ownName(of: new.user))
+        guard restriction != .banned else { throw .banned }
+        let original = new.draft.clientMessageID.flatMap {
+            records[number].messageIDs[MessageIDModel.key(new.user, $0)]
+        }
+        let isRetry = original.map { stamp - $0.stamp < limits.messageKeyLife } ?? false
+        guard restriction == nil || isRetry else { throw .muted }
+    }
+
+    /// A ban of a plain name removes its guests too.
+    mutating func expelGuests(named user: String, from number: Int, _ at: WallTime) {
+        for peer in federation.peers {
+            let name = "\(user)@\(peer.name.text)"
+            guard self[number].hasSeat(TextKey(name)) else { continue }
+            announceBan(of: name, in: number, at)
+            expel(name, from: number, at)
+        }
     }
 
     /// The clusters that have users in a room.
@@ -96,7 +126,7 @@ extension RoomModel {
             event.kind = kind
             event.memberCount = members.count
             if event.reason == .removed { event.reason = .disconnected }
-            if self[number].bans(event.user) { event.reason = .removed }
+            if bansGuest(event.user, in: number) { event.reason = .removed }
             federation[name].push(.memberEvent(room: id, event))
         }
     }

@@ -66,6 +66,7 @@ extension RoomModel {
         }
         let number = mirror ?? createMirror(hosted, host, first: messages.first?.sequence, at)
         update(number, hosted, members.map { TextKey($0) }, messages, at)
+        let lacksChanges = hosted.changes.map { adopt($0, in: number) } ?? false
         let user = TextKey(name)
         if let requester {
             if self[number].leaving.contains(user) {
@@ -75,7 +76,9 @@ extension RoomModel {
             answerJoin(of: requester, room, name, .success(join(number, user, requester, at)))
         }
         let last = self[number].history.last
-        if last > since, last < self[number].hostLast { fetchMessages(of: number) }
+        if lacksChanges || last > since && last < self[number].hostLast {
+            fetchMessages(of: number)
+        }
         guard self[number].hasSeat(user) else {
             return reportLeave(of: name, from: number, .disconnected)
         }
@@ -190,7 +193,7 @@ extension RoomModel {
         self[number].hostLast = hostLast
         for message in messages where isNew(message, in: number) {
             if message.sequence > self[number].history.last + 1 {
-                self[number].history = HistoryModel(after: message.sequence - 1)
+                restartHistory(of: number, after: message.sequence - 1)
             }
             append(message, to: number)
         }
@@ -212,8 +215,52 @@ extension RoomModel {
     }
 
     private mutating func discardHistory(of number: Int) {
-        self[number].history = HistoryModel()
+        restartHistory(of: number, after: 0)
         self[number].hostLast = 0
+    }
+
+    private mutating func restartHistory(of number: Int, after sequence: UInt64) {
+        self[number].history = HistoryModel(after: sequence)
+        self[number].revision = 0
+        self[number].changes = 0..<0
+    }
+
+    // MARK: Changes
+
+    /// A join that is in flight may bring too old an answer.
+    mutating func refresh(_ number: Int) {
+        guard let host = self[number].host, !federation[host].isAway,
+            let user = self[number].seats.map(\.user).min()
+        else { return }
+        let room = records[number].id
+        let isQueued = federation[host].outbox.dropFirst().contains {
+            $0.item.join.map { $0.room == room && TextKey($0.user) == user } ?? false
+        }
+        if !isQueued { federation[host].push(.join(room: room, user: user.text, requester: nil)) }
+    }
+
+    /// Returns true if the mirror must ask for further changes.
+    private mutating func adopt(_ changes: RoomChanges, in number: Int) -> Bool {
+        self[number].history.drop(before: changes.firstSequence)
+        let known = self[number].revision
+        let last = self[number].history.last
+        guard changes.after <= known else { return true }
+        guard changes.messages.allSatisfy({ $0.sequence <= last }) else { return false }
+        for changed in changes.messages where changed.revision > self[number].revision {
+            guard var new = records[number].message(changed.sequence, at: index),
+                new.id == changed.id
+            else { continue }
+            new.content = changed.editedAt == nil ? "[deleted]" : changed.content
+            new.revision = changed.revision
+            new.editedAt = changed.editedAt
+            new.isDeleted = changed.editedAt == nil
+            new.changedBy = changed.changedBy
+            revise(new, in: number)
+            notify(number, .messageChanged(room: records[number].id, new))
+        }
+        let revision = max(self[number].revision, changes.through)
+        self[number].revision = revision
+        return known < changes.through && changes.through < changes.revision
     }
 
     // MARK: Calls from the host

@@ -64,6 +64,7 @@ extension RoomModel {
         forget(name, in: number)
         announceBan(of: name, in: number, at)
         expel(name, from: number, at)
+        expelGuests(named: name, from: number, at)
     }
 
     private mutating func report(

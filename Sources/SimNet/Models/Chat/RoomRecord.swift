@@ -43,6 +43,8 @@ struct RoomRecord: Sendable {
         var readPositions = SortedMap<TextKey, UInt64>()
         /// The number of edits and deletions.
         var revision: UInt64 = 0
+        /// Their positions in `RoomRecord.revisions`. A mirror skips some, and may start afresh.
+        var changes = 0..<0
         /// The messages that an operator has given up.
         var lost: [Range<UInt64>] = []
         /// The messages that were deleted or given up since the cluster has badges, ascending.
@@ -143,7 +145,7 @@ struct RoomRecord: Sendable {
     var states: [State]
     /// As they were sent.
     var messages: [ChatMessage] = []
-    /// The changed message after each edit or deletion. Revision 1 is at position 0.
+    /// The changed message after each edit or deletion.
     var revisions: [ChatMessage] = []
     var events: [Event] = []
     /// As of the newest entry.
@@ -170,7 +172,7 @@ struct RoomRecord: Sendable {
             return .lost(sequence, in: id)
         }
         let age = Int(states[position].history.last - sequence)
-        return revisions[..<Int(states[position].revision)].last { $0.sequence == sequence }
+        return revisions[states[position].changes].last { $0.sequence == sequence }
             ?? messages[states[position].messageCount - 1 - age]
     }
 

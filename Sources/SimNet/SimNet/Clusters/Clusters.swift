@@ -86,6 +86,7 @@ public struct Clusters: Sendable {
                 clusters: count, faultsStopAt: faultsStopAt, prng: prng.split())
         }
         checkers = ClusterCheckers(names, limits: worlds.map(\.options.state))
+        checkers.isClosed = worlds.map(\.options.load.tokens)
         nextCheck = duration.nanoseconds
         progress = ProgressChecker(period: worlds[0].options.stallPeriod)
     }
@@ -197,6 +198,9 @@ public struct Clusters: Sendable {
             for case (_, _, .call(_, _, let call, _)) in output.effects {
                 try checkers.checkCall(index, call)
             }
+            for case (_, _, .reply(_, .chat(.answer(let answer)))) in output.effects {
+                try checkers.checkAnswer(index, answer)
+            }
         } catch {
             fail(error)
         }
@@ -232,12 +236,9 @@ public struct Clusters: Sendable {
     private mutating func handleCallEvent() {
         switch calls.next(at: now, worlds) {
         case .deliverCall(let envelope, let caller, let host):
-            let processEpoch = worlds[envelope.to].environment.hosts[host].processEpoch
-            let request = ClientRequest.chat(.call(envelope.call, envelope.context))
-            worlds[envelope.to].post(
-                .connected(caller), to: host, processEpoch: processEpoch, at: now)
-            worlds[envelope.to].post(
-                .request(caller, request), to: host, processEpoch: processEpoch, at: now)
+            post(
+                .call(envelope.call, envelope.context), from: names[envelope.caller.cluster],
+                on: caller, to: envelope.to, host: host)
         case .deliverResult(let caller, let result):
             worlds[caller.cluster].post(
                 .called(caller.id, result), to: caller.host, processEpoch: caller.processEpoch,
@@ -253,10 +254,23 @@ public struct Clusters: Sendable {
         if case .forwardMessage(let room, _, let content, _) = sent.call {
             checkers.submitted(content, to: room, at: Instant(nanoseconds: now))
         }
-        let processEpoch = worlds[sent.cluster].environment.hosts[sent.host].processEpoch
-        let request = ClientRequest.chat(.call(sent.call, sent.context))
-        for event in [NodeEvent.connected(sent.connection), .request(sent.connection, request)] {
-            worlds[sent.cluster].post(event, to: sent.host, processEpoch: processEpoch, at: now)
+        post(
+            .call(sent.call, sent.context), from: ErraticPeer.name, on: sent.connection,
+            to: sent.cluster, host: sent.host)
+    }
+
+    /// A call arrives at a node on a new connection, with a token if its cluster is closed.
+    private mutating func post(
+        _ call: ChatRequest, from peer: ClusterName, on connection: ConnectionID, to cluster: Int,
+        host: Int
+    ) {
+        var events = [NodeEvent.connected(connection), .request(connection, .chat(call))]
+        if checkers.isClosed[cluster] {
+            events.insert(.access(connection, PeerTokens.token(of: peer), lasts: false), at: 1)
+        }
+        let processEpoch = worlds[cluster].environment.hosts[host].processEpoch
+        for event in events {
+            worlds[cluster].post(event, to: host, processEpoch: processEpoch, at: now)
         }
     }
 

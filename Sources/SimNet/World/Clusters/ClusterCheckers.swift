@@ -3,12 +3,16 @@
 /// For each cluster it uses the most advanced state that any of its nodes has applied, because that
 /// state is committed and never rolled back.
 public struct ClusterCheckers: Sendable {
-    /// The names in reports: for mirrors, for deletions, and for the final state of all clusters.
-    public static let names = ["mirror", "deletion", "federation"]
-    /// How many messages of mirrors, messages about deletions, and rooms at the end were compared.
-    public private(set) var exercised = [0, 0, 0]
+    /// The names in reports: for mirrors, for deletions, for the final state of all clusters, and for
+    /// what closed hosts share.
+    public static let names = ["mirror", "deletion", "federation", "sharing"]
+    /// How many messages of mirrors, messages about deletions, rooms at the end, and rooms and
+    /// answers of closed hosts were compared.
+    public private(set) var exercised = [0, 0, 0, 0]
 
     let clusters: [ClusterName]
+    /// Whether each cluster requires tokens.
+    package var isClosed: [Bool]
     /// The most advanced state of each cluster.
     private(set) var states: [ReplicatedState]
     private var chat = ChatChecker()
@@ -27,6 +31,7 @@ public struct ClusterCheckers: Sendable {
             chat.limits.messageKeyLife = min(chat.limits.messageKeyLife, limits.messageKeyLife)
         }
         self.clusters = clusters
+        isClosed = clusters.map { _ in false }
         states = clusters.map { _ in ReplicatedState() }
         lastCompared = clusters.map { _ in [:] }
     }
@@ -50,6 +55,10 @@ public struct ClusterCheckers: Sendable {
         states[cluster] = state
         for (id, room) in state.rooms.table where room.host != ErraticPeer.name {
             if room.host == nil { hosts[id] = cluster }
+            if room.host == nil, isClosed[cluster] {
+                exercised[3] += 1
+                try PeerTokens.checkGuests(of: room, in: state)
+            }
             if room.host != nil, hosts[id].flatMap({ states[$0].room(id) })?.isPrivate == true {
                 throw Violation("mirror", "\(clusters[cluster]) mirrors the private room \(id)")
             }
@@ -60,6 +69,7 @@ public struct ClusterCheckers: Sendable {
                 from: max(next, room.history.firstSequence), limit: room.history.count)
             {
                 if room.host == nil {
+                    if isClosed[cluster] { try PeerTokens.check(message, in: room) }
                     messages[id, default: [:]][message.sequence] = message
                 } else {
                     try checkMirrored(message, of: id, by: cluster)
@@ -73,7 +83,7 @@ public struct ClusterCheckers: Sendable {
     ) throws(Violation) {
         exercised[0] += 1
         if let original = messages[room]?[message.sequence] {
-            guard message.isPlain, original.isVersion(of: message) else {
+            guard message.data == nil, original.shared.isVersion(of: message.shared) else {
                 throw Violation(
                     "mirror",
                     "number \(message.sequence) of room \(room) is \(message.id) in"
@@ -94,6 +104,15 @@ public struct ClusterCheckers: Sendable {
                 "\(clusters[cluster]) has number \(message.sequence) of room \(room), and the host"
                     + " does not")
         }
+    }
+
+    /// Checks an answer of a cluster to another one.
+    package mutating func checkAnswer(_ cluster: Int, _ answer: FederationAnswer) throws(Violation)
+    {
+        guard isClosed[cluster] else { return }
+        exercised[3] += 1
+        // No peer may read more than a real cluster.
+        try PeerTokens.check(answer, to: clusters[cluster])
     }
 
     // MARK: Deletions
@@ -139,7 +158,11 @@ public struct ClusterCheckers: Sendable {
     public mutating func observed(
         _ client: ClientID, _ what: Observation, at now: Instant
     ) throws(Violation) {
-        try chat.observed(client, what, at: now)
+        var shared = what
+        if case .received(let room, let message) = what {
+            shared = .received(room: room, message.shared)
+        }
+        try chat.observed(client, shared, at: now)
         try conversation.observed(client, what)
     }
 
@@ -177,10 +200,26 @@ public struct ClusterCheckers: Sendable {
     private func hostDisagreement(_ host: Int, _ room: Room) -> String? {
         for (index, name) in clusters.enumerated() where index != host {
             let guests = states[host].services.chat.guests(of: room.id, from: name)
-            let users = localUsers(of: room.id, in: index)
+            let suffix = qualifiesNames(host) ? "@\(name.text)" : ""
+            let users = localUsers(of: room.id, in: index).map { TextKey($0 + suffix) }.sorted()
+                .map(\.text)
             if guests != users { return "guests \(guests) of \(name), whose users are \(users)" }
         }
         return nil
+    }
+
+    private func qualifiesNames(_ host: Int) -> Bool {
+        isClosed[host] && states[host].clusterVersion.supports(.peerGrants)
+    }
+
+    /// The name under which a cluster must know a user of the host's room.
+    private func name(_ user: String, of host: Int, in cluster: Int) -> String {
+        guard qualifiesNames(host) else { return user }
+        let own = "@\(clusters[cluster].text)"
+        if user.hasSuffix(own) { return String(user.dropLast(own.count)) }
+        let suffix = "@\(clusters[host].text)"
+        let kept = user.utf8.prefix(TextRules.maximumName - suffix.utf8.count)
+        return user.contains("@") ? user : String(decoding: kept, as: UTF8.self) + suffix
     }
 
     private func localUsers(of room: UniqueID, in cluster: Int) -> [String] {
@@ -188,17 +227,25 @@ public struct ClusterCheckers: Sendable {
         return mirror.members.filter { $0.value > 0 }.map { $0.key.text }
     }
 
-    /// A mirror must have the members and the newest message of the room.
+    /// A mirror must have the members, the newest message and the changes of the room.
     private func disagreement(_ cluster: Int, _ mirror: Room) -> String? {
         guard let host = clusters.firstIndex(where: { $0 == mirror.host }),
             let room = states[host].room(mirror.id)
         else { return "a mirror of a room that its host does not have" }
         let members = states[host].members(of: mirror.id)
+            .map { TextKey(name($0, of: host, in: cluster)) }.sorted().map(\.text)
         let mirrored = states[cluster].members(of: mirror.id)
         if members != mirrored { return "members \(mirrored), and with the host \(members)" }
         guard room.history.lastSequence == mirror.history.lastSequence else {
             return "ends with number \(mirror.history.lastSequence), and with the host with"
                 + " \(room.history.lastSequence)"
+        }
+        guard states[cluster].clusterVersion.supports(.mirroredChanges) else { return nil }
+        for copy in mirror.history.last(mirror.history.count) {
+            guard let original = room.history[copy.sequence] else {
+                return "has number \(copy.sequence), which the host has dropped"
+            }
+            if copy.shared != original.shared { return "has \(copy), and the host \(original)" }
         }
         return nil
     }
@@ -210,7 +257,10 @@ public struct ClusterCheckers: Sendable {
             // A deleted room counts as one whose whole history was trimmed.
             try chat.compare(of: NodeID(UInt32(index + 1))) { room in
                 hosts[room].map {
-                    states[$0].history(of: room) ?? RetainedHistory(first: .max, messages: [])
+                    let history = states[$0].history(of: room)
+                    return RetainedHistory(
+                        first: history?.first ?? .max,
+                        messages: history?.messages.map(\.shared) ?? [])
                 }
             }
         }

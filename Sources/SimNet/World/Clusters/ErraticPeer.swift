@@ -84,6 +84,24 @@ package struct ErraticPeer: Sendable {
         return (.answered(properAnswer(call, context, isFaulty: isFaulty)), delay)
     }
 
+    /// Changes that may be repeated, out of order, or of messages that the mirror lacks.
+    private mutating func changes(after known: UInt64?, isFaulty: Bool) -> RoomChanges? {
+        guard isFaulty, prng.chance(1, in: 2) else { return nil }
+        let after = (known ?? 0) + prng.pick([0, 0, 0, 1])
+        let messages = (0..<prng.below(4)).map { _ in
+            var changed = message(lastSequence + 1 - min(lastSequence, prng.below(12)))
+            changed.content = "[edited]"
+            changed.revision = after + prng.below(5)
+            changed.editedAt = prng.pick([nil, Self.time])
+            changed.changedBy = prng.pick([nil, "dee"])
+            return changed
+        }
+        let through = after + prng.pick([3, 4, 4, 1 << 40])
+        return RoomChanges(
+            after: after, through: through, revision: through + prng.below(2),
+            firstSequence: lastSequence + 2 - min(lastSequence, prng.below(25)), messages: messages)
+    }
+
     private mutating func properAnswer(
         _ call: FederationCall, _ context: CallContext, isFaulty: Bool
     ) -> FederationAnswer {
@@ -103,6 +121,7 @@ package struct ErraticPeer: Sendable {
             let first = max(context.since ?? 0, lastSequence - min(lastSequence, 20)) + 1
             let page = (first..<first + (isLegacy ? 20 : 12)).filter { $0 <= lastSequence }
             let members = (Self.users + [user]).filter { _ in prng.chance(3, in: 4) }
+            if !isLegacy { answer.changes = changes(after: context.revision, isFaulty: isFaulty) }
             return .joined(answer, members: members, messages: page.map(message))
         case .leaveRoom, .memberDisconnected: return .left
         case .forwardMessage:
@@ -176,9 +195,16 @@ package struct ErraticPeer: Sendable {
         var broadcast = context
         if !Self.rooms.contains(own) { broadcast.caller = from }
         switch prng.below(24) {
-        case 0: return (prng.pick([.heartbeat, .hostedRooms]), context)
+        case 0:
+            if !isLegacy {
+                context.rooms = [
+                    RoomProgress(room: own, revision: prng.below(20), firstSequence: prng.below(9))
+                ]
+            }
+            return (prng.pick([.heartbeat, .hostedRooms]), context)
         case 1..<5:
             if !isLegacy { context.since = prng.pick([nil, 0, 3, 10, .max]) }
+            if !isLegacy { context.revision = prng.pick([nil, 0, 2, .max]) }
             return (.joinRoom(room: room, user: user, from: from), context)
         case 5: return (.leaveRoom(room: room, user: user, from: from), context)
         case 6:

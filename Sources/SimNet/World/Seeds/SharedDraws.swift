@@ -28,6 +28,7 @@ extension Mix {
     private static let stretched: Draws = "@cluster; @minimal-limits; @disturbances"
     private static let federated: Draws = """
         @cluster; nodes 1/3/3; tokens no; combined no
+        33% tokens yes
         25% vanishes yes
         25% restore-bytes 4K<<64K
         8% cramped-rooms 1..5

@@ -227,6 +227,7 @@ extension StepState {
             ),
             .submit("send", federated(.send(from: peer, message))),
             .submit("delivered", federated(.delivered(peer, through: .max))),
+            .submit("grant", federated(.grant(peer, nil, at: at))),
             .submit("away", federated(.setAway(peer, true, at: at))),
             StepRow(name: "delete the room") { node in
                 for command in [.deleteRoom(deletion), decision] {
@@ -267,6 +268,7 @@ extension StepState {
             .submit("message", federated(.message(nil, room: room, message))),
             .submit("member event", federated(.memberEvent(nil, room: room, event))),
             .submit("rejoin", federated(.rejoin(room: room))),
+            .submit("refresh", federated(.refresh([room]))),
             .submit("visit", federated(.visit(peer, 9))),
             .submit(
                 "vote",
