@@ -118,6 +118,9 @@ class Cluster:
     def peer_port(self, node: int) -> int:
         return self._ports[node][1]
 
+    def rpc_port(self, node: int) -> int:
+        return self._ports[node][3]
+
     def url(self, node: int) -> str:
         return f"http://127.0.0.1:{self.port(node)}"
 
