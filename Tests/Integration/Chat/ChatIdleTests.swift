@@ -28,7 +28,7 @@ extension Live {
             let report = try #require(found as? [String: Any])
             #expect(report["ok"] as? Bool == true)
             #expect(report["connections"] as? Int == 600)
-            #expect(try #require(report["user_pss_bytes"] as? Int) < 12 << 10)
+            #expect(try #require(report["user_anonymous_bytes"] as? Int) < 12 << 10)
         }
 
         @Test("clients get only a share of the file descriptors, so the node never runs out")

@@ -33,19 +33,19 @@ struct IdleReport {
             func perConnection(_ part: KeyPath<ProcessMemory, Int>) -> Int {
                 (memory[keyPath: part] - memoryBefore[keyPath: part]) / count
             }
-            let pss = perConnection(\.proportional)
+            let anonymous = perConnection(\.anonymous)
             let rss = perConnection(\.resident)
             let slab = perConnection(\.slab)
             let tcp = perConnection(\.tcpBuffers)
             Output.line(
                 """
-                user space     \(pss) B per connection (PSS), \(rss) B (RSS)
+                user space     \(anonymous) B per connection (anonymous), \(rss) B (RSS)
                 kernel         \(slab) B per connection (slab), \(tcp) B (TCP buffers), both ends
                 node           \(memory.resident >> 20) MiB resident, \(memory.descriptors) open files
                 """)
             fields += [
-                "user_pss_bytes": pss, "user_rss_bytes": rss, "kernel_slab_bytes": slab,
-                "kernel_tcp_bytes": tcp,
+                "user_anonymous_bytes": anonymous, "user_rss_bytes": rss,
+                "kernel_slab_bytes": slab, "kernel_tcp_bytes": tcp,
             ]
         }
         printResult(of: "idle", fields)

@@ -3,8 +3,9 @@ import Glibc
 
 /// The memory usage of a process and of the kernel, in bytes, read from `/proc`.
 struct ProcessMemory {
-    /// PSS: private memory plus the process's share of shared memory.
-    var proportional = 0
+    /// The heap and the stacks. Unlike PSS, it does not change when another process of the same
+    /// program starts or ends.
+    var anonymous = 0
     /// RSS.
     var resident = 0
     /// The kernel's slab memory for all processes, which includes sockets, files and epoll entries.
@@ -17,10 +18,10 @@ struct ProcessMemory {
     /// Returns nil if the process does not exist or access to it is denied.
     init?(of process: Int) {
         let rollup = Self.fields(of: "/proc/\(process)/smaps_rollup")
-        guard let proportional = rollup["Pss"], let resident = rollup["Rss"],
+        guard let anonymous = rollup["Anonymous"], let resident = rollup["Rss"],
             let slab = Self.fields(of: "/proc/meminfo")["Slab"]
         else { return nil }
-        self.proportional = proportional << 10
+        self.anonymous = anonymous << 10
         self.resident = resident << 10
         self.slab = slab << 10
         tcpBuffers = Self.tcpPages() * Int(getpagesize())
