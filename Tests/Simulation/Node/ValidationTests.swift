@@ -185,6 +185,34 @@ struct ValidationTests {
         }
     }
 
+    @Test("an upload that may be meant for a room never becomes an ordinary image")
+    func mistakenRoom() throws {
+        let id = UniqueID(high: 1, low: 1)
+        func pair(_ key: String, _ value: String) -> String {
+            key + " " + Base64.encode(Array(value.utf8))
+        }
+        func fields(_ metadata: String) -> HTTPFields {
+            ["Upload-Length": "5", "Upload-Metadata": metadata]
+        }
+        let keys = [
+            "room", "roomId", "room_name", "parley-rom", "parly-room", "parley-room-id",
+            "x-parley-room", "parley-username",
+        ]
+        let lines =
+            keys.map { pair($0, "\(id)") }
+            + ["", "undefined", "null", "tea"].map { pair("parley-room", $0) }
+            + [pair("parley-room", "\(id)") + ",parley-room"]
+        for line in lines {
+            #expect(problem(.post, "/images", fields: fields(line)).hasPrefix("Upload-Metadata"))
+        }
+        for name in ["room", "parley-room"] {
+            #expect(problem(.post, "/images?\(name)=\(id)", fields: fields("")).contains(name))
+        }
+        let own = [pair("parley-room", "\(id)"), pair("room", "kitchen"), pair("filetype", "a/b")]
+        let request = try route(.post, "/images", fields: fields(own.joined(separator: ",")))
+        #expect(request.message.command(to: Images.self)?.newImage?.room == id)
+    }
+
     @Test("a long name is cut before it is compared, which would take quadratic time")
     func combiningMarks() throws {
         let name = "aa" + String(repeating: "\u{301}\u{316}", count: 500)

@@ -81,7 +81,8 @@ extension ImageEdge {
         ])
     private static let append = HTTPRoute(
         "image.append", .patch, "/images/{id}", "Send the next bytes of an upload",
-        headers: [offset, checksum, noTrailer], body: .bytes(bytesType, isRequired: true),
+        headers: [offset, checksum, noTrailer, noRoom, noUser],
+        body: .bytes(bytesType, isRequired: true),
         responses: [
             HTTPResponseSpec(204, "the bytes are stored", headers: progress),
             HTTPResponseSpec(404, "there is no such upload"),

@@ -17,11 +17,15 @@ struct UploadMetadata: Equatable, Sendable {
         guard try raw.text().utf8.count <= maxBytes else { throw raw.invalid("is too long") }
         var rooms = Set<UniqueID?>()
         var users = Set<String>()
+        var otherKeys: [String] = []
         let text = try raw.text().split(separator: ",", omittingEmptySubsequences: false).map {
             pair in
             let key = pair.drop { $0 == " " }.prefix { !" =:".contains($0) }
             let known = FieldNames.spelling(of: String(key), among: ["parley_room", "parley_user"])
-            guard let known else { return pair }
+            guard let known else {
+                otherKeys.append(String(key))
+                return pair
+            }
             let name = known == "parley_room" ? NewImage.roomKey : NewImage.userKey
             let normalized = pair[..<key.startIndex] + name + pair[key.endIndex...]
             let value = NewImage.values(inMetadata: String(normalized))?[name] ?? ""
@@ -34,6 +38,11 @@ struct UploadMetadata: Equatable, Sendable {
             throw raw.invalid("has a \(NewImage.roomKey) that is not the ID of a room")
         }
         guard rooms.count <= 1 else { throw raw.invalid("names two rooms") }
+        if let key = otherKeys.first(where: { isMistaken($0, hasRoom: !rooms.isEmpty) }) {
+            throw raw.invalid(
+                "has the key '\(key.asName.prefix(ChatJSON.maximumEcho))'. Parley knows only "
+                    + "\(NewImage.roomKey) and \(NewImage.userKey); give your own keys other names")
+        }
         // Latin-1, as from a browser's `btoa`, would be repaired into another user's name.
         let isRepaired = users.contains { $0.unicodeScalars.contains("\u{FFFD}") }
         guard users.count <= 1, users.allSatisfy(TextRules.isName), !isRepaired else {
@@ -45,6 +54,17 @@ struct UploadMetadata: Equatable, Sendable {
         return UploadMetadata(
             text: text, fileName: shortened(values["filename"] ?? values["name"] ?? ""))
     }.example("filename Y2F0LnBuZw==")
+
+    /// True if an unknown key looks like an attempt at one of Parley's. Ignoring it would store an
+    /// ordinary image, which users outside the room can download.
+    private static func isMistaken(_ key: String, hasRoom: Bool) -> Bool {
+        let name = Spelling.folded(key.asName)
+        if name.contains("parley") { return true }
+        if ["room", "roomid", "roomname"].contains(name) { return !hasRoom }
+        return [NewImage.roomKey, NewImage.userKey].contains {
+            abs(name.count - $0.count) <= 3 && Spelling.editDistance(name, $0) <= 2
+        }
+    }
 
     /// Keeps the extension, which determines the media type of a download.
     private static func shortened(_ name: String) -> String {
