@@ -207,6 +207,7 @@ extension Room {
         case .deleteRoom:
             guard isModerator || requester.isUser(creator) else { return .unauthorized }
             if !isModerator, let failure = failure(ofChangeBy: requester.user) { return failure }
+            guard isPersonal || !command.origin.onlyIfPersonal else { return .unauthorized }
             return deletion == nil ? nil : .invalidState
         case .edit(let sequence, _), .deleteMessage(let sequence):
             // A moderator may still erase what a closed room contains.

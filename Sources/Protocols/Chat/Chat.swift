@@ -144,7 +144,7 @@ public struct Chat: Service {
         case .deleteRoom(let request):
             return .done(try rooms.beginDeletion(request, via: session, &entry))
         case .decideDeletion(let room, let transaction, let verdict):
-            decideDeletion(of: room, transaction, verdict, &entry)
+            decideDeletion(of: room, transaction, rooms.finalVerdict(verdict, on: room), &entry)
         case .setHistoryLimits(let limits):
             historyLimits = limits
             entry.marks.insert(.historyLimitsChanged)

@@ -49,13 +49,15 @@ public enum ChatCommand: Wire {
             if submission.draft.marksRead { return writer.write(kind: 13, submission, data) }
             guard let data else { return writer.write(kind: 5, submission) }
             writer.write(kind: 10, submission, data)
-        case .deleteRoom(let deletion): writer.write(kind: 6, deletion)
+        case .deleteRoom(let deletion):
+            writer.write(kind: deletion.onlyIfPersonal ? 17 : 6, deletion)
         case .decideDeletion(let room, let transaction, let verdict):
             writer.write(kind: 7, room, transaction, verdict)
         case .setHistoryLimits(let limits): writer.write(kind: 8, limits)
         case .federation(let operation): writer.write(kind: 9, operation)
         case .joinAsModerator(let room, let user, let connection, let at):
             writer.write(kind: 11, room, user, connection, at)
+        case .room(let command) where command.origin.onlyIfPersonal: writer.write(kind: 18, command)
         case .room(let command) where command.data != nil:
             writer.write(kind: 16, command, command.roles, command.data)
         case .room(let command) where !command.roles.isEmpty:
@@ -91,6 +93,15 @@ public enum ChatCommand: Wire {
             command.roles = try reader.read()
             command.data = try reader.read()
             guard case .create = command.action, command.data != nil else { throw .malformed }
+            self = .room(command)
+        case 17:
+            var deletion = try RoomDeletion(from: &reader)
+            deletion.onlyIfPersonal = true
+            self = .deleteRoom(deletion)
+        case 18:
+            var command = try RoomCommand(from: &reader)
+            command.origin.onlyIfPersonal = true
+            guard case .deleteRoom = command.action else { throw .malformed }
             self = .room(command)
         case let tag:
             guard let kind = SubmissionView.Kind(rawValue: tag) else { throw .malformed }

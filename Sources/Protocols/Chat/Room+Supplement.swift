@@ -20,6 +20,9 @@ struct RoomSupplement: Sendable {
         case deletedPage
         case restriction = 17
         case restrictionRecords
+        /// These two follow all others.
+        case personal
+        case deletionIfPersonal
     }
 
     private var data: [UInt8]?
@@ -34,6 +37,8 @@ struct RoomSupplement: Sendable {
     private var isClosed: Bool
     private var restrictions: OrderedMap<TextKey, Restriction>.Iterator
     private var records: OrderedMap<TextKey, [RestrictionRecord]>.Iterator?
+    private var isPersonal: Bool
+    private var deletesOnlyIfPersonal: Bool
 
     init(_ room: Room) {
         data = room.data
@@ -48,6 +53,8 @@ struct RoomSupplement: Sendable {
         isClosed = room.isClosed
         restrictions = room.restrictions.makeIterator()
         records = room.restrictionRecords?.value.byUser.makeIterator()
+        isPersonal = room.isPersonal
+        deletesOnlyIfPersonal = room.deletesOnlyIfPersonal
     }
 
     /// Returns false if no part is left.
@@ -79,6 +86,12 @@ struct RoomSupplement: Sendable {
             writer.item { $0.write(kind: Part.restriction.rawValue, user.text, restriction) }
         } else if let (user, own) = records?.next() {
             writer.item { $0.write(kind: Part.restrictionRecords.rawValue, user.text, own) }
+        } else if isPersonal {
+            writer.item { $0.write(kind: Part.personal.rawValue) }
+            isPersonal = false
+        } else if deletesOnlyIfPersonal {
+            writer.item { $0.write(kind: Part.deletionIfPersonal.rawValue) }
+            deletesOnlyIfPersonal = false
         } else {
             return false
         }
@@ -148,6 +161,8 @@ extension Rooms {
                     && room.restrictionRecords?.value.byUser.lastKey.map { $0 < user } ?? true
             }
             setRecords(records, of: user, in: id)
+        case .personal: return describe(id) { $0.isPersonal = true }
+        case .deletionIfPersonal: return describe(id) { $0.deletesOnlyIfPersonal = true }
         }
         guard isValid == true else { throw .malformed }
     }
@@ -156,6 +171,10 @@ extension Rooms {
 extension Room {
     /// False if the part would be out of order after those that were restored.
     fileprivate func canBeFollowed(by part: RoomSupplement.Part) -> Bool {
+        guard !deletesOnlyIfPersonal else { return false }
+        if part == .deletionIfPersonal { return deletion != nil }
+        guard !isPersonal else { return false }
+        if part == .personal { return host == nil }
         if part == .restrictionRecords { return !restrictions.isEmpty }
         guard host == nil || part == .revision || part == .revisionPage, restrictionRecords == nil,
             !isClosed && restrictions.isEmpty || part == .restriction,
@@ -171,7 +190,7 @@ extension Room {
         case .deletedPage, .privacy: return isEarly
         case .user: return readPositions.isEmpty
         case .restriction, .restrictionRecords: return !isPrivate
-        case .readPosition, .role, .closure: return true
+        case .readPosition, .role, .closure, .personal, .deletionIfPersonal: return true
         }
     }
 }

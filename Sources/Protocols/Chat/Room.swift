@@ -44,6 +44,11 @@ public struct Room: Equatable, Sendable {
     public internal(set) var isPrivate = false
     /// Nobody can post in a closed room or edit its messages.
     public internal(set) var isClosed = false
+    /// Only its creator has used it; see Rooms+Personal.swift. False for a room from before cluster
+    /// version 29, of which that is unknown.
+    package internal(set) var isPersonal = false
+    /// The `deletion` in progress is aborted unless the room is still personal.
+    var deletesOnlyIfPersonal = false
     /// For each user who has read anything, the number of the last such message, without its epoch.
     public internal(set) var readPositions = OrderedMap<TextKey, UInt64>()
     /// Estimated memory use of `inboxUsers`, restrictions, `roles` and `readPositions`.
@@ -160,6 +165,9 @@ public struct Room: Equatable, Sendable {
                 KeyedMessage(id: new.id, sequence: sequence, at: new.at, stamp: entry.stamp),
                 user: new.user, clientMessageID: clientMessageID, after: lookup,
                 limit: limits.messageKeyCount)
+        }
+        if isPersonal, new.user.withSpan({ TextKey(creator).compare(to: $0) != 0 }) {
+            isPersonal = false
         }
         entry.emit(.message(room: id, message))
         return .success(Sent(id: new.id, sequence: sequence, at: new.at, isNew: true))

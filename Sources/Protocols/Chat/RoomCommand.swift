@@ -72,6 +72,9 @@ public struct RoomCommand: Wire {
         public var node = NodeID(0)
         /// The other clusters that are told of a room's deletion, ascending.
         public var peers: [ClusterName] = []
+        /// A deletion fails if others have used the room, because the cluster is closed and the
+        /// caller is no moderator. `ChatCommand` encodes it.
+        package var onlyIfPersonal = false
 
         public init() {}
 

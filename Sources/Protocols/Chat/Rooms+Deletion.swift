@@ -8,6 +8,8 @@ public struct RoomDeletion: Equatable, Sendable {
     public var transaction: UniqueID
     /// The other clusters that vote on it, ascending.
     public var participants: [ClusterName]
+    /// See `RoomCommand.Origin.onlyIfPersonal`. `ChatCommand` encodes it.
+    package var onlyIfPersonal = false
 
     package init(
         room: UniqueID, user: String, connection: ConnectionID, transaction: UniqueID,
@@ -64,6 +66,7 @@ extension Rooms {
             !room.isPrivate || room.lists(request.user)
         else { throw .unauthorized }
         if let failure = room.failure(ofChangeBy: request.user) { throw Refusal(failure) }
+        guard room.isPersonal || !request.onlyIfPersonal else { throw .unauthorized }
         let participants = room.isPrivate ? [] : request.participants
         entry.emit(
             .deletionBegun(
@@ -73,7 +76,10 @@ extension Rooms {
             transaction: request.transaction, user: request.user, requester: requester,
             since: entry.stamp,
             participants: participants)
-        table.update(request.room) { $0.deletion = deletion }
+        table.update(request.room) {
+            $0.deletion = deletion
+            $0.deletesOnlyIfPersonal = request.onlyIfPersonal
+        }
         trackDeletion(of: request.room)
         if participants.isEmpty {
             decideDeletion(
@@ -91,7 +97,10 @@ extension Rooms {
         guard let room = table[id], let deletion = room.deletion,
             deletion.transaction == transaction
         else { return nil }
-        table.update(id) { $0.deletion = nil }
+        table.update(id) {
+            $0.deletion = nil
+            $0.deletesOnlyIfPersonal = false
+        }
         deleting.removeAll { $0 == id }
         switch verdict {
         case .commit(let without):

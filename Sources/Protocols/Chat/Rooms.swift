@@ -172,7 +172,9 @@ public struct Rooms: Equatable, Sendable {
             return .roomCreated(existing)
         }
         guard !table.contains(creation.id) else { throw .malformed }
-        insert(Room(creation, creationIndex: entry.index))
+        var room = Room(creation, creationIndex: entry.index)
+        room.isPersonal = entry.version.supports(.personalRooms)
+        insert(room)
         if let owner = entry.caller { setOwner(owner, of: creation.id) }
         report(.roomCreated, in: creation.id, user: creation.creator, &entry)
         return .roomCreated(creation.id)
@@ -252,6 +254,8 @@ public struct Rooms: Equatable, Sendable {
         }
         do {
             let message = try append(submission, limits: limits, &entry)
+            // A guest is another person, even with the creator's name.
+            if submission.connection == .guest { markUsedByOthers(room) }
             return .sent(room: room, id: message.id, sequence: message.sequence, at: message.at)
         } catch {
             throw table[room]?.host == nil ? Refusal(error) : .hostUnavailable

@@ -7,10 +7,14 @@ extension ChatAgent {
     mutating func delete(
         _ room: UniqueID, as user: String, for connection: ConnectionID, _ node: inout AgentContext
     ) {
-        let deletion = RoomDeletion(
+        var deletion = RoomDeletion(
             room: room, user: user, connection: connection,
             transaction: UniqueID(drawing: &node.prng),
             participants: node.configuration.federation.peers)
+        let authorizer = RoomAuthorizer(of: connection, node)
+        deletion.onlyIfPersonal = authorizer.deletesOnlyPersonalRooms(
+            authorizer.decide(.write, of: room, as: user, in: node.state.rooms).requester,
+            atVersion: node.state.effectiveVersion)
         fanOut.awaitEnd(of: deletion.transaction, for: connection)
         submit(.deleteRoom(deletion), for: connection, &node)
     }

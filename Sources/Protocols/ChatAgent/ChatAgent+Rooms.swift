@@ -165,6 +165,8 @@ extension RoomCommand {
         case .deleteRoom:
             resolved.origin.id = UniqueID(drawing: &node.prng)
             resolved.origin.peers = node.configuration.federation.peers
+            resolved.origin.onlyIfPersonal = authorizer.deletesOnlyPersonalRooms(
+                resolved.requester, atVersion: node.state.effectiveVersion)
         case .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole, .setClosed, .update,
             .subscribe, .unsubscribe, .restrict:
             break

@@ -31,7 +31,7 @@ package struct AccessFuzzer {
     static let issuers = ["web", "web", "https://id.example/"]
     static let users = [nil, "ann", "ann", "\u{E9}", "e\u{301}"]
 
-    /// Runs this fuzzer, the `PoolFuzzer` and the `AttachmentFuzzer`.
+    /// Runs this fuzzer, and those for pools, attachments, work and the creators of rooms.
     package static func run(steps: Int, _ prng: inout Prng) throws(Violation) {
         var fuzzer = try AccessFuzzer(prng.split())
         for _ in 0..<3 { try fuzzer.createRoom() }
@@ -43,6 +43,7 @@ package struct AccessFuzzer {
         try PoolFuzzer.run(prng.split())
         try AttachmentFuzzer.run(steps: steps / 4, prng.split())
         try WorkFuzzer.run(prng.split())
+        try CreatorFuzzer.run(rooms: 6, prng.split())
     }
 
     init(_ seeded: Prng) throws(Violation) {

@@ -56,6 +56,13 @@ package struct RoomAuthorizer {
         user.map { [Permission(Permission.user, $0, isWrite: true)] } ?? []
     }
 
+    /// True if the requester may not delete what others have put in a room, even as its creator.
+    package func deletesOnlyPersonalRooms(_ requester: RoomRequester, atVersion version: UInt32)
+        -> Bool
+    {
+        isClosed && requester.role != .moderator && version.supports(.personalRooms)
+    }
+
     private var isReadOnly: Bool { access?.isReadOnly == true }
 
     private func actsAsItself(_ user: String?) -> Bool {

@@ -76,6 +76,9 @@ package struct RoomUse {
         switch (error, command?.action) {
         case (.unauthorized, _) where room.isPrivate && !room.lists(user):
             return FailureCause(error.explanation(of: nil))
+        case (.unauthorized, .deleteRoom?)
+        where user.map({ TextKey($0) }) == TextKey(room.creator) && room.role(of: user) == .editor:
+            return FailureCause("Others may have used this room, so only a moderator may delete it")
         case (.unauthorized, .publish?), (.unauthorized, .edit?), (.unauthorized, .deleteMessage?),
             (.unauthorized, .deleteRoom?):
             let role = room.role(of: user)

@@ -227,14 +227,19 @@ extension ServiceMessage {
 }
 
 extension ServiceTable {
-    /// The answer to a command that would attach an image to a room that takes none. The entry
-    /// decides this, so that no image outlives a room that is deleted while it is being created.
-    func refusal(ofAttachment command: EncodedCommand, _ entry: inout AppliedEntry)
-        -> ServiceReply?
+    /// The room to which a command would attach a new image, and the user whom it names.
+    func attachment(of command: EncodedCommand, _ entry: borrowing AppliedEntry)
+        -> (room: UniqueID, user: String?)?
     {
         guard !entry.replays(.unattachedImages),
-            let room = (try? command.decoded() as ImageCommand)?.newImage?.room
+            let new = (try? command.decoded() as ImageCommand)?.newImage
         else { return nil }
+        return new.room.map { ($0, new.user) }
+    }
+
+    /// The answer if the room takes no attachment. The entry decides this, so that no image outlives
+    /// a room that is deleted while it is being created.
+    func refusal(ofAttachmentTo room: UniqueID, _ entry: inout AppliedEntry) -> ServiceReply? {
         let moderator = RoomRequester(nil, role: .moderator)
         guard !chat.rooms.mayPost(room, as: moderator) else { return nil }
         let answer: ImageAnswer =

@@ -149,11 +149,17 @@ public struct ServiceTable: Sendable {
         guard command.service == Images.number else {
             return try others[index].apply(encoded: command, &entry)
         }
-        if let reply = refusal(ofAttachment: command, &entry) { return reply }
+        let attachment = attachment(of: command, entry)
+        if let room = attachment?.room, let reply = refusal(ofAttachmentTo: room, &entry) {
+            return reply
+        }
         let known = entry.roomChanges.count
         let reply = try others[index].apply(encoded: command, &entry)
         if entry.roomChanges.count > known {
             chat.rooms.describeRoom(of: &entry.roomChanges[known])
+        }
+        if let attachment, case .done(_, isSuccess: true) = reply {
+            chat.rooms.noteAttachment(to: attachment.room, by: entry.caller, for: attachment.user)
         }
         return reply
     }

@@ -41,7 +41,7 @@ extension RoomModel {
             let creation = RoomCreation(
                 id: origin.id, name: key, creator: user, description: description,
                 admin: origin.node, at: origin.at)
-            return try create(creation, users: users, command)
+            return try create(creation, users: users, command, caller)
         case .deleteRoom: try deleteRoom(room(), command)
         case .publish(let draft):
             let number = try room()
@@ -101,7 +101,7 @@ extension RoomModel {
     }
 
     private mutating func create(
-        _ creation: RoomCreation, users: [String]?, _ command: RoomCommand
+        _ creation: RoomCreation, users: [String]?, _ command: RoomCommand, _ caller: String?
     ) throws(RoomFailure) -> RoomAnswer {
         guard room(named: creation.name, at: index) == nil else {
             throw .nameTaken(
@@ -110,6 +110,7 @@ extension RoomModel {
         var room = RoomRecord.State(
             index: index, creation: creation, createdIndex: index)
         room.data = command.data
+        room.owner = caller.map { TextKey($0) }
         if users != nil { room.users = [] }
         for user in users ?? [] { room.list(TextKey(user)) }
         for initial in command.roles where initial.role != .editor {
@@ -121,12 +122,27 @@ extension RoomModel {
                 creation: creation, memberCount: 0, details: room.details(for: creation.creator)))
     }
 
+    /// `user` is nil for somebody who is not known to be the creator.
+    mutating func noteUse(of number: Int, by user: String?) {
+        guard self[number].isPersonal, user?.hasSameBytes(self[number].creation.creator) != true
+        else { return }
+        self[number].isPersonal = false
+    }
+
+    mutating func noteAttachment(_ image: NewImage, to number: Int, by caller: String?) {
+        let creator = self[number].creation.creator
+        let isOwn =
+            caller.map { $0.hasSuffix("/" + creator) && self[number].owner == TextKey($0) } ?? false
+        noteUse(of: number, by: image.user ?? (isOwn ? creator : nil))
+    }
+
     /// No other cluster votes on this deletion.
     private mutating func deleteRoom(_ number: Int, _ command: RoomCommand) throws(RoomFailure) {
         guard command.requester.mayAct(for: self[number].creation.creator) else {
             throw .unauthorized
         }
         try requireEditor(command.requester, in: number)
+        if command.origin.onlyIfPersonal, !self[number].isPersonal { throw .unauthorized }
         guard self[number].deletion == nil else { throw .invalidState }
         let request = RoomDeletion(
             room: records[number].id, user: command.requester.user ?? "", connection: .guest,

@@ -54,6 +54,7 @@ extension RoomModel {
         }
         return Self.differs("the creation", creation, model.creation)
             ?? Self.differs("the data", room.data, model.data)
+            ?? Self.differs("isPersonal", room.isPersonal, model.isPersonal)
             ?? Self.differs("the host", room.host, model.host)
             ?? Self.differs("the deletion", room.deletion?.transaction, model.deletion?.transaction)
             ?? Self.differs("the users", room.users?.map(\.key), model.users)

@@ -21,6 +21,8 @@ struct RoomModel: Sendable {
     private(set) var index = LogIndex.zero
     private(set) var stamp = ClusterTime.zero
     private(set) var limits: StateLimits
+    /// The cluster version.
+    var version = NodeConfiguration.foundingVersion
 
     /// In order of first appearance, including deleted rooms.
     var records: [RoomRecord] = []
@@ -121,7 +123,7 @@ struct RoomModel: Sendable {
         let connection = MemberConnection(
             session: command.session, connection: chat.connection ?? .guest)
         let outcome = Result { () throws(Refusal) in
-            try execute(chat, via: connection)
+            try execute(chat, via: connection, caller: command.caller)
         }
         executions.append(
             Execution(
@@ -130,12 +132,13 @@ struct RoomModel: Sendable {
     }
 
     private mutating func execute(
-        _ command: ChatCommand, via connection: MemberConnection
+        _ command: ChatCommand, via connection: MemberConnection, caller: String?
     ) throws(Refusal) -> ChatAnswer {
         switch command {
         case .createRoom(let creation):
             guard room(named: creation.name, at: index) == nil else { throw .nameTaken }
-            insert(.init(index: index, creation: creation, createdIndex: index))
+            let owner = caller.map { TextKey($0) }
+            insert(.init(index: index, creation: creation, createdIndex: index, owner: owner))
             return .roomCreated(creation.id)
         case .join(let room, let user, _, let at):
             if let number = find(room), self[number].isPrivate, !self[number].lists(user) {
@@ -210,6 +213,7 @@ struct RoomModel: Sendable {
         if number == records.count { records.append(RoomRecord(id: id, states: [state])) }
         numbers[id] = number
         self[number] = state
+        self[number].isPersonal = state.host == nil && version.supports(.personalRooms)
         existing.insert(number, at: existing.count { records[$0].id < id })
         report(.roomCreated, in: number, user: state.creation.creator)
         return number
@@ -238,6 +242,7 @@ struct RoomModel: Sendable {
         if let failure = self[number].failure(of: request.user, needing: .editor) {
             throw failure.refusal
         }
+        if request.onlyIfPersonal, !self[number].isPersonal { throw .unauthorized }
         self[number].deletion = request
         notify(
             number, .deletionBegun(room: request.room, transaction: nil, initiator: request.user),
@@ -254,7 +259,7 @@ struct RoomModel: Sendable {
         let transaction = request.transaction
         self[number].deletion = nil
         var item = OutboxItem.rollbackDeletion(room: room, transaction: transaction)
-        if case .commit = verdict {
+        if case .commit = verdict, self[number].isPersonal || !request.onlyIfPersonal {
             let name = self[number].creation.name
             item = .commitDeletion(room: room, transaction: transaction, name: name)
             report(.roomDeleted, in: number, user: request.user)
@@ -369,6 +374,7 @@ struct RoomModel: Sendable {
         guard self[number].host == nil else { throw .hostUnavailable }
         do throws(RoomFailure) {
             let message = try add(new, to: number)
+            if connection.connection == .guest { noteUse(of: number, by: nil) }
             return .sent(room: new.room, id: message.id, sequence: message.sequence, at: message.at)
         } catch {
             throw error.refusal
@@ -397,6 +403,7 @@ struct RoomModel: Sendable {
             content: new.draft.content, at: new.at)
         message.data = new.draft.data
         append(message, to: number)
+        noteUse(of: number, by: new.user)
         report(.message, in: number, user: new.user)
         if new.draft.marksRead { self[number].readPositions[TextKey(new.user)] = message.sequence }
         if let key {

@@ -16,6 +16,8 @@ struct RoomRecord: Sendable {
         var creation: RoomCreation
         var data: [UInt8]?
         let createdIndex: LogIndex
+        /// The caller that has created it.
+        var owner: TextKey?
         /// The cluster that hosts the room, if it is a mirror.
         var host: ClusterName?
         var seats: [Seat] = []
@@ -37,9 +39,11 @@ struct RoomRecord: Sendable {
         var roles = SortedMap<TextKey, UserRole>()
         /// Those of a public room, ascending.
         var subscribers: [TextKey] = []
-        /// All that were imposed, and have been neither replaced nor lifted, oldest first.
+        /// All that were imposed, and have been neither replaced nor ended, oldest first.
         var restrictions = SortedMap<TextKey, [RestrictionRecord]>()
         var isClosed = false
+        /// Nobody but its creator has sent, attached or been restricted there.
+        var isPersonal = false
         var readPositions = SortedMap<TextKey, UInt64>()
         /// The number of edits and deletions.
         var revision: UInt64 = 0

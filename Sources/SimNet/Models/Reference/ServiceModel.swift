@@ -211,7 +211,13 @@ struct ServiceModel: Sendable {
             let id = TextKey(command.key)
             let wasComplete = images.images[id]?.isComplete == true
             defer { if !wasComplete { reportIfComplete(id) } }
-            return images.apply(change, to: id, entry).encoded
+            let outcome = images.apply(change, to: id, entry)
+            if case .done = outcome, let new = change.newImage,
+                let number = new.room.flatMap(rooms.find)
+            {
+                rooms.noteAttachment(new, to: number, by: images.caller)
+            }
+            return outcome.encoded
         }
         if let change = command.roomCommand {
             let answer = rooms.execute(

@@ -69,6 +69,7 @@ struct StateModel: Sendable {
         case .clusterVersion:
             guard let raised = try? ClusterVersionPayload(decoding: entry.payload) else { return }
             services.images.version = max(services.images.version, raised.clusterVersion)
+            rooms.version = max(rooms.version, raised.clusterVersion)
         case .noop, .checkpoint: break
         }
     }
