@@ -92,6 +92,13 @@ public struct RestrictionRecord: Wire {
         return other.end.map { $0 <= end } ?? false
     }
 
+    /// True if both are the same restriction without an end, whatever their reasons.
+    fileprivate func isSameWithoutEnd(as other: RestrictionRecord) -> Bool {
+        end == nil && other.end == nil && restriction == other.restriction
+    }
+
+    fileprivate var reason: TextKey? { details.map { TextKey($0.reason) } }
+
     /// Estimated memory use, including the entry in the index of ends.
     var byteCount: Int {
         192 + (imposedBy?.utf8.count ?? 0) + (details?.reason.utf8.count ?? 0)
@@ -106,6 +113,28 @@ public struct RestrictionRecord: Wire {
         imposedBy = try reader.read()
         details = try reader.read()
         end = try reader.read()
+    }
+}
+
+extension [RestrictionRecord] {
+    /// A user's records with one more; nil if that changes nothing.
+    ///
+    /// A restriction without an end can be given another reason. Any other repetition must not hide
+    /// who was first.
+    func adding(_ new: RestrictionRecord) -> Self? {
+        let correctsReason =
+            new.reason != TextKey("")
+            && contains { $0.isSameWithoutEnd(as: new) && $0.reason != new.reason }
+        guard correctsReason || !contains(where: { $0.covers(new) }) else { return nil }
+        let kept = filter { !new.covers($0) }
+        return new.restriction == .banned ? [new] + kept : kept + [new]
+    }
+
+    /// The same for a restriction without an end before `ClusterFeature.addedRestrictions`.
+    func replaced(by new: RestrictionRecord) -> Self? {
+        let isRepeated =
+            count == 1 && self[0].isSameWithoutEnd(as: new) && self[0].reason == new.reason
+        return isRepeated ? nil : [new]
     }
 }
 

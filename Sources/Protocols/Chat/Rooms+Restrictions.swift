@@ -1,10 +1,11 @@
 // Mutes and bans.
 //
-// One without an end replaces whatever the user has. One with an end is added, and the strictest
-// applies. So no end lifts another restriction:
+// A new one is added to those that the user has, and the strictest applies. Only lifting them makes
+// any end early:
 //
 //     muted for good, then banned for a day    banned | muted ...
-//     banned for good, then muted for a day    banned ...
+//     banned for a day, then muted for good    banned | muted ...
+//     banned for good, then muted              banned ...
 //     muted for a week, then for a day         muted for the week
 
 extension Room {
@@ -60,20 +61,9 @@ extension Rooms {
         _ entry: inout AppliedEntry
     ) -> [RestrictionRecord] {
         let old = table.read(id) { $0.records(of: TextKey(name)) } ?? []
-        let records: [RestrictionRecord]
-        if new.end == nil {
-            // A repeated request must not hide who was first.
-            let isRepeated =
-                old.count == 1 && old[0].end == nil && old[0].restriction == new.restriction
-                && old[0].details.map { TextKey($0.reason) }
-                    == new.details.map { TextKey($0.reason) }
-            guard !isRepeated else { return old }
-            records = [new]
-        } else {
-            guard !old.contains(where: { $0.covers(new) }) else { return old }
-            let kept = old.filter { !new.covers($0) }
-            records = new.restriction == .banned ? [new] + kept : kept + [new]
-        }
+        let replaces = new.end == nil && !entry.version.supports(.addedRestrictions)
+        guard let records = replaces ? old.replaced(by: new) : old.adding(new) else { return old }
+        noteRestriction(of: name, in: id)
         replaceRecords(of: name, with: records, in: id, at: at, &entry)
         report(.restricted, new, of: name, in: id, by: new.imposedBy, at: at, &entry)
         return records

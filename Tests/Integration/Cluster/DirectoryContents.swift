@@ -231,6 +231,7 @@ struct DirectoryContents {
         try put("PUT", "restrictions/cat?restriction=banned")
         try put("DELETE", "subscribers/dan")
         guard hasRestrictionRecords else { return }
+        try put("DELETE", "restrictions/cat")
         try put("PUT", "restrictions/cat?restriction=muted")
         try put(
             "PUT", "restrictions/cat?restriction=banned&duration=300000000", #"{"reason": "é"}"#)

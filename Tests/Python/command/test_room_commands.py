@@ -47,9 +47,10 @@ def test_a_restriction_says_who_when_why_and_until_when(
     room_id = create_room(closed, name)
     muted = "muted in X until it is lifted (reason: rude)."
     both = f"X is banned in X until TIME (reason: spam), and then {muted}"
-    assert room("mute", "--reason", "rude") == f"X is {muted} Any earlier ban is lifted."
+    assert room("mute", "--reason", "rude") == f"X is {muted}"
     assert room("ban", "--for", "2d", "--reason", "spam") == both
     assert room("ban", "--for", "1h").startswith(f"{both} Nothing has changed")
+    assert room("mute") == both
     assert rows(closed, "restrictions", name) == [
         f"{name} 0 banned test TIME TIME spam",
         f"{name} 0 muted test TIME rude",

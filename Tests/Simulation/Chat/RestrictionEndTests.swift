@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Chat: the records and ends of restrictions")
 struct RestrictionEndTests {
-    private var room = RoomDriver(version: 28)
+    private var room = RoomDriver(version: 29)
 
     @discardableResult
     private mutating func impose(
@@ -31,7 +31,7 @@ struct RestrictionEndTests {
     typealias Order = (restriction: Restriction, seconds: Int64?)
 
     @Test(
-        "the end of a restriction lifts no other one",
+        "neither a new restriction nor the end of one lifts another",
         arguments: [
             ([(.muted, 2)], [.muted, nil, nil]),
             ([(.muted, 2), (.banned, nil)], [.banned, .banned, .banned]),
@@ -40,12 +40,32 @@ struct RestrictionEndTests {
             ([(.banned, 2), (.muted, 4)], [.banned, .muted, nil]),
             ([(.muted, 4), (.muted, 2)], [.muted, .muted, nil]),
             ([(.banned, 4), (.muted, 2)], [.banned, .banned, nil]),
-            ([(.banned, 2), (.muted, nil)], [.muted, .muted, .muted]),
+            ([(.banned, 2), (.muted, nil)], [.banned, .muted, .muted]),
+            ([(.banned, nil), (.muted, nil)], [.banned, .banned, .banned]),
+            ([(.banned, nil), (.banned, 2)], [.banned, .banned, .banned]),
+            ([(.banned, 4), (.banned, 2)], [.banned, .banned, nil]),
         ] as [([Order], [Restriction?])])
     mutating func overlaps(orders: [Order], expected: [Restriction?]) throws {
         for order in orders { impose(order.restriction, for: order.seconds) }
         #expect(try restrictions(at: [1, 2, 4]) == expected)
         #expect(room.state.services.chat.nextExpiry == nil)
+    }
+
+    @Test("a restriction without an end takes a new reason, and keeps its reason otherwise")
+    mutating func reasons() {
+        let reasons = ["spam", "", "threats"].map { reason in
+            impose(.banned, reason: reason)
+            return room.state.room(room.room)?.restrictionDetails(of: "eve")?.reason
+        }
+        #expect(reasons == ["spam", "spam", "threats"])
+    }
+
+    @Test("an entry of cluster version 28 still replaces a ban by a mute without an end")
+    mutating func replacement() throws {
+        room = RoomDriver(version: 28)
+        impose(.banned)
+        impose(.muted)
+        #expect(try restrictions(at: [1]) == [.muted])
     }
 
     @Test("a restriction from an older cluster version outlasts a timed one")

@@ -59,6 +59,7 @@ struct PlantedTests {
             921...922, 928...929, 931...931, 942...942,
             1000...1005, 1100...1103, 1110...1116, 1130...1132, 1200...1200, 1202...1203,
             1205...1219, 1221...1223, 1300...1300,
+            1330...1334,
             1350...1354,
         ].flatMap { (range: ClosedRange<Int>) in range }
         let numbers = try Self.fileNames().compactMap { name in Int(name.prefix { $0 != "-" }) }

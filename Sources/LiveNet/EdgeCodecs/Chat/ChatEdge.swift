@@ -277,7 +277,7 @@ public enum ChatEdge: ServiceEdge {
         },
         HTTPRoute(
             "room.restrict", .put, "/rooms/{room}/restrictions/{user}",
-            "Mute or ban a user in a public room",
+            "Add a mute or ban for a user in a public room; the strictest applies",
             path: [Fields.room, Fields.newUser],
             query: [Fields.restriction, Fields.duration, Fields.actingUser],
             body: .optional([Fields.reason]),

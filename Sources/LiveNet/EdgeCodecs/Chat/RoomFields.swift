@@ -93,7 +93,7 @@ enum RoomFields {
         "A muted user can only read. A banned user cannot use the room at all.")
     static let duration = Field(
         "duration", .seconds(RestrictionTerms.durations),
-        "Seconds until it ends by itself. It is then added to the user's restrictions, and the strictest applies. Without it, it replaces them."
+        "Seconds until it ends by itself. Without it, it stays until it is lifted."
     )
     static let reason = Field(
         "reason", text(maxBytes: RestrictionTerms.maxReasonBytes), default: "",

@@ -16,11 +16,21 @@ extension RoomModel {
         new.imposedBy = moderator
         new.details = RestrictionDetails(at: at, until: until, reason: terms.reason)
         new.end = terms.duration.map { stamp + $0 }
-        let isRepeated =
-            old.map(\.rank).elementsEqual([new.rank], by: ==)
-            && old[0].details?.reason.hasSameBytes(terms.reason) == true
-        guard !isRepeated else { return .restricted(old) }
-        let kept = new.end == nil ? [] : self[number].restrictions[TextKey(name)] ?? []
+        var kept = self[number].restrictions[TextKey(name)] ?? []
+        if new.end == nil, version.supports(.addedRestrictions) {
+            // Among equals the oldest is shown, unless the new one corrects its reason.
+            let reason = old.first { $0.rank == new.rank }?.details?.reason ?? ""
+            if !terms.reason.isEmpty, !reason.hasSameBytes(terms.reason) {
+                kept.removeAll { $0.rank == new.rank }
+            }
+        } else if new.end == nil {
+            let isRepeated =
+                old.map(\.rank).elementsEqual([new.rank], by: ==)
+                && old[0].details?.reason.hasSameBytes(terms.reason) == true
+            guard !isRepeated else { return .restricted(old) }
+            kept = []
+        }
+        noteUse(of: number, by: name)
         set(kept + [new], of: name, in: number, at)
         let shown = self[number].records(of: name)
         if shown != old { report(.restricted, new, of: name, number, moderator, at) }

@@ -8,7 +8,7 @@ final class Eraser {
     private let isDryRun: Bool
     private var progress = Progress()
     private var roomsRead = 0
-    /// Ends the user's memberships. It lifts no other restriction, because it has an end.
+    /// Ends the user's memberships.
     private static let briefBan = RestrictionTerms(duration: .seconds(1), reason: "erased")
 
     // What is removed.

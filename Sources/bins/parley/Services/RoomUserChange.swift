@@ -65,9 +65,6 @@ struct RoomUserChange {
                     + (RestrictionDetails($0)?.text(ifEndless: " until it is lifted") ?? "")
             }
             let state = "\(user) is \(parts.joined(separator: ", and then "))."
-            guard terms.duration != nil else {
-                return action == .mute ? state + " Any earlier ban is lifted." : state
-            }
             guard !records.contains(where: isRequested) else { return state }
             return state
                 + " Nothing has changed, because that already covers this \(action); to replace it, "
@@ -76,11 +73,11 @@ struct RoomUserChange {
     }
 
     private func isRequested(_ record: JSONObject) -> Bool {
-        guard let details = RestrictionDetails(record), let until = details.until else {
-            return false
+        let duration = RestrictionDetails(record).flatMap { details in
+            details.until.map { $0.milliseconds - details.at.milliseconds }
         }
         return record.cell("restriction") == restriction.name
-            && until.milliseconds - details.at.milliseconds == terms.duration?.milliseconds
+            && duration == terms.duration?.milliseconds
     }
 }
 

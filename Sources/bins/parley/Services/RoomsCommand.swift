@@ -29,11 +29,10 @@ enum RoomsCommand {
         subscribers    list its subscribers, with their badges
         mute           let a user only read
         ban            keep a user out of the room
-        unrestrict     lift all mutes and bans of a user
+        unrestrict     lift all mutes and bans of a user. Until then they add up, and the strictest applies
         restrictions   list its mutes and bans. One that follows another has a row of its own
 
-          --for TIME       end the mute or ban after this time: 10m, 12h, 7d. It is added to the user's
-                           restrictions, and the strictest applies. Without it, it replaces them
+          --for TIME       end the mute or ban after this time: 10m, 12h, 7d
           --reason TEXT    why; the user can see this
 
         ROOM is a room's ID or its name; an ID wins over an equal name. USER is a name in chat, which has
