@@ -18,6 +18,14 @@ public struct HistoryLimits: Equatable, Sendable {
         self.bytes = bytes
         self.age = age
     }
+
+    /// The limits that a node's settings state. A setting that is missing, or 0, limits nothing.
+    package static func configured(count: Int? = nil, bytes: Int? = nil, age: Interval? = nil)
+        -> HistoryLimits
+    {
+        func limit(_ setting: Int?) -> Int { setting == 0 ? unlimited : setting ?? unlimited }
+        return HistoryLimits(count: limit(count), bytes: limit(bytes), age: age ?? .zero)
+    }
 }
 
 extension HistoryLimits: Wire {

@@ -35,8 +35,6 @@ public struct ChatAgent: Equatable, Sendable {
     private var lateLeaves = OrderedMap<UInt64, UniqueID>()
     /// When the node last checked for idle members.
     var idleCheckedAt: Instant
-    /// When the node last proposed new history limits.
-    private var limitsProposedAt: Instant?
     private let layout = PassedByAddress()
 
     private static let lateLeaveLimit = 1_024
@@ -205,19 +203,7 @@ public struct ChatAgent: Equatable, Sendable {
         if inboxes.hasWork { sendInboxNotices(&node) }
     }
 
-    /// Periodically removes idle members. The leader also proposes its history limits if the log
-    /// has different ones.
-    public mutating func runPeriodicWork(_ node: inout AgentContext) {
-        removeIdleMembers(&node)
-        guard node.isLeader, node.session != nil,
-            let configured = node.configuration.limits.history,
-            configured != node.state.historyLimits
-        else { return }
-        let pause = node.configuration.limits.proposalRetry
-        if let time = limitsProposedAt, node.now - time < pause { return }
-        limitsProposedAt = node.now
-        submit(.setHistoryLimits(configured), &node)
-    }
+    public mutating func runPeriodicWork(_ node: inout AgentContext) { removeIdleMembers(&node) }
 
     /// The maximum number of rooms and bytes in one list. The legacy client uses Python's
     /// `websockets`, which accepts messages up to 1 MiB; the remainder is for the cluster names

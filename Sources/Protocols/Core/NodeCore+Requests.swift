@@ -71,7 +71,9 @@ extension NodeCore {
     package mutating func proposePending(before: Instant) {
         guard raft.leader != nil else { return }
         if session != nil {
-            for number in requests.commandsToPropose(before: before) { propose(number) }
+            let due = requests.commandsToPropose(before: before)
+            proposeHistoryLimits()
+            for number in due { propose(number) }
         }
         for number in requests.readsToRetry(before: before) { requestReadIndex(number) }
     }

@@ -87,6 +87,9 @@ public struct Node: Machine {
             // A command's blocks are known to be readable only at the node that proposes it, which must
             // therefore stay until the others have applied it. After its removal, it would not.
             if case .forward = message.body, !core.raft.others.contains(peer) { return }
+            if case .forward(_, let payload) = message.body, core.overtakesHistoryLimits(payload) {
+                return
+            }
             guard case .snapshotChunk = message.body else {
                 return core.stepRaft(.message(peer, message))
             }

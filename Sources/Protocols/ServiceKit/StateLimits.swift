@@ -1,6 +1,7 @@
 /// Limits of the replicated state. They must be equal on all replicas.
 ///
-/// The history limits are initial values; the chat command `setHistoryLimits` changes them.
+/// The history limits are initial values, by which old logs are replayed. They are not the defaults
+/// of the settings: the leader replaces them with `setHistoryLimits` before the first message.
 public struct StateLimits: Equatable, Sendable {
     /// The maximum number of messages in a room's history.
     public var historyCount = 10_000

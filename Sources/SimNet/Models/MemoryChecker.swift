@@ -105,6 +105,8 @@ package struct MemoryChecker: Checker {
             try compare(
                 id, "kept outcomes", session.outcomes.count, limit: limits.outcomesPerSession)
         }
+        // Settings above the initial limits let a history keep any size.
+        guard node.configuration.limits.history?.count ?? 0 <= limits.historyCount else { return }
         // A history may exceed its limits by one block, and a block by one message.
         let blockCount = limits.historyBlockBytes / MemoryChecker.minMessageBytes + 1
         for (_, room) in node.state.rooms.table {

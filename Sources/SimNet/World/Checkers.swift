@@ -71,7 +71,7 @@ public struct Checkers: Sendable {
         Checkers().nonServiceCounts.map(\.name) + [
             "recovery", "halt", "peer-fault", "contradiction", "addressing", "edge", "codec",
             "convergence", World.liveness, "endless", World.backup, World.leftovers,
-            World.diskSpace, World.blocks, World.erasure, "redis-copy",
+            World.diskSpace, World.blocks, World.erasure, World.retention, "redis-copy",
         ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
 
     func isMuted(_ name: String) -> Bool { muted.contains(name) }

@@ -147,6 +147,9 @@ public struct Options: Equatable, Sendable {
     public var shortHistory = 0
     /// How long these nodes keep a message; zero means forever.
     public var shortHistoryAge = Interval.zero
+    /// A count of messages above the log's initial limit. It is the only history setting, and
+    /// nodes lose and regain it as they restart. 0 for none.
+    public var keptHistory = 0
     /// All nodes begin with the previous release's version, and are upgraded one by one.
     public var upgrades = false
     /// From then on, every node that starts has the new version; zero for when the faults stop.
@@ -257,7 +260,10 @@ public struct Options: Equatable, Sendable {
     }
 
     /// The history limits configured on this host; every second host has shorter ones.
-    func historyLimits(_ host: Int) -> HistoryLimits? {
+    func historyLimits(_ host: Int, boot: Boot) -> HistoryLimits? {
+        if keptHistory > 0 {
+            return .configured(count: (host + Int(boot.rawValue)) % 2 == 0 ? keptHistory : nil)
+        }
         guard shortHistory > 0 else { return nil }
         var history = state.history
         if host % 2 == 0 {
@@ -324,6 +330,7 @@ extension Options: CustomStringConvertible {
         }
         add("pace", "aimed-at", "last-copy")
         add("work-per-entry", "slice", "work-unit", "caller-work")
+        add("kept-history")
         add("rate", "short-history", "hot-spot", "sources", "combined", "lag", "link-delay")
         add("libraries")
         add("archive", "stream", "backlog-jobs", "fill", "replacement", "rollout")

@@ -295,6 +295,7 @@ extension World: Driver {
         else { return }
         push(.wallSecond, after: .seconds(1), host: host, epoch: event.epoch)
         if !imageChecks.clients.isEmpty { inspectImages() }
+        checkRetention(host)
         arrive(.wallClock, host)
     }
 
@@ -332,7 +333,7 @@ extension Options {
         if load.hasGreedyCaller {
             configuration.limits.stateBytes = Options.greedyStateBytes
         }
-        configuration.limits.history = historyLimits(host)
+        configuration.limits.history = historyLimits(host, boot: configuration.boot)
         if isUndersized {
             if undersizedStateBytes > 0 {
                 configuration.limits.stateBytes = undersizedStateBytes

@@ -285,3 +285,13 @@ def test_backups_and_data_directories_restore_all_history(nodes: Cluster, tmp_pa
         with Cluster(directory, **SETTINGS) as restored:
             room.read(restored, 1)
             newer.read(restored, 1)
+
+
+def test_history_is_unlimited_without_settings(tmp_path: Path) -> None:
+    with Cluster(tmp_path / "cluster") as nodes:
+        room = Room(nodes, "tea", 0)
+        for first in range(0, 11_000, 250):
+            texts = [f"<{number}>".ljust(100, "x") for number in range(first, first + 250)]
+            bulk(nodes, [{"method": "POST", "path": room.path, "body": message(t)} for t in texts])
+        _, page = settled(nodes, "GET", f"{room.path}?after=0&limit=1")
+        assert page["messages"][0]["sequence_number"] == 1

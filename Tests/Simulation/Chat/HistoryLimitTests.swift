@@ -96,6 +96,55 @@ struct HistoryLimitTests {
         #expect(Set(net.nodes.map(\.state.rollingDigest)).count == 1)
     }
 
+    /// The log's initial limit is 1 message. After their first boot, nodes have no history settings.
+    private static func fullRoom(nodes: UInt32) -> (net: NodeNet, room: UniqueID) {
+        var net = NodeNet.ready(nodes) {
+            $0.state.historyCount = 1
+            $0.state.historyBlockBytes = 1
+            if $0.boot > Boot(1) { $0.limits.history = .configured() }
+        }
+        let (client, room) = net.connectToNewRoom(1)
+        _ = net.send(1, client, sendMessage(room, "ann", "kept"))
+        return (net, room)
+    }
+
+    private static func publish(in room: UniqueID, at node: UInt32, _ net: inout NodeNet) {
+        let action = RoomCommand.Action.publish(content: "new", data: nil, clientMessageID: nil)
+        let message = ServiceMessage.room(room.description, RoomCommand(action, by: "ann"))
+        let client = net.connectClient(node)
+        net.step(node, .request(client, .service(message, request: nil)))
+        net.run(3_000)
+    }
+
+    @Test("a missing setting, like 0, limits nothing")
+    func missingSettings() {
+        let none = HistoryLimits.unlimited
+        #expect(HistoryLimits.configured() == HistoryLimits(count: none, bytes: none, age: .zero))
+        #expect(HistoryLimits.configured(count: 0, bytes: 0) == .configured())
+        #expect(HistoryLimits.configured(count: 5).count == 5)
+    }
+
+    @Test("a message that arrives during a start does not overtake the limits")
+    func messageDuringStart() {
+        var (net, room) = Self.fullRoom(nodes: 1)
+        net.restart(1)
+        Self.publish(in: room, at: 1, &net)
+        #expect(net[1].state.room(room)?.history.last(9).map(\.content) == ["kept", "new"])
+    }
+
+    @Test("a forwarded message does not overtake the limits of a leader without a session")
+    func messageAfterElection() throws {
+        var (net, room) = Self.fullRoom(nodes: 3)
+        let old = net.leader
+        let new = net.followers[0]
+        net.restart(new)
+        net.step(old, .transfer(NodeID(new)))
+        net.deliver()
+        try #require(net.leader == new && net[new].core.session == nil)
+        Self.publish(in: room, at: old, &net)
+        #expect(net[old].state.room(room)?.history.last(9).map(\.content) == ["kept", "new"])
+    }
+
     @Test("messages expire on all nodes by cluster time, and a late joiner sees the gap")
     func ageInCluster() {
         var net = Self.net(.seconds(20))

@@ -46,15 +46,12 @@ extension NodeSettings {
         limits.memberLimit =
             try source.number("MEMBER_LIMIT", of: "members", in: 0...10_000_000)
             ?? limits.memberLimit
-        var history = StateLimits().history
         let count = try source.number("HISTORY_COUNT", of: "messages", in: 0...1_000_000_000_000)
         let bytes = try source.size(
             "HISTORY_BYTES", from: 1 << 16, orZero: true,
             "0, or a size of at least 64K, as 64M or 1G")
-        history.count = count == 0 ? HistoryLimits.unlimited : count ?? history.count
-        history.bytes = bytes == 0 ? HistoryLimits.unlimited : bytes ?? history.bytes
-        history.age = try source.seconds("HISTORY_AGE", in: 0...3_153_600_000) ?? .zero
-        limits.history = history
+        let age = try source.seconds("HISTORY_AGE", in: 0...3_153_600_000)
+        limits.history = .configured(count: count, bytes: bytes, age: age)
         edge.pingInterval = try source.seconds("PING_INTERVAL", in: 1...3_600) ?? .seconds(25)
         edge.pongTimeout = try source.seconds("PING_TIMEOUT", in: 1...3_600) ?? .seconds(20)
     }

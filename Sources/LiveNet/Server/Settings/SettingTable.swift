@@ -148,10 +148,10 @@ extension Setting {
             "caller_connections", "number",
             "maximum connections per authenticated caller; 0: unlimited (0)"),
         .passed(
-            "history_count", "number", "maximum messages in a room's history; 0: unlimited (10000)"),
-        .passed("history_bytes", "64M", "maximum size of a room's history; 0: unlimited (64M)"),
+            "history_count", "number", "maximum messages in a room's history; 0: unlimited (0)"),
+        .passed("history_bytes", "64M", "maximum size of a room's history; 0: unlimited (0)"),
         .passed("history_age", "seconds", "how long a room keeps a message; 0: forever (0)"),
-        .passed("room_limit", "number", "maximum number of rooms; 0: unlimited (10000)"),
+        .passed("room_limit", "number", "maximum number of rooms; 0: unlimited (0)"),
         .passed("member_limit", "number", "maximum members per room; 0: unlimited (10000)"),
     ]
 

@@ -13,7 +13,6 @@ extension NodeLimits {
         limits.commandsPerEntry = 64
         limits.callerWork = 20
         limits.lendsSpareWork = true
-        limits.roomLimit = 10_000
         limits.memberLimit = 10_000
         return limits
     }

@@ -186,6 +186,7 @@ public struct OptionField: Sendable {
         OptionField("outbox", \.state.outboxItems),
         OptionField("inactivity", \.limits.inactivityTimeout),
         OptionField("cleanup", \.limits.cleanupInterval),
+        OptionField("kept-history", \.keptHistory),
         OptionField("short-history", \.shortHistory),
         OptionField("short-history-age", \.shortHistoryAge),
         OptionField("rate", \.limits.rateLimit),

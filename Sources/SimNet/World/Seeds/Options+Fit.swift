@@ -91,6 +91,7 @@ extension Options {
         if mix == .clusters, shortHistoryAge > .zero {
             shortHistoryAge = max(shortHistoryAge, .seconds(15))
         }
+        if keptHistory > 0 { shortHistoryAge = .zero }
         if state.historyAge > .zero { state.historyAge = shortHistoryAge * 2 }
         // After the clients have left, the cluster idles until their sessions expire.
         if leaves, load.stretch == 1 {
@@ -163,6 +164,7 @@ extension Options {
         state.historyCount = defaults.historyCount
         state.historyBytes = defaults.historyBytes
         state.historyAge = .zero
+        keptHistory = 0
         shortHistory = 0
         shortHistoryAge = .zero
         state.historyBlockBytes = disks.capacity / 64

@@ -5,7 +5,7 @@ import Protocols
 extension StepState {
     private static let peer = ClusterName("peer")
 
-    /// Ten times 1,000 is the default of `ROOM_LIMIT` and `MEMBER_LIMIT`.
+    /// Ten times 1,000 is the default of `MEMBER_LIMIT`.
     static var chat: [StepState] {
         [
             StepState("chat-members", 1_000, members),
