@@ -37,7 +37,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
     /// The current request is for a backup.
     private var isBackingUp = false
     /// Holds the backup during the step that starts sending it.
-    private var fetchedBackup: Box<Backup>?
+    private var fetchedBackup: Box<BackupWriter>?
 
     /// A chat client with a larger backlog is disconnected immediately.
     private static let maxBacklog = 8 << 20
@@ -503,7 +503,7 @@ extension ClientConnection: ConversationCodec {
         if body.capacity <= 1_024 { swap(&body, &server.spareBody) }
     }
     func fields(about subject: HTTPSubject) -> HTTPFields { HTTPRouter.fields(about: subject) }
-    var backup: Backup { fetchedBackup!.value }
+    var backup: BackupWriter { fetchedBackup!.value }
     var hasLeader: Bool { server.view.leader != nil }
     var mayListRooms: Bool {
         server.budgets.pendingRoomLists.load(ordering: .relaxed) < ClientBudgets.maxRoomLists

@@ -5,21 +5,38 @@ import Glibc
 
 // The node's side of `GET /backup`, and the time of the last complete backup.
 extension LiveNode {
-    /// Captures what the node has applied. Sorting a million blocks takes a thread of its own.
-    func backup(then completion: @escaping (Backup) -> Void) {
+    /// Captures what the node has applied.
+    func backup(then completion: @escaping (BackupWriter) -> Void) {
         let storage = storage
         let log = log
-        let (backup, state) = withNode { (storage.backup(of: $0, log: log), $0.state) }
-        let call = BackgroundCall("backup") { backup.orderedByAge(in: state) }
+        finish(withNode { storage.backup(of: $0, log: log) }, then: completion)
+    }
+
+    /// Encoding a large state takes a thread of its own.
+    private func finish(_ plan: BackupPlan, then completion: @escaping (BackupWriter) -> Void) {
+        let call = BackgroundCall("backup") {
+            var plan = plan
+            let writer = plan.finish()
+            return (plan, writer)
+        }
         func poll() {
-            if let ordered = call.result { completion(ordered) } else { soon(poll) }
+            guard let (plan, writer) = call.result else { return soon(poll) }
+            if let writer { return completion(writer) }
+            guard let name = plan.source.awaitedBlock else {
+                preconditionFailure("a backup pauses only for a repair")
+            }
+            awaitRepair(of: name) { [unowned self] copy in
+                var plan = plan
+                plan.source.resume(with: copy)
+                finish(plan, then: completion)
+            }
         }
         poll()
     }
 
     /// Reads a block that a backup has found damaged, once it is repaired; nil if that takes too long.
     func awaitRepair(of name: BlockName, then completion: @escaping (DataBlock?) -> Void) {
-        let deadline = loop.now + Backup.repairTimeout
+        let deadline = loop.now + BackupSource.repairTimeout
         func poll() {
             readBlocks([name]) { [unowned self] found in
                 if found.isEmpty, loop.now < deadline {

@@ -300,13 +300,14 @@ public final class Storage {
 
     func release(_ pin: BackupPin) { if failure == nil { perform(writer.release(pin)) } }
 
-    /// A backup of what the node has applied. The files that it needs stay for as long as it exists.
-    func backup(of node: Node, log: Log) -> Backup {
+    /// A backup of what the node has applied. The blocks that it needs stay for as long as it exists.
+    func backup(of node: Node, log: Log) -> BackupPlan {
         let files = PinnedFiles(DirectoryReader(path: executor.path))
         backups.append(PinnedFiles.Reference(pin: pin(node), files: files))
-        return node.backup(writer.files, in: files) {
+        let source = BackupSource(writer.files, in: files) {
             log.error("a backup is cut short: \($0); check the disk")
         }
+        return BackupPlan(node.state, source: source)
     }
 
     private func releaseFinishedBackups() {

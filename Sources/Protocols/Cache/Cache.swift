@@ -172,6 +172,12 @@ public struct Cache: Service {
         }
     }
 
+    /// Only an increment answers with the value.
+    public func quotesErasedData(_ answer: ServiceMessage) -> Bool {
+        guard case .incremented? = answer.answer(of: Cache.self) else { return false }
+        return self[answer.key] == nil
+    }
+
     /// Saves the copy of a value that `answer(_:of:at:)` would make.
     public func answer(encoded query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
         guard let decoded = try? CacheQuery(decoding: query.body) else { return nil }

@@ -160,6 +160,18 @@ public struct Chat: Service {
         return .room(answer(query, of: key, examined: &examined) { $0 })
     }
 
+    public func quotesErasedData(_ answer: ServiceMessage) -> Bool {
+        switch answer.roomAnswer {
+        case .room(let info)?:
+            let isCurrent = rooms.table.read(info.creation.id) {
+                $0.description == info.creation.description && $0.data == info.details.data
+            }
+            return isCurrent != true
+        case .restricted?: return UniqueID(answer.key).map(rooms.table.contains) != true
+        default: return false
+        }
+    }
+
     public var nextExpiry: ClusterTime? { rooms.restrictionExpiry.next }
 
     public mutating func expire(_ entry: inout AppliedEntry) { rooms.expireRestrictions(&entry) }
@@ -175,7 +187,8 @@ public struct Chat: Service {
             at: reason.at, &entry)
     }
 
-    /// Forwards the entry's events to other clusters, and sweeps some expired keys and messages.
+    /// Forwards the entry's events to other clusters, sweeps some expired keys and messages, and
+    /// counts what any service has erased.
     public mutating func finish(_ entry: inout AppliedEntry) {
         notifyClusters(from: 0, &entry)
         rooms.sweepLists(limit: 32)
@@ -183,7 +196,9 @@ public struct Chat: Service {
         rooms.sweepKeys(at: entry.stamp, limits: limits)
         if rooms.sweepHistories(limits: limits, &entry) {
             entry.marks.insert(.historyAged)
+            entry.hasErased = true
         }
+        if entry.hasErased, entry.version.supports(.widerErasures) { rooms.countErasure(entry) }
     }
 }
 

@@ -32,8 +32,10 @@ extension Rooms {
 
     /// Also forgets the read position of a user who has not subscribed, which erasure relies on.
     mutating func unsubscribe(_ name: String, from id: UniqueID, _ entry: inout AppliedEntry) {
+        let bytes = byteCount
         notifyInbox(ofSubscriber: name, about: id, &entry)
         forgetUser(name, in: id)
+        if byteCount < bytes { entry.hasErased = true }
     }
 
     func notifyInbox(ofSubscriber name: String, about id: UniqueID, _ entry: inout AppliedEntry) {

@@ -118,6 +118,7 @@ extension Rooms {
     ) {
         guard table.read(id, { $0.lists(name) }) == true else { return }
         forgetUser(name, in: id)
+        entry.hasErased = true
         expel(name, from: id, at: at, &entry)
         announce(nil, of: name, in: id, by: initiator, &entry)
     }

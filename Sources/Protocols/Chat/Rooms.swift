@@ -32,7 +32,7 @@ public struct Rooms: Equatable, Sendable {
     var restrictionRecordBytes = 0
     /// The rooms in which a restriction has an end, by the first one.
     var restrictionExpiry = TimerHeap<ClusterTime, UniqueID>()
-    /// How often a message was edited or deleted, or a room was deleted, since cluster version 13.
+    /// How often something was erased that the nodes must purge, since cluster version 13.
     package internal(set) var erasureCount: UInt64 = 0
     /// The entry of the last erasure; zero if that was before cluster version 15.
     package internal(set) var lastErasure = LogIndex.zero

@@ -169,7 +169,7 @@ public protocol ConversationCodec: WebSocketCodec {
     func recycle(body: inout [UInt8])
     /// The header fields common to all responses for a subject.
     func fields(about subject: HTTPSubject) -> HTTPFields
-    var backup: Backup { get }
+    var backup: BackupWriter { get }
     /// False while there is no leader, when every call would time out.
     var hasLeader: Bool { get }
     /// False while the node is building as many room lists for other clusters as its memory allows.

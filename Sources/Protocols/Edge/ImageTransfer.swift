@@ -38,7 +38,7 @@ struct ImageTransfer: Equatable, Sendable {
         /// The remaining range. The response head goes out with the first piece.
         case download(from: UInt64, to: UInt64, head: HTTPResponse?)
         /// Boxed, so that every connection does not carry its size.
-        indirect case backup(Backup.Sections, head: HTTPResponse?)
+        indirect case backup(BackupWriter, head: HTTPResponse?)
     }
 
     private var id: String
@@ -84,13 +84,13 @@ struct ImageTransfer: Equatable, Sendable {
         task = .download(from: range.lowerBound, to: range.upperBound, head: head)
     }
 
-    init(_ backup: Backup) {
+    init(_ backup: BackupWriter) {
         id = ""
         hasChecksum = false
         var head = HTTPResponse(
             .ok, fields: ["Content-Type": "application/octet-stream"], body: [])
         head.length = backup.length
-        task = .backup(backup.sections, head: head)
+        task = .backup(backup, head: head)
     }
 
     // MARK: Uploads
@@ -169,13 +169,13 @@ struct ImageTransfer: Equatable, Sendable {
         guard !isReadPending else { return [] }
         if case .backup(var sections, let head) = task {
             guard let section = sections.next() else {
-                if let name = sections.awaitedBlock {
+                if let name = sections.source.awaitedBlock {
                     task = .backup(sections, head: head)
                     isReadPending = true
                     return [.repair(name)]
                 }
                 isFinished = true
-                return sections.hasFailed ? [.abort] : []
+                return sections.source.hasFailed ? [.abort] : []
             }
             task = .backup(sections, head: nil)
             guard var head else { return [.send(section)] }
@@ -193,7 +193,7 @@ struct ImageTransfer: Equatable, Sendable {
 
     mutating func repaired(_ block: DataBlock?) -> [Step] {
         guard case .backup(var sections, let head) = task, isReadPending else { return [] }
-        sections.resume(with: block)
+        sections.source.resume(with: block)
         task = .backup(sections, head: head)
         isReadPending = false
         return next()

@@ -149,6 +149,7 @@ public struct Images: Service {
         guard self[id] != nil else { return .done(.absent) }
         if case .remove = command {
             set(key, nil)
+            entry.hasErased = true
             return .done(.removed)
         }
         if case .reserve(let through, let quota) = command {
@@ -331,9 +332,15 @@ public struct Images: Service {
         for _ in stalled.count..<limit {
             guard let room = deletedRooms.first?.key, let key = firstImage(of: room) else { break }
             set(key, nil)
+            entry.hasErased = true
             entry.work += Work.item
             entry.changed.append(ServiceKey(Images.number, key))
         }
+    }
+
+    /// Does at once what `expire` does in slices. Only for a copy of the state.
+    package mutating func removeImagesOfDeletedRooms() {
+        while let room = deletedRooms.first?.key, let key = firstImage(of: room) { set(key, nil) }
     }
 
     // MARK: - Members

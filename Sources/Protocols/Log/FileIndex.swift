@@ -52,22 +52,6 @@ public struct FileIndex: Equatable, Sendable {
         extentBytes = min(64 << 10, segmentLimit / 4)
     }
 
-    /// The files that reads may refer to.
-    public var fileNames: [String] {
-        var names = snapshots.map { DataFile.snapshotName($0.point.index) }
-        if let first = extents.first, let last = extents.last {
-            names += (first.segment...last.segment).map(DataFile.logName)
-        }
-        return names
-    }
-
-    /// The segments that have these entries, and those between them.
-    func segmentNames(after start: LogIndex, through end: LogIndex) -> [String] {
-        guard start < end, case let count = extentCount(through: end), count > 0 else { return [] }
-        let first = extents[max(extentCount(through: start.next) - 1, 0)]
-        return (first.segment...extents[count - 1].segment).map(DataFile.logName)
-    }
-
     // MARK: Changes
 
     /// Records an entry, which replaces any at or after its index.

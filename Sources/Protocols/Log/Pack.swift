@@ -12,8 +12,8 @@ struct Pack: Equatable, Sendable {
 
         var range: Range<Int> { Int(offset)..<Int(offset) + name.length }
 
-        func isUsed(byAnyOf snapshots: [LogIndex]) -> Bool {
-            snapshots.contains { firstUse <= $0 && $0 <= lastUse }
+        func isUsed(inAnyOf ranges: [ClosedRange<LogIndex>]) -> Bool {
+            ranges.contains { firstUse <= $0.upperBound && $0.lowerBound <= lastUse }
         }
     }
 

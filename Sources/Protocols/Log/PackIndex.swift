@@ -150,11 +150,11 @@ public struct PackIndex: Equatable, Sendable {
 
     /// Forgets the blocks whose last use is before `index`, although a durable snapshot may name
     /// them. They can be freed once the index is saved.
-    mutating func abandon(before index: LogIndex, pinned: [LogIndex]) {
+    mutating func abandon(before index: LogIndex, pinned: [ClosedRange<LogIndex>]) {
         guard index > .zero else { return }
         for (_, pack) in packs {
             for entry in pack.entries
-            where entry.lastUse < index && !entry.isReplaced && !entry.isUsed(byAnyOf: pinned) {
+            where entry.lastUse < index && !entry.isReplaced && !entry.isUsed(inAnyOf: pinned) {
                 _ = replace(entry.name)
                 survey.moving[entry.name] = nil
             }
@@ -162,9 +162,10 @@ public struct PackIndex: Equatable, Sendable {
     }
 
     /// The operations that free the dead blocks, given the oldest durable snapshot that is kept and
-    /// those of backups. After about `work` entries, it returns the pack with which to continue.
+    /// the pins of backups. After about `work` entries, it returns the pack with which to continue.
     package mutating func free(
-        before index: LogIndex, pinned: [LogIndex] = [], from first: UInt32 = 0, work: Int = .max
+        before index: LogIndex, pinned: [ClosedRange<LogIndex>] = [], from first: UInt32 = 0,
+        work: Int = .max
     ) -> (operations: [FileOperation], next: UInt32?) {
         var operations = [FileOperation]()
         var left = work
@@ -177,7 +178,7 @@ public struct PackIndex: Equatable, Sendable {
             let isSaved = pack.replacedAt < saves
             let (dead, holes) = pack.remove {
                 ($0.lastUse < index || $0.isReplaced && isSaved && !survey.moving.contains($0.name))
-                    && !$0.isUsed(byAnyOf: pinned)
+                    && !$0.isUsed(inAnyOf: pinned)
             }
             left -= pack.entries.count + 8 * dead.count
             guard !dead.isEmpty else { continue }

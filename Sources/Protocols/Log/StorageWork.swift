@@ -90,12 +90,12 @@ extension LogWriter {
         case .scan(let bytes): return .readBlocks(planScan(bytes: bytes))
         case .survey(let room):
             // A backup would keep the old copies, so a move would only take more space.
-            let read = files.packs.planSurvey(room: room, mayMove: pins.snapshots.isEmpty)
+            let read = files.packs.planSurvey(room: room, mayMove: pins.uses.isEmpty)
             return .job(StorageJob(.write, [], then: .read(read)))
         case .free(let index):
-            files.packs.abandon(before: index, pinned: pins.snapshots)
+            files.packs.abandon(before: index, pinned: pins.uses)
             let saved = files.packs.willSave(snapshot: .zero)
-            let freed = files.packs.free(before: .zero, pinned: pins.snapshots)
+            let freed = files.packs.free(before: .zero, pinned: pins.uses)
             return .job(StorageJob(.write, index: saved, freed.operations, then: written))
         }
     }
@@ -127,14 +127,14 @@ extension LogWriter {
         }
     }
 
-    /// Deletes the files and frees the blocks that neither the node nor a backup needs. A large index
+    /// Deletes the files, and frees the blocks that neither the node nor a backup needs. A large index
     /// takes several jobs, so that no step is long.
     mutating func remove(_ compaction: [FileOperation], fromPack first: UInt32 = 0) -> [StorageWork]
     {
         let (holes, next) = files.packs.free(
-            before: snapshots.first ?? .zero, pinned: pins.snapshots, from: first,
+            before: snapshots.first ?? .zero, pinned: pins.uses, from: first,
             work: files.packs.entriesPerStep)
-        let operations = pins.postponing(compaction) + holes
+        let operations = compaction + holes
         guard !operations.isEmpty || next != nil else { return [] }
         let completion = next.map(StorageJob.Completion.free) ?? .nothing
         return [.job(StorageJob(.removal, operations, then: completion))]

@@ -1,4 +1,4 @@
-/// A past state of the cluster: a snapshot and the entries committed after it.
+/// A past state of the cluster: a snapshot and, up to release 1.3.0, the entries after it.
 ///
 /// A backup file consists of sections. The program that downloads it appends the images that the
 /// state refers to:
@@ -9,27 +9,14 @@
 /// 4 the end: without it, the file is incomplete      5 a `DataBlock` that the snapshot refers to
 /// ```
 ///
-/// Their order is 1, 2, 5, 3, 4. The end has a checksum of all headers. `BackupReader` reads a file.
+/// Their order is 1, 2, 5, 3, 4. The end has a checksum of all headers. `BackupWriter` writes the
+/// node's part, and `BackupReader` reads a file.
 public struct Backup: Equatable, Sendable {
     private var point = SnapshotPoint.zero
     private var chunks: [[UInt8]] = []
     private var entries: [Entry] = []
-    /// The blocks to write after the entries.
-    fileprivate var manifest: [BlockName] = []
     /// The blocks that were added.
     private var blocks = MemoryBlockStore()
-    /// Set if the chunks are only on disk.
-    private var stored: StoredSnapshot?
-    /// Where to read the chunks and the evicted entries.
-    fileprivate var disk: Disk?
-
-    fileprivate struct Disk: Equatable, Sendable {
-        let index: FileIndex
-        let files: any FileSource
-        let onFailure: @Sendable (RecoveryError) -> Void
-
-        static func == (a: Disk, b: Disk) -> Bool { a.index == b.index }
-    }
 
     /// The content of a section.
     public enum Kind: UInt8, Sendable {
@@ -70,146 +57,12 @@ public struct Backup: Equatable, Sendable {
 
     public init() {}
 
-    /// Captures what the node has applied.
-    init(_ raft: Raft, through applied: LogIndex) {
-        point = raft.snapshot?.point ?? .zero
-        chunks = raft.snapshot?.chunks ?? []
-        stored = raft.snapshot?.stored
-        entries = raft.log.slice(
-            from: max(point.index.next, raft.log.firstIndex), maximumBytes: .max)
-        let extra = raft.log.lastIndex - max(applied, point.index)
-        entries.removeLast(min(entries.count, max(0, extra)))
-    }
-
-    // MARK: Writing
-
-    /// How long a backup waits for the repair of a block.
-    package static let repairTimeout = Interval.seconds(5)
-
-    /// This backup with its blocks in the order in which they were closed, which is the same on all
-    /// members. The next backup then mostly adds bytes at the end, and deduplicates well. In the order
-    /// of the manifest, it would differ once for every room.
-    package func orderedByAge(in state: ReplicatedState) -> Backup {
-        var rest = Set(manifest)
-        let closed = state.rooms.closedBlocks.sorted {
-            ($0.closedAt, $0.name) < ($1.closedAt, $1.name)
-        }
-        let order = closed.map(\.name) + state.storedBlocks.map(\.name) + manifest
-        var backup = self
-        backup.manifest = order.filter { rest.remove($0) != nil }
-        return backup
-    }
-
     public static func section(_ kind: Kind, _ body: [UInt8]) -> [UInt8] {
         var writer = ByteWriter(capacity: body.count + Header.length)
         writer.write(byte: kind.rawValue)
         writer.write(fixed32: CRC32C.checksum(body))
         writer.write(fixed64: UInt64(body.count))
         return writer.bytes + body
-    }
-
-    /// Encodes the sections lazily.
-    public struct Sections: Sequence, IteratorProtocol, Equatable, Sendable {
-        private let backup: Backup
-        private var chunk = 0
-        private var entry = 0
-        private var block = 0
-        /// True if the sequence has ended early, because a file is unreadable or damaged.
-        public private(set) var hasFailed = false
-        /// A damaged block, at which the sequence pauses until `resume`.
-        package private(set) var awaitedBlock: BlockName?
-        private var repaired: DataBlock?
-
-        fileprivate init(_ backup: Backup) { self.backup = backup }
-
-        public mutating func next() -> [UInt8]? {
-            guard !hasFailed, awaitedBlock == nil else { return nil }
-            if chunk < backup.chunkCount { return nextChunk() }
-            if entry < backup.entries.count { return nextEntries() }
-            return block < backup.manifest.count ? nextBlock() : nil
-        }
-
-        /// Continues with a good copy of `awaitedBlock`, or fails without one.
-        package mutating func resume(with copy: DataBlock?) {
-            guard let name = awaitedBlock.take() else { return }
-            repaired = copy
-            hasFailed = copy?.name != name
-            if hasFailed { backup.disk?.onFailure(.unreadable(file: "block \(name)")) }
-        }
-
-        private mutating func nextBlock() -> [UInt8]? {
-            guard let disk = backup.disk else { return nil }
-            let name = backup.manifest[block]
-            let read = disk.index.packs.read([name])
-            guard let found = repaired.take() ?? read.perform(on: disk.files).blocks.first else {
-                awaitedBlock = name
-                return nil
-            }
-            block += 1
-            return Backup.section(.block, found.encoded())
-        }
-
-        private mutating func nextChunk() -> [UInt8]? {
-            let point = backup.point
-            let number = chunk
-            chunk += 1
-            let bytes =
-                backup.stored == nil
-                ? backup.chunks[number] : read { $0.read(chunk: number, of: point) }?.chunk
-            guard let bytes else { return nil }
-            var writer = ByteWriter(capacity: 16)
-            writer.write(fixed64: point.index.rawValue)
-            writer.write(fixed64: point.term.rawValue)
-            return Backup.section(.chunk, writer.bytes + bytes)
-        }
-
-        private mutating func nextEntries() -> [UInt8]? {
-            let first = entry
-            var length = 0
-            while entry < backup.entries.count, length < Backup.sectionBytes {
-                length += ByteWriter.backupLength(backup.entries[entry])
-                entry += 1
-            }
-            var entries = Array(backup.entries[first..<entry])
-            if entries.contains(where: \.isEvicted) {
-                guard let loaded = read({ $0.read(entries) })?.entries else { return nil }
-                entries = loaded
-            }
-            var writer = ByteWriter(capacity: length)
-            for entry in entries { writer.write(backupEntry: entry) }
-            return Backup.section(.entries, writer.bytes)
-        }
-
-        private mutating func read(_ plan: (FileIndex) -> StoredRead?) -> StoredRead.Content? {
-            var content: StoredRead.Content?
-            if let disk = backup.disk, let read = plan(disk.index) {
-                do { content = try read.perform(on: disk.files) } catch { disk.onFailure(error) }
-            }
-            hasFailed = content == nil
-            return content
-        }
-    }
-
-    private var chunkCount: Int { stored?.chunkCount ?? chunks.count }
-
-    private static let sectionBytes = 256 << 10
-
-    /// The sections of the snapshot, the entries and the blocks, without images and the end marker.
-    public var sections: Sections { Sections(self) }
-
-    /// The total size of `sections`.
-    public var length: Int {
-        var length = stored?.size ?? chunks.reduce(0) { $0 + $1.count }
-        length += chunkCount * (16 + Header.length)
-        length += manifest.totalLength + manifest.count * (BlockName.encodedSize + Header.length)
-        var filled = 0
-        for entry in entries {
-            if filled == 0 { length += Header.length }
-            filled += ByteWriter.backupLength(entry)
-            length += ByteWriter.backupLength(entry)
-            if filled >= Backup.sectionBytes { filled = 0 }
-        }
-        return length
     }
 
     // MARK: Reading
@@ -249,13 +102,6 @@ public struct Backup: Equatable, Sendable {
         }
     }
 
-    /// Captures a data directory, including entries that may never have been committed.
-    public init(_ durable: DurableState) {
-        point = durable.snapshot?.point ?? .zero
-        chunks = durable.snapshot?.chunks ?? []
-        entries = durable.entries
-    }
-
     var durable: DurableState {
         DurableState(
             snapshot: chunks.isEmpty ? nil : Snapshot(point: point, chunks: chunks),
@@ -272,28 +118,6 @@ public struct Backup: Equatable, Sendable {
         var state = replay.state
         guard state.services.loadAll(store.read) else { throw .malformed }
         return state
-    }
-}
-
-extension Node {
-    /// What this node has applied. A node with `logTailBytes` needs `backup(_:in:onFailure:)` instead.
-    public var backup: Backup { Backup(raft, through: state.applied.index) }
-
-    /// What this node has applied. The sections are read from the files in `index` as they are
-    /// requested, so those must stay until then.
-    public func backup(
-        _ index: FileIndex, in files: any FileSource,
-        onFailure: @escaping @Sendable (RecoveryError) -> Void = { _ in }
-    ) -> Backup {
-        var backup = backup
-        backup.disk = Backup.Disk(index: index, files: files, onFailure: onFailure)
-        guard let snapshot = raft.snapshot, !index.packs.isEmpty else { return backup }
-        // If a chunk is unreadable, the backup ends when it gets there.
-        let manifest = BlockManifest.names(inChunks: snapshot.chunkCount) {
-            try? index.read(chunk: $0, of: snapshot.point)?.perform(on: files).chunk
-        }
-        backup.manifest = manifest ?? []
-        return backup
     }
 }
 
@@ -334,19 +158,6 @@ extension ReplicatedState {
     public var completeImages: [(id: String, name: String, length: UInt64)] {
         images.table.values.filter { images[$0.key.text]?.isComplete == true }
             .map { ($0.key.text, $0.value.name, $0.value.length) }
-    }
-}
-
-extension ByteWriter {
-    fileprivate static func backupLength(_ entry: Entry) -> Int { entry.payloadSize + 29 }
-
-    fileprivate mutating func write(backupEntry entry: Entry) {
-        write(fixed64: entry.index.rawValue)
-        write(fixed64: entry.term.rawValue)
-        write(fixed64: UInt64(bitPattern: entry.stamp.nanoseconds))
-        write(byte: entry.kind.rawValue)
-        write(fixed32: UInt32(entry.payload.count))
-        bytes += entry.payload
     }
 }
 

@@ -43,7 +43,6 @@ package struct BackupReader<Store: BlockStore> {
         emptyState = ReplicatedState(limits: limits, checkpointEntries: checkpointEntries)
     }
 
-    package var peakLoadedBytes: Int { replay?.peakLoadedBytes ?? 0 }
     /// True once something has followed the snapshot and the entries.
     package var isPastEntries: Bool { replay != nil }
     /// True once the end has arrived.

@@ -53,8 +53,6 @@ package struct BackupReplay: Sendable {
     private let cacheBytes: Int
     /// The size of the blocks that were loaded since the last eviction.
     private var loadedBytes = 0
-    /// The maximum of `loadedBytes` between two entries.
-    package private(set) var peakLoadedBytes = 0
 
     /// What `salvage` has given up; nil during any other replay.
     private var losses: [String]?
@@ -133,7 +131,6 @@ package struct BackupReplay: Sendable {
             if state.services.blockSizes.evicted > 0 { try loadBlocks(for: entry, from: &store) }
             state.apply(entry, into: &effects)
             if loadedBytes > cacheBytes { try evictBlocks(to: &store) }
-            peakLoadedBytes = max(peakLoadedBytes, loadedBytes)
         }
         guard !state.founders.isEmpty else { throw BackupDefect.unreadable }
         if state.clusterVersion == FirstVersion.number { FirstVersion.end(&state) }

@@ -25,6 +25,8 @@ public struct AppliedEntry: Sendable {
     package var settled: [Settled] = []
     /// Keys that the entry may have changed, for watchers. Services add the keys that expire.
     package var changed: [ServiceKey] = []
+    /// The entry has removed personal data, which the nodes must purge from their disks.
+    package var hasErased = false
     /// Whether to record `stateChanges` for the `StateLedger`. Results do not depend on it.
     package var isMetered = false
     package var stateChanges: [StateChange] = []

@@ -20,6 +20,8 @@ public struct ClusterFeature: Sendable {
     public static let personalRooms = Self(version: 29)
     /// A mute or ban without an end is added to the user's others. Before, it replaces them.
     public static let addedRestrictions = Self(version: 29)
+    /// Whatever sets `AppliedEntry.hasErased` counts as an erasure, and so starts a purge.
+    public static let widerErasures = Self(version: 29)
 }
 
 extension UInt32 {

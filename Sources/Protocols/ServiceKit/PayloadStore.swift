@@ -45,6 +45,29 @@ public struct PayloadUsers: Equatable, Sendable {
     package var all: [UInt64] { (bodies + results.filter { !bodies.contains($0) }).sorted() }
 }
 
+/// A block of a `PayloadStore` in which only some payloads are still used.
+package struct PartlyErasedBlock: Equatable, Sendable {
+    package let number: UInt64
+    /// None of them continues in another block: such a payload has its blocks to itself.
+    private let kept: [PayloadSpan]
+
+    package init(_ number: UInt64, keeping spans: [PayloadSpan]) {
+        self.number = number
+        kept = spans
+    }
+
+    /// The block with zeros in place of the other payloads, so that all spans stay valid.
+    package func cleaned(_ bytes: [UInt8]) -> DataBlock {
+        var clean = [UInt8](repeating: 0, count: bytes.count)
+        for span in kept {
+            let range = (Int(span.offset)..<Int(span.offset) + span.length).clamped(
+                to: bytes.indices)
+            clean.replaceSubrange(range, with: bytes[range])
+        }
+        return DataBlock(key: number, bytes: clean)
+    }
+}
+
 /// Immutable payloads, such as the bodies of jobs, in blocks that a node may evict (decision 0040).
 ///
 /// The log decides which blocks exist and what they contain, so any member can replace a damaged
@@ -101,6 +124,8 @@ public struct PayloadStore: Equatable, Sendable {
         }
         return payload
     }
+
+    package func length(of number: UInt64) -> Int { blocks.read(number) { $0.length } ?? 0 }
 
     /// How much removing a block would free at this time: nothing while it is kept for answers.
     package func releasableBytes(of number: UInt64, at time: ClusterTime) -> Int {
@@ -220,6 +245,27 @@ public struct PayloadStore: Equatable, Sendable {
                 bytes += block.length
             }
         }
+    }
+
+    // MARK: Backups
+
+    /// Removes the blocks that are kept only for answers.
+    package mutating func removeReleasedBlocks() {
+        while let first = expiries.first?.key { set(first.second, nil) }
+    }
+
+    /// Cleans a block that has no copy in a pack.
+    package mutating func clean(_ erased: PartlyErasedBlock) {
+        guard var block = blocks[erased.number], block.stored == nil else { return }
+        block.bytes = erased.cleaned(block.bytes).bytes
+        set(erased.number, block)
+    }
+
+    /// Makes an evicted block refer to its cleaned copy.
+    package mutating func rename(to name: BlockName) {
+        guard var block = blocks[name.key] else { return }
+        block.stored = name
+        set(name.key, block)
     }
 
     // MARK: Snapshots

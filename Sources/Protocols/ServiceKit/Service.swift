@@ -57,6 +57,9 @@ public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     /// Fills in data that the answer only refers to, so that sessions need not duplicate the state,
     /// and removes what has expired since.
     func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage
+    /// True if the stored answer to a successful command has content that the state no longer has.
+    /// A backup leaves such an answer out. Defaults to false.
+    func quotesErasedData(_ answer: ServiceMessage) -> Bool
 
     /// Called when a client stops waiting. Removes the ticket from the wait queue, and revokes what
     /// it was granted unless a client has been notified of the grant.
@@ -134,6 +137,7 @@ extension Service {
     public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         answer
     }
+    public func quotesErasedData(_ answer: ServiceMessage) -> Bool { false }
     public mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout AppliedEntry) {}
     public var nextExpiry: ClusterTime? { nil }
     public mutating func expire(_ entry: inout AppliedEntry) {}

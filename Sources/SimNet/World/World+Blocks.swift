@@ -38,7 +38,7 @@ extension World {
             let writer = hosts[host].storage.writer
         else { return }
         let disk = environment.hosts[host].disk
-        let pinned = hosts[host].storage.backups.map(\.snapshot)
+        let pinned = hosts[host].storage.backups.map(\.uses)
         let snapshots = disk.listing.compactMap { name -> LogIndex? in
             if case .snapshot(let index) = DataFile(name: name) { index } else { nil }
         }
@@ -50,7 +50,7 @@ extension World {
         for name in writer.files.packs.copies.map(\.name) {
             guard let uses = checkers.blocks.uses(of: name, by: hosts[host].id),
                 uses.upperBound < hosts[host].storage.oldestKeptSnapshot,
-                !pinned.contains(where: uses.contains)
+                !pinned.contains(where: uses.overlaps)
             else { continue }
             fail(World.blocks, "\(hosts[host].id) keeps the block \(name), which nothing uses")
         }

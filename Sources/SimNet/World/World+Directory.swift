@@ -124,9 +124,9 @@ extension World {
     // MARK: Compaction
 
     /// A compaction must remove all snapshots but the newest and those that are `kept`, and the
-    /// segments that `index` covers. A backup keeps only files that existed when it began.
+    /// segments that `index` covers.
     mutating func checkCompaction(through index: LogIndex, keeping kept: [LogIndex], _ host: Int) {
-        var excused = hosts[host].storage.backups.flatMap(\.index.fileNames)
+        var excused: [String] = []
         for job in hosts[host].storage.backgroundJobs where job.kind == .removal {
             for case .delete(let name) in job { excused.append(name) }
         }

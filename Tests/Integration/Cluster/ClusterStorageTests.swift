@@ -48,20 +48,15 @@ extension Live {
             #expect(try backup.state().services.state(of: Cache.self)?.count == 16)
         }
 
-        @Test("a backup that meets a damaged entry is cut short, and the node logs it")
-        func damagedBackup() throws {
+        @Test("a backup does not depend on the log, which may be damaged")
+        func backupBesideDamagedLog() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
             try store(0..<12, letter: "a", at: node)
             try write([0x62], to: "\(node.dataDirectory)/\(DataFile.logName(1))", at: 500_000)
-            #expect(throws: (any Error).self) {
-                var backup = Backup()
-                try backup.add(sections: try sendRequest("GET", node, "/backup").body)
-                guard try backup.state().services.state(of: Cache.self)?.count == 12 else {
-                    throw LiveFailure("the backup is incomplete")
-                }
-            }
-            try node.waitForLog("a backup is cut short")
+            var backup = Backup()
+            try backup.add(sections: try sendRequest("GET", node, "/backup").body)
+            #expect(try backup.state().services.state(of: Cache.self)?.count == 12)
         }
 
         @Test("a follower with a large state loads the leader's snapshot in place of it")

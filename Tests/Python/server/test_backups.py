@@ -29,7 +29,7 @@ pytestmark = pytest.mark.long
 
 METRIC = "backup_last_success_timestamp_seconds"
 IMAGE = b"GIF89a <the image>"
-CHUNK, ENTRIES, IMAGE_HEADER, END, BLOCK = range(1, 6)
+CHUNK, IMAGE_HEADER, END, BLOCK = 1, 3, 4, 5
 
 
 @pytest.fixture
@@ -83,7 +83,7 @@ def damage(files: list[Path], marker: bytes) -> None:
 def test_a_restore_and_a_check_find_damage_in_every_part(nodes: Cluster, tmp_path: Path) -> None:
     good, volume = parley(nodes, "backup", "-", "--timeout", "60s"), tmp_path / "volume"
     sections = last_sections(good)
-    assert list(sections) == [CHUNK, ENTRIES, BLOCK, IMAGE_HEADER, END]
+    assert list(sections) == [CHUNK, BLOCK, IMAGE_HEADER, END]
     (volume / "lost+found").mkdir(parents=True)
     for part in sections.values():
         removed = good[: part.start] + good[part.stop :]
@@ -239,3 +239,14 @@ def test_a_killed_restore_starts_no_node_and_can_be_repeated(
     (target / "ballast").unlink()
     assert "1 images" in restore(backup, "--data-dir", target)
     assert "is not empty" in restore(backup, "--data-dir", target, code=1)
+
+
+def test_a_backup_has_nothing_that_was_deleted_before(nodes: Cluster) -> None:
+    room = Room(nodes, "tea", 3)
+    erased = [*room.change(nodes, {1: None, 2: "final text"}), b"erased value"]
+    for value in ("erased value", "final value"):
+        nodes.call("POST", "/cache/a", {"data": value})
+    for node in NODES:
+        backup = parley(nodes, "backup", "-", "--node", nodes.url(node), "--timeout", "60s")
+        assert b"final text" in backup and b"final value" in backup
+        assert not any(text in backup for text in erased)

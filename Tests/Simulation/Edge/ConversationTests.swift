@@ -5,7 +5,7 @@ import Testing
 
 /// Stands in for the codecs and the node. A request's path selects its action.
 private struct TestCodec: ConversationCodec {
-    var backup = Backup()
+    var backup = BackupWriter()
     var hasLeader = true
     var mayListRooms = true
 
@@ -264,13 +264,11 @@ struct ConversationTests {
     @Test("a backup starts after a read barrier, and is paced by the client")
     func backup() {
         var driver = Driver()
-        var backup = Backup()
-        let body = [UInt8](repeating: 7, count: 20)
-        try? backup.add(sections: Backup.section(.chunk, body) + Backup.section(.chunk, body))
+        let backup = BackupWriter(chunks: [[7, 7], [8]])
         driver.codec.backup = backup
         let barrier = ClientRequest.readRegister(key: "")
         #expect(driver.receiveRequest("GET /backup") == [.connected, .sendRequest(barrier)])
-        var sections = backup.sections
+        var sections = backup
         let parts = [sections.next() ?? [], sections.next() ?? []]
         let head = driver.step(
             .answer(.answered(ServiceMessage(Registers.self, "", query: Nothing()).answered([0]))))

@@ -9,7 +9,7 @@ private struct SessionCodec: ConversationCodec {
     var hasLeader = true
     var lastPauseEnd: Instant?
     var hasClientHungUp = false
-    var backup: Backup { Backup() }
+    var backup: BackupWriter { BackupWriter() }
     var mayListRooms: Bool { true }
     var requiresTokens: Bool { mode != .open }
     var enforcesTokens: Bool { mode == .closed }

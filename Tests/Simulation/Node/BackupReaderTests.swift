@@ -45,10 +45,23 @@ private struct BackupBuilder {
             Entry(index: index, term: Term(1), stamp: .zero, kind: .command, payload: payload))
     }
 
-    /// All sections but the end.
+    /// All sections but the end, as release 1.3.0 writes them.
     var bytes: [UInt8] {
-        Backup(DurableState(snapshot: snapshot, entries: entries)).sections.flatMap { $0 }
-            + blocks.flatMap { Backup.section(.block, $0.encoded()) }
+        var point = ByteWriter()
+        point.write(fixed64: snapshot?.point.index.rawValue ?? 0)
+        point.write(fixed64: snapshot?.point.term.rawValue ?? 0)
+        var log = ByteWriter()
+        for entry in entries {
+            log.write(fixed64: entry.index.rawValue)
+            log.write(fixed64: entry.term.rawValue)
+            log.write(fixed64: UInt64(entry.stamp.nanoseconds))
+            log.write(byte: entry.kind.rawValue)
+            log.write(fixed32: UInt32(entry.payload.count))
+            log.bytes += entry.payload
+        }
+        var bytes = (snapshot?.chunks ?? []).flatMap { Backup.section(.chunk, point.bytes + $0) }
+        bytes += Backup.section(.entries, log.bytes)
+        return bytes + blocks.flatMap { Backup.section(.block, $0.encoded()) }
     }
 }
 

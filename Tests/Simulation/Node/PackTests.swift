@@ -210,7 +210,7 @@ struct PackTests {
         #expect(directory.traces == [2])
     }
 
-    @Test("slow backups keep at most two outdated snapshots, until their downloads end")
+    @Test("at most two backups outlast a snapshot, and they keep none of its files")
     func pinLimit() throws {
         var directory = try PackDirectory()
         var pins: [BackupPin] = []
@@ -225,7 +225,7 @@ struct PackTests {
         directory.run(directory.writer.release(pins[0]))
         #expect(directory.writer.admitsBackup)
         let snapshots = directory.disk.listing.filter { $0.hasPrefix("snapshot") }.sorted()
-        #expect(snapshots == [10, 15].map { DataFile.snapshotName(LogIndex($0)) })
+        #expect(snapshots == [DataFile.snapshotName(LogIndex(15))])
     }
 
     @Test("blocks that a kept snapshot names can be freed, and are missing after a restart")

@@ -117,6 +117,18 @@ public struct IdempotencyKeys: TableService {
         entry.meter(byteCount - before, of: Self.number, keys: [key], isTransient: true)
     }
 
+    /// Keeps the keys of such answers, so that their requests are refused instead of repeated.
+    mutating func forgetAnswers(where isErased: (ServiceMessage) -> Bool) {
+        for (key, stored) in table.values {
+            guard case .done(let answers)? = try? BatchAnswer(decoding: stored.answer),
+                answers.contains(where: isErased)
+            else { continue }
+            let refusal = BatchAnswer.keyReused.encoded()
+            table.set(
+                key, StoredAnswer(commandsHash: 0, expiresAt: stored.expiresAt, answer: refusal))
+        }
+    }
+
     /// Contiguous bytes compare several times as fast as `utf8` views.
     private static func starts(_ text: String, with prefix: String) -> Bool {
         text.withSpan { text in prefix.withSpan { text.starts(with: $0) } }

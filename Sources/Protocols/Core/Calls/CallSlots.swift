@@ -72,6 +72,17 @@ struct CallSlots: Equatable, Sendable {
         horizon = max(horizon, slot.position)
     }
 
+    /// Makes each call count as a single attempt, which is never answered again.
+    mutating func forgetAnswers() {
+        for case (let id, var slot) in slots {
+            guard case .answer = slot.record else { continue }
+            weight -= slot.weight
+            slot.record = .attempt(.noCommand)
+            weight += slot.weight
+            slots[id] = slot
+        }
+    }
+
     mutating func restore(_ slot: Slot, as id: UInt64, horizon: UInt64) {
         self.horizon = horizon
         insert(slot, as: id)

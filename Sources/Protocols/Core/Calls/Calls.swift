@@ -153,6 +153,11 @@ public struct Calls: Service {
         }
     }
 
+    /// Forgets what calls were answered, but not that they were executed.
+    mutating func forgetAnswers() {
+        for caller in owners.map(\.key) { update(caller) { $0.forgetAnswers() } }
+    }
+
     /// Changes a caller's slots, and what is derived from them.
     private mutating func update(_ caller: TextKey, _ change: (inout CallSlots) -> Void) {
         let (old, new) = owners.update(caller, default: CallSlots()) { slots in

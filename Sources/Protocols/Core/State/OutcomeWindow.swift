@@ -80,6 +80,16 @@ public struct OutcomeWindow: Equatable, Sendable {
         return freed
     }
 
+    /// Turns each answer into a refusal. Returns the change in size, in bytes.
+    mutating func forgetAnswers() -> Int {
+        var change = 0
+        for item in items[head...] {
+            guard case .answered = item.outcome.unpacked(from: answers) else { continue }
+            change += replace(at: item.sequence, by: .refused(.alreadyAcknowledged))
+        }
+        return change
+    }
+
     func encode(into writer: inout SnapshotWriter) {
         for item in items[head...] {
             writer.item {

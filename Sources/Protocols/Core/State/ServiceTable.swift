@@ -99,6 +99,12 @@ public struct ServiceTable: Sendable {
         index(of: answer.service).map { others[$0].finalize(answer, at: time) } ?? answer
     }
 
+    /// See `Service.quotesErasedData`.
+    func quotesErasedData(_ answer: ServiceMessage) -> Bool {
+        if answer.service == Chat.number { return chat.quotesErasedData(answer) }
+        return index(of: answer.service).map { others[$0].quotesErasedData(answer) } ?? false
+    }
+
     package var payloads: PayloadStore {
         payloadOwner.map { others[$0].payloads } ?? PayloadStore()
     }
@@ -177,7 +183,7 @@ public struct ServiceTable: Sendable {
         return change(&others[index])
     }
 
-    mutating func changePayloads(_ body: (inout PayloadStore) -> Void) {
+    package mutating func changePayloads(_ body: (inout PayloadStore) -> Void) {
         guard let payloadOwner else { return }
         body(&others[payloadOwner].payloads)
         summarize(payloadOwner)

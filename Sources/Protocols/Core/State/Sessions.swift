@@ -191,6 +191,15 @@ public struct Sessions: Equatable, Sendable {
         tableBytes += change ?? 0
     }
 
+    /// Forgets what requests were answered, but not that they were executed.
+    mutating func forgetAnswers() {
+        for id in table.map(\.key) {
+            let change = table.update(id) { $0.outcomes.forgetAnswers() }
+            tableBytes += change ?? 0
+        }
+        for (ticket, held) in tickets.table where held.answer != nil { tickets.remove(ticket) }
+    }
+
     // MARK: - Opening and ending
 
     /// The result of opening a node's session.

@@ -1,4 +1,4 @@
-/// Removes erased chat messages from the disk: closes the log's segment, takes a snapshot above it,
+/// Removes erased data from the disk: closes the log's segment, takes a snapshot above it,
 /// and compacts the log through it.
 struct Purge: Equatable, Sendable {
     struct Erasures: Equatable, Sendable {

@@ -286,8 +286,8 @@ extension ConversationFuzzer {
     /// A backup follows a linearizable read, and is sent section by section.
     mutating func sendBackup() throws(Violation) {
         let chunks = (0..<prng.int(in: 1..<4)).map { _ in prng.letters(5) }
-        codec.backup = Backup(DurableState(snapshot: Snapshot(point: .zero, chunks: chunks)))
-        let sections = Array(codec.backup.sections)
+        codec.backup = BackupWriter(chunks: chunks)
+        let sections = Array(codec.backup)
         try step(.resolved(.backup), nodeRequest(.readRegister(key: "")))
         var head: Response? = Response(
             status: 200, fields: ["Content-Type: application/octet-stream"],

@@ -4,7 +4,7 @@ struct ScriptedCodec: ConversationCodec {
     var subject = HTTPSubject.other
     var access: Access?
     var requiresTokens = false
-    var backup = Backup()
+    var backup = BackupWriter()
     var hasLeader = true
     var mayListRooms = true
     var enforcesTokens = false

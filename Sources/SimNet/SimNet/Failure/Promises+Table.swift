@@ -7,7 +7,7 @@ extension Promises {
         all-or-nothing: Values that are written in one batch become visible together, on every node.
         answers: Each answer fits the request that it answers.
         attempts: A provisional delivery costs an attempt once it is confirmed, and none if its worker never responds. Only a worker that asked for one gets one.
-        backup: A backup restores the state that its node had applied when the backup began.
+        backup: A backup restores the state that its node had applied when the backup began, and has nothing that was erased before.
         blocks: The packs have every block that a node needs, and keep no dead or damaged one.
         bulk-order: The operations of a bulk take effect in order, and each write has a version of its own.
         calm: Until the first fault, a cluster keeps its leader, and no load makes a node fall behind. A request to transfer the leadership is carried out only once.
@@ -59,6 +59,7 @@ extension Promises {
         recovery: A node starts from a healthy directory, refuses a damaged one, and reads back what it wrote.
         redis-copy: The copy in Redis catches up with the queues, whatever happens to Redis, and preserves the lists of other programs.
         restored: A state that is restored from a snapshot equals the original.
+        retention: Only a limit in a member's settings deletes history. The log's initial limits never do, and neither does a missing setting.
         rollback: After a member is upgraded, the log stays readable by its old program for the promised time.
         schedules: A schedule creates at most one job per due time, in order and at no other times. Every due time that it has passed either got a job or is reported as skipped.
         snapshot-transfer: A leader continues a snapshot with the chunk that its follower asks for (Raft section 7).

@@ -34,7 +34,7 @@ struct HostCodec: ConversationCodec {
     let requiresTokens: Bool
     var lastPauseEnd: Instant?
     var hasClientHungUp = false
-    let backup = Backup()
+    let backup = BackupWriter()
     var hasLeader: Bool { true }
     var mayListRooms: Bool { true }
     var filter: ClientFilter {

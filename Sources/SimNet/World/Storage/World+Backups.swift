@@ -7,14 +7,20 @@ struct RunningBackup: Sendable {
     let node: [Node]
     /// Its files at that time.
     let index: FileIndex
+    /// The texts that the node had erased by then.
+    let erasedTexts: [[UInt8]]
     /// Nil until the first byte is read.
-    var sections: Backup.Sections?
-    var announcedLength = 0
+    var plan: BackupPlan?
+    /// Nil until the plan is finished.
+    var writer: BackupWriter?
     var bytes: [UInt8] = []
     /// How often it has waited for the repair of a block.
     var waits = 0
 
-    var snapshot: LogIndex { node[0].raft.snapshot?.point.index ?? .zero }
+    /// The indexes at which the node has written or named the blocks of its state.
+    var uses: ClosedRange<LogIndex> {
+        (node[0].raft.snapshot?.point.index ?? .zero)...node[0].state.applied.index
+    }
 }
 
 // Backups take from a millisecond to half a minute. Each reads all of its bytes at its end, when the
@@ -48,7 +54,7 @@ extension World {
                     .backup, after: .milliseconds(250), host: host, payload: slot,
                     epoch: event.epoch)
             }
-        } else if backup.sections?.hasFailed == false {
+        } else if backup.writer?.source.hasFailed == false {
             restoreAndCompare(backup)
         } else if !hosts[host].isDamaged {
             fail(World.backup, "\(hosts[host].id) cuts a backup short without waiting for a repair")
@@ -70,8 +76,10 @@ extension World {
             let pin = hosts[host].storage.writer?.pin(snapshot: snapshot, through: applied)
         else { return false }
         note { "\($0.hosts[host].id) begins a backup" }
+        let erased = hosts[host].storage.inspection.samples.filter { $0.erasedAt != nil }
         hosts[host].storage.backups.append(
-            RunningBackup(pin: pin, slot: slot, node: [node], index: index))
+            RunningBackup(
+                pin: pin, slot: slot, node: [node], index: index, erasedTexts: erased.map(\.text)))
         // What a backup pins is not part of any budget.
         if options.disks.areSmall { hosts[host].hasLostSpace = true }
         let longest = Interval.milliseconds(backupStream.pick([10, 1_000, 8_000, 30_000]))
@@ -93,59 +101,81 @@ extension World {
     /// Reads as far as possible. Returns the block that the backup must wait for, if any.
     private func read(_ running: inout RunningBackup, _ host: Int) -> BlockName? {
         let files = DiskFiles(disk: environment.hosts[host].disk)
-        if running.sections == nil {
-            let node = running.node[0]
-            let backup = node.backup(running.index, in: files).orderedByAge(in: node.state)
-            running.sections = backup.sections
-            running.announcedLength = backup.length
+        if running.plan == nil {
+            let source = BackupSource(running.index, in: files)
+            running.plan = BackupPlan(running.node[0].state, source: source)
         }
         while true {
-            while let section = running.sections?.next() { running.bytes += section }
-            guard let name = running.sections?.awaitedBlock else { return nil }
+            if running.writer == nil { running.writer = running.plan?.finish() }
+            while let section = running.writer?.next() { running.bytes += section }
+            guard let name = (running.writer?.source ?? running.plan?.source)?.awaitedBlock else {
+                return nil
+            }
             // Only the current index has the blocks that were repaired meanwhile.
             let read = hosts[host].storage.writer?.files.packs.read([name])
             guard let copy = read?.perform(on: files).blocks.first else { return name }
-            running.sections?.resume(with: copy)
+            running.plan?.source.resume(with: copy)
+            running.writer?.source.resume(with: copy)
         }
     }
 
-    /// A backup has the announced length, and exactly what the node had applied. Restoring or checking
-    /// it keeps no more blocks in memory than it may.
+    /// A backup has the announced length, what the node had applied, and nothing that it had erased.
     private mutating func restoreAndCompare(_ backup: RunningBackup) {
         func require(_ condition: Bool, _ problem: @autoclosure () -> String) {
             if !condition {
                 fail(World.backup, "a backup of \(backup.node[0].configuration.id) \(problem())")
             }
         }
-        let expected = backup.node[0].state
-        let cacheBytes = backupStream.pick([1, 4_096, 65_536])
+        let expected = checkers.blocks.loaded(backup.node[0].state)
         var reader = BackupReader(
-            store: MemoryBlockStore(keepsAllBlocks: backupStream.chance(2, in: 3)),
-            cacheBytes: cacheBytes, limits: expected.limits,
+            store: MemoryBlockStore(), limits: expected.limits,
             checkpointEntries: options.limits.checkpointEntries)
-        require(backup.bytes.count == backup.announcedLength, "has another length than announced")
+        require(backup.bytes.count == backup.writer?.length, "has another length than announced")
+        require(!backup.erasedTexts.contains(where: backup.bytes.includes), "has an erased text")
         do {
             let split = backupStream.int(in: 0..<backup.bytes.count + 1)
             try reader.add(Array(backup.bytes[..<split]))
             try reader.add(Array(backup.bytes[split...]))
             var state = try reader.state()
-            require(
-                reader.peakLoadedBytes <= cacheBytes,
-                "loads \(reader.peakLoadedBytes) bytes at once")
-            require(
-                state.applied == expected.applied && state.rollingDigest == expected.rollingDigest,
-                "has other entries than the node had applied")
-            guard reader.store.keepsAllBlocks else { return }
             guard state.services.loadAll(reader.store.read) else {
                 return require(false, "lacks a block")
             }
-            var found = Digest()
-            var wanted = Digest()
-            state.digest(into: &found)
-            checkers.blocks.loaded(expected).digest(into: &wanted)
-            require(found.value == wanted.value, "restores another state than the node had")
+            var cleaned = expected
+            _ = cleaned.removeErasedData()
+            require(
+                state.snapshotChunks() == cleaned.snapshotChunks(),
+                "restores another state than the node had")
+            if let defect = state.payloadDefect(comparedWith: expected) { require(false, defect) }
         } catch {
             require(false, "\(error)")
         }
+    }
+}
+
+extension ReplicatedState {
+    /// The blocks of a backup have the payloads of the original's jobs, and otherwise only zeros.
+    fileprivate func payloadDefect(comparedWith original: ReplicatedState) -> String? {
+        guard let queues = services.state(of: Queues.self),
+            let originalQueues = original.services.state(of: Queues.self)
+        else { return nil }
+        for (number, _) in original.services.payloads.blocks {
+            let users = original.services.jobs(inBlock: number)
+            var used = 0
+            for job in users?.all ?? [] {
+                let answer = queues.answer(.job(job), of: users?.key ?? "", at: stamp)
+                guard case .job(let view, _) = answer,
+                    answer == originalQueues.answer(.job(job), of: users?.key ?? "", at: stamp)
+                else { return "has changed job \(job)" }
+                if users?.bodies.contains(job) == true { used += view.body?.count ?? 0 }
+                if users?.results.contains(job) == true { used += view.result?.count ?? 0 }
+            }
+            let length = services.payloads.length(of: number)
+            let span = PayloadSpan(block: number, offset: 0, length: length)
+            let bytes = length > 0 ? services.payloads[span] ?? [] : []
+            if bytes.count(where: { $0 != 0 }) > used {
+                return "has removed jobs in block \(number)"
+            }
+        }
+        return nil
     }
 }

@@ -32,8 +32,11 @@ extension World {
             var sample = sample
             if sample.erasedAt == nil {
                 let found = message(sample.sequence, of: sample.room, in: rooms)
-                // Trimming a history promises nothing.
-                guard found != nil || !rooms.table.contains(sample.room) else { return nil }
+                // Trimming by count or size promises nothing, and never empties a history.
+                let count = rooms.table.read(sample.room) { $0.history.count }
+                guard found != nil || count == nil || count == 0 && !options.upgrades else {
+                    return nil
+                }
                 if found?.message.content.utf8.starts(with: sample.text) == true { return sample }
             }
             var since = isHealthy && hasSpace(host) && !awaitsEntry ? sample.erasedAt ?? now : now
@@ -95,7 +98,7 @@ extension World {
 }
 
 extension [UInt8] {
-    fileprivate func includes(_ part: [UInt8]) -> Bool {
+    func includes(_ part: [UInt8]) -> Bool {
         guard let first = part.first else { return true }
         return indices.contains { self[$0] == first && self[$0...].starts(with: part) }
     }

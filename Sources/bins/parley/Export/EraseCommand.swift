@@ -110,8 +110,8 @@ enum EraseCommand {
         - Images that a backend uploaded for the user under its own name, without parley-user, and those
           uploaded without a token. parley images list shows each image's owner, room and time.
         - All jobs, schedules, sources and values.
-        - Copies in backups, exports, clients and other clusters. The nodes' disks keep the removed
-          data until their next purge, which is due within 30 minutes of deleting a message.
+        - Copies in earlier backups, exports, clients and other clusters. The nodes' disks keep the
+          removed data until their next purge, which is due within 30 minutes.
         - Access for '\(user.name)' of another issuer, who is the same user in chat, and for anybody if
           the nodes require no tokens.
         """
