@@ -3,6 +3,7 @@
 import json
 import os
 import pty
+import signal
 import sqlite3
 import subprocess
 from collections.abc import Iterator
@@ -233,26 +234,67 @@ def test_an_export_replaces_only_an_export_and_follows_no_link(
     assert contents(outside) == b"{}"
 
 
-def test_an_unfinished_export_has_no_manifest(closed: Cluster, name: str, tmp_path: Path) -> None:
+def test_a_failed_export_leaves_the_earlier_one(closed: Cluster, name: str, tmp_path: Path) -> None:
     room = create_room(closed, name)
     say(closed, room, "ann", "x" * 5_000)
+    begin(closed, closed.access, room)
     words = ["export", str(tmp_path), "--rooms", name]
-    run(closed, *words)
-    # A limit on the size of files stands in for a full disk.
-    limited = ["bash", "-c", 'trap "" XFSZ; ulimit -f 4; exec "$@"', "-", str(PROGRAMS / "parley")]
-    result = subprocess.run(limited + words, env=closed.environment, capture_output=True, text=True)
-    assert (result.returncode, "messages.jsonl: File too large" in result.stderr) == (1, True)
-    assert not (tmp_path / "manifest.json").exists()
 
+    def fill_disk() -> None:
+        # A limit on the size of files stands in for a full disk.
+        limited = ["bash", "-c", 'trap "" XFSZ; ulimit -f 4; exec "$@"', "-"]
+        command = [*limited, str(PROGRAMS / "parley"), *words]
+        result = subprocess.run(command, env=closed.environment, capture_output=True, text=True)
+        assert (result.returncode, "messages.jsonl: File too large" in result.stderr) == (1, True)
+
+    fill_disk()
+    assert not list(tmp_path.rglob("manifest.json"))
+    run(closed, *words)
+    earlier = contents(tmp_path)
+    say(closed, room, "ann", "later")
+    fill_disk()
     with Gateway(closed.url(1)) as gateway:
         # A proxy's 404 does not mean that the room is gone.
         gateway.intercept = lambda request: page(404) if room in request.path else None
         assert "unfinished" in run(closed, *words, "--timeout=1s", nodes=gateway.url, code=3)
-    assert not (tmp_path / "manifest.json").exists()
+    assert contents(tmp_path) == earlier
+
+    with Gateway(closed.url(1)) as gateway:
+        started: list[subprocess.Popen[str]] = []
+
+        def kill(request: Request) -> None:
+            if request.path.startswith("/images/"):
+                until(lambda: started, "the command")
+                started[0].kill()
+
+        gateway.intercept = kill
+        with running(gateway.url, *words, PARLEY_ACCESS=closed.access) as process:
+            started.append(process)
+            assert process.wait() == -signal.SIGKILL
+    assert contents(tmp_path) == earlier and (tmp_path / "parley-export.unfinished").exists()
     run(closed, *words)
     assert lines(tmp_path, "messages") == history(closed, room)
-    assert [path.name for path in tmp_path.glob("*manifest*")] == ["manifest.json"]
     assert not list(tmp_path.glob("*unfinished*"))
+
+
+def test_a_replacement_that_was_cut_short_is_completed(
+    closed: Cluster, name: str, tmp_path: Path
+) -> None:
+    export, draft = tmp_path / "export", tmp_path / "draft"
+    room = create_room(closed, name)
+    for directory in export, draft:
+        say(closed, room, "ann", directory.name)
+        begin(closed, closed.access, room)
+        run(closed, "export", directory, "--rooms", name)
+    complete = contents(draft)
+    (export / "manifest.json").unlink()
+    (draft / "messages.jsonl").replace(export / "messages.jsonl")
+    draft.rename(export / "parley-export.unfinished")
+
+    with Gateway(closed.url(1)) as gateway:
+        gateway.intercept = lambda request: page(404) if room in request.path else None
+        run(closed, "export", export, "--rooms", name, "--timeout=1s", nodes=gateway.url, code=3)
+    assert contents(export) == complete
 
 
 @pytest.mark.parametrize("is_narrow", [False, True])

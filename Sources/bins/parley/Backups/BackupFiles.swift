@@ -51,23 +51,49 @@ enum BackupFiles {
 final class PendingFile {
     let path: String
     let descriptor: Int32
+    private var isFinished = false
 
+    /// Fails while another command writes the same file, because their bytes would mix.
     init(_ path: String, mode: mode_t) throws(BackupError) {
-        let descriptor = open(path + ".part", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode)
+        let part = path + ".part"
+        let descriptor = open(part, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, mode)
         guard descriptor >= 0 else { throw BackupError(at: path) }
+        do throws(BackupError) {
+            guard Self.lock(descriptor, named: part) else {
+                throw BackupError("\(path): another command is writing to it")
+            }
+            // A killed command may have left it.
+            guard ftruncate(descriptor, 0) == 0 else { throw BackupError(at: path) }
+        } catch {
+            close(descriptor)
+            throw error
+        }
         self.path = path
         self.descriptor = descriptor
     }
 
+    /// False if another process holds the file, or has finished it since it was opened.
+    private static func lock(_ descriptor: Int32, named path: String) -> Bool {
+        // Some network file systems have no locks.
+        guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK else {
+            return false
+        }
+        var opened = stat()
+        var named = stat()
+        return fstat(descriptor, &opened) == 0 && stat(path, &named) == 0
+            && opened.st_ino == named.st_ino
+    }
+
     deinit {
+        if !isFinished { unlink(path + ".part") }
         close(descriptor)
-        unlink(path + ".part")
     }
 
     func finish() throws(BackupError) {
         guard fsync(descriptor) == 0, rename(path + ".part", path) == 0 else {
             throw BackupError(at: path)
         }
+        isFinished = true
     }
 }
 

@@ -7,8 +7,8 @@ enum ExportCommand {
 
         Writes rooms with their users, subscriptions, read positions, mutes and bans, and messages,
         images, jobs and schedules as JSON Lines, and each image as a file. DIRECTORY must be new, empty
-        or an earlier export, which is replaced. The export is complete once it has a manifest.json;
-        after an interruption, repeat the command.
+        or an earlier export, which is replaced once the new one is complete. A complete export has a
+        manifest.json; after an interruption, repeat the command.
 
           --rooms PREFIX       only the rooms whose names begin with PREFIX, and their attachments
           --user ISSUER/USER   only this user's data, from all rooms
@@ -45,7 +45,6 @@ enum ExportCommand {
         guard selections.count < 2 else { throw UsageError("give --rooms or --user only once") }
         let selection = selections.first ?? .everything
 
-        // An earlier export stays until it is clear that this one can begin.
         let cluster = DataClient(nodes)
         _ = try cluster.get("/rooms?limit=1")
         let token = try TokenCheck(nodes)
@@ -63,7 +62,8 @@ enum ExportCommand {
             Output.line(nodes.isJSON ? manifest : "Exported \(exporter.summary) to \(path).")
             return 0
         } catch {
-            Output.error("parley: the export in \(path) is unfinished; repeat the command")
+            try? directory.removeDraft()
+            Output.error("parley: the new export in \(path) is unfinished; repeat the command")
             throw error
         }
     }

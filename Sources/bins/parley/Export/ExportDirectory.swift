@@ -4,37 +4,41 @@ import Glibc
 
 /// The directory of an export.
 ///
-/// It holds `parley-export.unfinished` from before the first change until all data is on disk. That
-/// file then becomes `manifest.json`. Files are only ever created anew, by a plain name within an
-/// open directory, so that no write can follow a link.
+/// A new export is written into the subdirectory `parley-export.unfinished`, and its manifest last. Only
+/// then do its files replace the earlier ones, again with the manifest last. If the command is killed
+/// between those renames, the next one completes them. A sibling directory could be swapped in one step,
+/// but not with a mount point or on NFS.
+///
+/// Files are only ever created anew, by a plain name within an open directory, so that no write can
+/// follow a link.
 final class ExportDirectory {
-    private let path: String
-    private let root: Int32
-    private let files: Int32
+    private let root: OpenDirectory
+    private let draft: OpenDirectory
+    private let files: OpenDirectory
 
     /// The first member of a manifest has this value.
     static let format = "parley-export"
     private static let manifest = "manifest.json"
-    private static let marker = "parley-export.unfinished"
+    private static let draftName = "parley-export.unfinished"
+    private static let images = "files"
+    /// The earlier export's images wait in the draft for their removal.
+    private static let replacedImages = "replaced"
     private static let tables = [
         "rooms", "users", "messages", "images", "jobs", "schedules", "read_positions",
         "subscriptions", "restrictions",
-    ]
-    private static let ownNames =
-        [manifest, marker, marker + ".part", "files"] + tables.map { $0 + ".jsonl" }
+    ].map { $0 + ".jsonl" }
+    private static let ownNames = [manifest, draftName, images] + tables
 
-    /// Creates the directory, or takes over an earlier export and removes its images.
+    /// Creates the directory, or opens an earlier export.
     init(_ path: String) throws {
         guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw BackupError(at: path) }
-        let root = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard root >= 0 else { throw BackupError(at: path) }
+        let root = try OpenDirectory(path)
         // Some network file systems have no locks.
-        guard flock(root, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK else {
+        guard flock(root.descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK else {
             throw DataError("\(path): another export is writing to it")
         }
         let names = Files.names(in: path)
-        let isFinished = Self.hasManifest(root)
-        guard isFinished || names.isEmpty || names.contains(Self.marker) else {
+        guard Self.hasManifest(root) || names.isEmpty || names.contains(Self.draftName) else {
             throw DataError("\(path) is neither empty nor an export; name a new directory")
         }
         // It could end up in the hands of the user whose export this is.
@@ -43,76 +47,75 @@ final class ExportDirectory {
                 "\(path) has \(Output.sanitized(other)), which is not part of an export; name a new directory"
             )
         }
-        guard fchmod(root, 0o700) == 0,
-            !isFinished || renameat(root, Self.manifest, root, Self.marker) == 0
-        else { throw BackupError(at: path) }
-        if names.isEmpty { _ = try ExportFile(Self.marker, in: root, path) }
-        try BackupFiles.syncDirectory(of: path + "/")
-        self.path = path
+        guard fchmod(root.descriptor, 0o700) == 0 else { throw BackupError(at: path) }
+        let draft = try root.makeSubdirectory(Self.draftName)
+        if Self.hasManifest(draft) { try Self.publish(draft, in: root) }
+        try Self.clear(draft)
         self.root = root
-        files = try Self.emptyDirectory("files", in: root, path + "/files")
+        self.draft = draft
+        files = try draft.makeSubdirectory(Self.images)
     }
 
-    private static func hasManifest(_ root: Int32) -> Bool {
-        let file = openat(root, manifest, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
+    private static func hasManifest(_ directory: OpenDirectory) -> Bool {
+        let flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC
+        let file = openat(directory.descriptor, manifest, flags)
         guard file >= 0 else { return false }
         defer { close(file) }
         return JSONObject(Files.chunk(of: file) ?? []).string("format") == format
     }
 
-    /// Opens a subdirectory, and removes what it contains without listing it in memory.
-    private static func emptyDirectory(_ name: String, in root: Int32, _ path: String) throws
-        -> Int32
-    {
-        // This removes only what is not a directory, such as a link to one.
-        unlinkat(root, name, 0)
-        guard mkdirat(root, name, 0o700) == 0 || errno == EEXIST else {
-            throw BackupError(at: path)
-        }
-        let directory = openat(root, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
-        guard directory >= 0, fchmod(directory, 0o700) == 0, let list = fdopendir(dup(directory))
-        else { throw BackupError(at: path) }
-        defer { closedir(list) }
-        while let entry = readdir(list) {
-            let file = withUnsafePointer(to: &entry.pointee.d_name) {
-                $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-            }
-            guard file == "." || file == ".." || unlinkat(directory, file, 0) == 0 else {
-                throw BackupError(at: "\(path)/\(file)")
-            }
-        }
-        return directory
-    }
+    func table(_ name: String) throws -> ExportFile { try ExportFile(name + ".jsonl", in: draft) }
 
-    func table(_ name: String) throws -> ExportFile {
-        try ExportFile(name + ".jsonl", in: root, path)
-    }
-
-    func image(_ name: String) throws -> ExportFile {
-        try ExportFile(name, in: files, path + "/files")
-    }
+    func image(_ name: String) throws -> ExportFile { try ExportFile(name, in: files) }
 
     /// Gives an image a second name. Returns the first on a file system without hard links.
     func linkImage(_ name: String, as new: String) -> String {
-        linkat(files, name, files, new, 0) == 0 ? new : name
+        linkat(files.descriptor, name, files.descriptor, new, 0) == 0 ? new : name
     }
 
-    func removeImage(_ name: String) throws {
-        guard unlinkat(files, name, 0) == 0 else { throw BackupError(at: "\(path)/files/\(name)") }
-    }
+    func removeImage(_ name: String) throws { try files.remove(name) }
 
-    /// Marks the export as complete. All other files must be finished.
+    /// Replaces the earlier export. All other files must be finished.
     func finish(manifest: [UInt8]) throws {
-        try BackupFiles.syncDirectory(of: path + "/files/")
-        let next = Self.marker + ".part"
-        let file = try ExportFile(next, in: root, path)
+        let part = Self.manifest + ".part"
+        let file = try ExportFile(part, in: draft)
         try file.addLine(manifest)
         try file.finish()
-        // At any moment there is either the marker or the manifest.
-        guard renameat(root, next, root, Self.marker) == 0,
-            renameat(root, Self.marker, root, Self.manifest) == 0
-        else { throw BackupError(at: path) }
-        try BackupFiles.syncDirectory(of: path + "/")
+        try files.sync()
+        try draft.sync()
+        try draft.move(part, to: draft, as: Self.manifest)
+        try draft.sync()
+        try Self.publish(draft, in: root)
+        try removeDraft()
+    }
+
+    /// Frees the space of a failed export, and of the images that a finished one has replaced.
+    func removeDraft() throws {
+        // The earlier export may be partly replaced already.
+        guard !Self.hasManifest(draft) else { return }
+        try Self.clear(draft)
+        // Without a manifest, the draft's name marks the directory as an export's.
+        if Self.hasManifest(root) { try root.removeSubdirectory(Self.draftName) }
+    }
+
+    /// Moves a complete draft into place. It can be repeated from any point.
+    private static func publish(_ draft: OpenDirectory, in root: OpenDirectory) throws {
+        try root.remove(manifest)
+        try root.sync()
+        if draft.contains(images), root.contains(images) {
+            try root.move(images, to: draft, as: replacedImages)
+        }
+        for name in [images] + tables where draft.contains(name) {
+            try draft.move(name, to: root, as: name)
+        }
+        try root.sync()
+        try draft.move(manifest, to: root, as: manifest)
+        try root.sync()
+    }
+
+    private static func clear(_ draft: OpenDirectory) throws {
+        for name in [images, replacedImages] { try draft.removeSubdirectory(name) }
+        try draft.removeFiles()
     }
 }
 
@@ -130,12 +133,12 @@ final class ExportFile {
     private(set) var position = Position()
 
     /// Replaces whatever has this name.
-    fileprivate init(_ name: String, in directory: Int32, _ directoryPath: String) throws {
+    fileprivate init(_ name: String, in directory: OpenDirectory) throws {
         precondition(!name.utf8.contains(UInt8(ascii: "/")), "a name cannot leave its directory")
-        let path = "\(directoryPath)/\(name)"
-        unlinkat(directory, name, 0)
+        let path = "\(directory.path)/\(name)"
+        try directory.remove(name)
         let descriptor = openat(
-            directory, name, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0o600)
+            directory.descriptor, name, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw BackupError(at: path) }
         self.descriptor = descriptor
         self.path = path

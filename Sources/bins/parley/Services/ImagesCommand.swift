@@ -119,9 +119,11 @@ enum ImagesCommand {
                         "parley: - is not allowed here: commands are read from standard input")
                     exitCode = 2
                 } else if let code = try perform(words, Options(), nodes) {
-                    exitCode = code
+                    // A later success must not hide a failure from a script.
+                    if code != 0 || isTerminal { exitCode = code }
                 } else {
-                    print("Unknown command: \(name) (type 'help')")
+                    Output.line("Unknown command: \(name) (type 'help')")
+                    exitCode = 2
                 }
             } catch {
                 Output.error("parley: \((error as? UsageError)?.message ?? "\(error)")")
@@ -184,7 +186,7 @@ enum ImagesCommand {
         case ("list", 0): return try listImages(of: options.owner, nodes)
         case ("uploads", 0): return try listUploads(of: options.owner, nodes)
         case ("get-image", 1...2):
-            return try get(words[1], to: words.dropFirst(2).first, nodes)
+            return try get(words[1], to: words.dropFirst(2).first ?? "-", nodes)
         case ("get-image", _): return reportUsage("get-image <id> [<path>]")
         case ("delete-image", 1):
             let response = try nodes.request("DELETE", "/images/\(pathSegment(words[1]))")
@@ -248,18 +250,20 @@ enum ImagesCommand {
 
     // MARK: Downloading
 
-    private static func get(_ id: String, to path: String?, _ nodes: NodeClient) throws -> Int32 {
-        let path = path == "-" ? nil : path
-        var file = path == nil ? STDOUT_FILENO : -1
-        defer { if path != nil, file >= 0 { close(file) } }
-        let result = try download(id, nodes) { part in
-            if let path, file < 0 { file = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0o640) }
-            if file >= 0, write(part, to: file) { return true }
-            let reason = String(cString: strerror(errno))
-            Output.error("parley: \(path ?? "standard output"): \(reason)")
-            return false
+    private static func get(_ id: String, to path: String, _ nodes: NodeClient) throws -> Int32 {
+        do {
+            let target = try DownloadTarget(path)
+            let result = try download(id, nodes) {
+                try target.add($0)
+                return true
+            }
+            guard result == .complete else { return 1 }
+            try target.finish()
+            return 0
+        } catch let error as BackupError {
+            Output.error("parley: \(error)")
+            return 1
         }
-        return result == .complete ? 0 : 1
     }
 
     /// The result of a download. A failure has already been reported to the user.
@@ -310,16 +314,5 @@ enum ImagesCommand {
             length = max(length, offset)
         }
         return .complete
-    }
-
-    private static func write(_ bytes: [UInt8], to file: Int32) -> Bool {
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }
-            if count < 0, errno == EINTR { continue }
-            guard count > 0 else { return false }
-            rest = rest.dropFirst(count)
-        }
-        return true
     }
 }
