@@ -278,7 +278,10 @@ public final class Log: Sendable {
             line[index] = UInt8(ascii: "?")
             line[index + 1] = UInt8(ascii: "?")
         }
-        return line
+        // A bidirectional control in a name would reverse the rest of the line. The first is D8 9C.
+        guard line.contains(where: { $0 >= 0xD8 }) else { return line }
+        let scalars = String(decoding: line, as: UTF8.self).unicodeScalars
+        return scalars.flatMap { ($0.properties.isBidiControl ? "?" : String($0)).utf8 }
     }
 
     private static func jsonLine(

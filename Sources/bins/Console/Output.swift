@@ -1,7 +1,7 @@
 import Glibc
 
-/// Unbuffered, line-by-line output. Control characters are replaced on a terminal; pipes and files
-/// get every byte.
+/// Unbuffered, line-by-line output. On a terminal, control characters are replaced, and those that
+/// change the direction of text are removed. Pipes and files get every byte.
 public enum Output {
     /// Writes a line to standard output. On failure the program exits: with 141 if the pipe is
     /// broken, as after SIGPIPE, and otherwise with 1.
@@ -26,7 +26,7 @@ public enum Output {
 
     /// Returns `errno` on failure, or 0.
     private static func write(_ descriptor: Int32, _ text: String) -> Int32 {
-        let text = isatty(descriptor) == 1 ? replacingControlCharacters(text) : text
+        let text = isatty(descriptor) == 1 ? forTerminal(text) : text
         var bytes = Array((text + "\n").utf8)[...]
         while !bytes.isEmpty {
             let count = bytes.withUnsafeBytes {
@@ -39,7 +39,10 @@ public enum Output {
         return 0
     }
 
-    /// Replaces control characters and indents continuation lines.
+    /// The text as a terminal gets it.
+    public static func forTerminal(_ text: String) -> String { replacingControlCharacters(text) }
+
+    /// Treats control characters as for a terminal, and indents continuation lines.
     public static func sanitized(_ text: String) -> String {
         replacingControlCharacters(text, newline: "\n    ")
     }
@@ -54,6 +57,7 @@ public enum Output {
             case 0x0A: result.append(contentsOf: newline.unicodeScalars)
             case 0x09: result.append(scalar)
             case 0..<0x20, 0x7F..<0xA0: result.append("\u{FFFD}")
+            case 0x600... where scalar.properties.isBidiControl: break
             default: result.append(scalar)
             }
         }

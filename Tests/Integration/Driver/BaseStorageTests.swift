@@ -372,14 +372,14 @@ struct BaseStorageTests {
         log.info(expensive())
         log.debug("a", ["k": "\(expensive())"])
         log.warning(expensive())
-        log.error("b", ["room_id": "7\u{9B}2J"])
+        log.error("b", ["room_id": "7\u{9B}2J\u{202E}"])
         #expect(evaluated == 1)
         func lines(_ name: String) throws -> [Substring] {
             let bytes = try FileExecutor(path: directory.path).content(of: name) ?? []
             return String(decoding: bytes, as: UTF8.self).split(separator: "\n")
         }
         #expect(try lines("log.txt").count == 2)
-        #expect(try lines("log.txt")[1].hasSuffix("ERROR b room_id=7??2J"))
+        #expect(try lines("log.txt")[1].hasSuffix("ERROR b room_id=7??2J?"))
         // Rotate the file, as logrotate does.
         rename(file, file + ".1")
         log.error("c")

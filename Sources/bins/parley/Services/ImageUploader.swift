@@ -198,7 +198,7 @@ struct ImageUploader {
         let rate = Double(done) / seconds
         let remaining = rate > 0 ? "\(Int(Double(length - done) / rate)) s left" : ""
         let line =
-            "\r\(name) [\(bar)\(String(repeating: ".", count: 25 - bar.count))] \(Int(fraction * 100))% "
+            "\r\(Output.sanitized(name)) [\(bar)\(String(repeating: ".", count: 25 - bar.count))] \(Int(fraction * 100))% "
             + "\(Int(rate / 1_048_576)) MiB/s \(remaining)\u{1B}[K\(done == length ? "\n" : "")"
         _ = line.withCString { write(STDERR_FILENO, $0, strlen($0)) }
     }
