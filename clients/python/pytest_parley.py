@@ -40,6 +40,9 @@ class Node:
         for option, entries in [("--read", read), ("--write", write)]:
             for entry in [entries] if isinstance(entries, str) else entries:
                 options += [option, entry]
+        # Like a backend's token, it is not read-only: its user may write in their private rooms.
+        if read and not write:
+            options += ["--write", f"user:{user}"]
         return self._access("token", *options)
 
     def key(self, issuer: str) -> str:

@@ -254,7 +254,8 @@ extension Live {
             for name in [
                 "https://id.example.com/ann", "http://id.example.org/", "web/", "*", " web",
             ] {
-                let (end, text) = try parley(["access", "revoke", name], variables)
+                let option = name.hasSuffix("/ann") ? [] : ["--issuer"]
+                let (end, text) = try parley(["access", "revoke"] + option + [name], variables)
                 #expect(
                     end != .exited(0) && text.contains("No token can match"), "\(name): \(text)")
             }

@@ -91,16 +91,16 @@ def test_lists_mark_revoked_users(closed: Cluster, name: str) -> None:
     assert users[0] == f"{name} editor revoked" and users[-1] == "zoe editor"
 
 
-def test_a_user_with_a_slash_gets_a_warning(closed: Cluster, name: str) -> None:
+def test_a_user_with_a_slash_must_follow_two_dashes(closed: Cluster, name: str) -> None:
     room = create_room(closed, name)
     create_room(closed, private := f"{name}/private", ["ann"])
     public = ["subscribe", "unsubscribe", "mute", "unrestrict", "ban"]
     commands = [[it, name] for it in public] + [["add", private], ["remove", private]]
     for words in commands:
-        warning, outcome = run(closed, "room", *words, "web/eve").splitlines()
-        assert "If you mean eve," in warning and outcome.startswith("web/eve is ")
-    assert "If you mean eve," in run(closed, "room", "inbox", "https://id.example.org/eve")
-    assert "warning" not in run(closed, "room", "mute", name, "ann")
+        assert "If you mean eve," in run(closed, "room", *words, "web/eve", code=2)
+        assert run(closed, "room", *words, "--", "web/eve").startswith("web/eve is ")
+    assert "If you mean eve," in run(closed, "room", "inbox", "https://id.example.org/eve", code=2)
+    run(closed, "room", "mute", name, "ann")
     assert restrictions(closed, room) == {"ann": "muted", "web/eve": "banned"}
 
 

@@ -149,7 +149,7 @@ def test_no_message_gets_past_the_check(closed_cluster: Cluster, load: Load, adm
     page, bad = load("user*:"), "Write to ann@example.org"
     room = admin.chat.create_room("deal/7", private=True, users=["ann", "ben"]).id
     access = closed_cluster.token(
-        "--issuer", "web", "--user", "ann", "--read", "room:lobby", "--no-send"
+        "--issuer", "web", "--user", "ann", "--write", "user:ann", "--no-send"
     )
     with Parley(closed_cluster.nodes, token=access) as ann, ann.room("deal/7", "ann") as joined:
         assert [page.post("ann", room, "I offer 10", "a") for _ in range(2)] == [1, 1]

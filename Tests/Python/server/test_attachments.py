@@ -111,7 +111,7 @@ def test_the_room_decides_who_uploads_and_downloads(closed_cluster: Cluster) -> 
     cluster = closed_cluster
     room = create_room(cluster, "ticket/1", users=["ann", "ben"])
     ann, eve = user_token(cluster, "ann"), user_token(cluster, "eve")
-    ben = cluster.token("--user", "ben", "--read", "lock:a")
+    ben = cluster.token("--user", "ben", "--write", "lock:a")
     archive = cluster.token("--user", "archive", "--write", "image*:")
     assert [begin(cluster, token, room)[0] for token in (eve, ben, archive)] == [403] * 3
     assert begin(cluster, ann, "ticket/1")[0] == 400

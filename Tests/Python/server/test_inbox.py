@@ -21,7 +21,7 @@ def backend(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 
 def user(backend: Cluster, name: str, *options: str) -> Cluster:
     nodes = copy.copy(backend)
-    nodes.access = backend.token("--user", name, "--read", "room:none", *options)
+    nodes.access = backend.token("--user", name, "--write", f"user:{name}", *options)
     return nodes
 
 

@@ -209,8 +209,8 @@ def test_a_room_that_is_meant_to_be_private_never_becomes_public(admin: Caller) 
 
 def test_a_read_only_token_cannot_write_as_its_user(admin: Caller) -> None:
     room = admin.room("audit", "ben")
-    plain = Caller(admin.nodes, "--user", "ben", "--read", "room:x")
-    strict = Caller(admin.nodes, "--user", "ben", "--read", "room:x", "--read-only")
+    plain = Caller(admin.nodes, "--user", "ben", "--write", "user:ben")
+    strict = Caller(admin.nodes, "--user", "ben", "--read", "room:x")
     strict.http(200, f"GET /rooms/{room}/messages")
     assert "read-only" in strict.chat("send_message", room_id=room, username="ben", content="x")
     for status, route, body in [

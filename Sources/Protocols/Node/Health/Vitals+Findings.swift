@@ -108,7 +108,9 @@ extension Vitals {
                 + (pool.caller.map { "; \($0) holds the most" } ?? ""),
             remedy: (Self.poolRemedies[pool.name] ?? "")
                 + (blockable == nil ? "" : " To block that caller, run: "),
-            run: blockable.map { "parley access revoke \($0.shellQuoted)" })
+            run: blockable.map {
+                "parley access revoke \($0.contains("/") ? "" : "--issuer ")\($0.shellQuoted)"
+            })
     }
 
     private static let poolRemedies = [

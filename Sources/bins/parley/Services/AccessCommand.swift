@@ -12,27 +12,27 @@ enum AccessCommand {
                parley access token --user NAME [--write ENTRY] [--read ENTRY] --for TIME [--issuer NAME]
                                    [--read-only] [--no-send] [--no-create] [--max-upload-size SIZE]
                parley access show [TOKEN]
-               parley access revoke NAME [--issued-before-now]
-               parley access allow NAME
+               parley access revoke (ISSUER/USER | --issuer NAME) [--issued-before-now]
+               parley access allow (ISSUER/USER | --issuer NAME)
 
         key      print the key with which your backend NAME signs tokens (JWT with HS256). Use the
                  string itself as the key; do not decode it as hexadecimal
-        token    issue a token
+        token    issue a token. Without --write it is read-only. With any --write, its user may also
+                 write in private rooms that list them, mark messages as read, and signal others
         show     list the revocations; with a TOKEN, show its owner and permissions
-        revoke   reject all tokens of a backend, such as web, or of one user, such as web/ann.
-                 For an identity provider, NAME is its iss claim, optionally followed by /USER
+        revoke   reject all tokens of one user, such as web/ann, or with --issuer those of a whole
+                 backend. An identity provider's name is its iss claim
         allow    undo a revocation
 
           --user NAME      the person or program that the token is for
           --write ENTRY    what it may read and change; can be repeated
           --read ENTRY     what it may only read; can be repeated
-          --read-only      also forbid what any user may do otherwise: writing in private rooms
-                           that list the user, marking messages as read, and signaling other users
-          --no-send        forbid only sending and editing messages
-          --no-create      forbid only creating and deleting rooms
+          --read-only      fail if there is a --write
+          --no-send        forbid sending and editing messages
+          --no-create      forbid creating and deleting rooms
           --max-upload-size SIZE   the largest image that it may upload: 500K, 10M
           --for TIME       how long it is valid: 45m, 12h, 30d
-          --issuer NAME    the backend whose key signs it (default parley)
+          --issuer NAME    token: the backend whose key signs it (default parley)
           --issued-before-now   revoke only existing tokens, and those without an iat claim
 
         An ENTRY is lock:a for the lock a, lock*:a for all locks whose names start with a, lock*: for all
@@ -49,9 +49,14 @@ enum AccessCommand {
         var positional: [String] = []
         var options = TokenOptions()
         var keepsNewTokens = false
+        var issuers: [String] = []
         let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
             if action == "revoke", argument == "--issued-before-now" {
                 keepsNewTokens = true
+                return true
+            }
+            if action == "revoke" || action == "allow", argument == "--issuer" {
+                issuers.append(try arguments.value(of: argument))
                 return true
             }
             if action == "token", try options.parse(argument, &arguments) { return true }
@@ -59,7 +64,6 @@ enum AccessCommand {
             positional.append(argument)
             return true
         }
-        if action == "revoke" || action == "allow" { try RequestFields.checkName(positional.first) }
         switch (action, positional.count) {
         case ("key", 1):
             Output.line(AccessKeys.key(of: try issuer(positional[0]), cluster: try clusterKey()))
@@ -72,20 +76,24 @@ enum AccessCommand {
                 ]
             }
         case ("show", 1): return try show(positional[0])
-        case ("revoke", 1):
-            guard positional[0] != "parley" else {
+        case ("revoke", _):
+            let name = try caller(among: positional + issuers)
+            if issuers.isEmpty { try requireUser(in: name) }
+            guard name != "parley" else {
                 throw UsageError(
                     "the issuer parley signs this command's own token: revoke a single user, such as parley/ann"
                 )
             }
-            return try revoke(positional[0], keepsNewTokens: keepsNewTokens, nodes)
-        case ("allow", 1):
+            return try revoke(name, keepsNewTokens: keepsNewTokens, nodes)
+        case ("allow", _):
+            let name = try caller(among: positional + issuers)
+            // A user and their issuer are revoked separately, so the tokens may still be refused.
             return report(
-                try nodes.request("DELETE", path(of: positional[0])), nodes,
-                "Tokens of \(positional[0]) are accepted again until they expire.")
+                try nodes.request("DELETE", path(of: name)), nodes,
+                "The revocation of \(name) is lifted.")
         default:
             throw UsageError(
-                "access expects key NAME, token, show, revoke NAME or allow NAME"
+                "access expects key NAME, token, show, revoke or allow"
                     + (positional.dropFirst().first.map { "; '\($0)' is an unexpected argument" }
                         ?? ""))
         }
@@ -106,6 +114,32 @@ enum AccessCommand {
         return name
     }
 
+    /// The only argument of `revoke` or `allow`.
+    private static func caller(among names: [String]) throws(UsageError) -> String {
+        guard let name = names.first, names.count == 1 else {
+            throw UsageError(
+                "expected one user, such as web/ann, or --issuer NAME for all its users")
+        }
+        try RequestFields.checkName(name)
+        return name
+    }
+
+    /// A node takes any name without a user for an issuer, because it has no list of backends.
+    private static func requireUser(in name: String) throws(UsageError) {
+        let parts = name.utf8.split(separator: UInt8(ascii: "/"))
+        let isURL =
+            name.utf8.dropFirst(parts.first?.count ?? 0).starts(with: "//".utf8)
+            && parts.first?.last == UInt8(ascii: ":")
+        // A provider's own name may have slashes.
+        let isProvider = ((try? providers()) ?? []).contains {
+            $0.issuer.name == name || $0.issuer.name == name + "/"
+        }
+        guard parts.count < (isURL ? 3 : 2) || isProvider else { return }
+        throw UsageError(
+            "'\(name)' is not ISSUER/USER, such as web/ann. To revoke all users of an issuer, "
+                + "write --issuer NAME")
+    }
+
     private static func path(of caller: String) -> String {
         "/access/revoked/\(pathSegment(caller))"
     }
@@ -118,15 +152,11 @@ enum AccessCommand {
         // `iat` has a resolution of one second. Wait, so that a token issued right after this
         // command is not revoked too.
         if keepsNewTokens, response.status.code < 300 { sleep(1) }
-        // Nodes have no list of backends, so they cannot detect a user name that lacks its issuer.
-        let hint =
-            name.contains("/")
-            ? "" : " \(name) is treated as an issuer; to revoke a user, write ISSUER/\(name)."
         return report(
             response, nodes,
-            (keepsNewTokens
+            keepsNewTokens
                 ? "Tokens of \(name) that were issued before now or have no iat claim are refused."
-                : "All tokens of \(name) are refused from now on.") + hint)
+                : "All tokens of \(name) are refused from now on.")
     }
 
     private static func report(
@@ -248,7 +278,7 @@ enum AccessCommand {
             }
             let expiry = WallTime(milliseconds: WallTime.now.milliseconds + lifetime.milliseconds)
             return AccessKeys.token(
-                issuer: issuer, user: user, read: read, write: write, isReadOnly: isReadOnly,
+                issuer: issuer, user: user, read: read, write: write, isReadOnly: write.isEmpty,
                 forbidsSending: forbidsSending, forbidsCreating: forbidsCreating,
                 maxUploadSize: maxUploadSize, issued: .now, expires: expiry, cluster: key)
         }

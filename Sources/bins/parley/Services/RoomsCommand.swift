@@ -36,7 +36,8 @@ enum RoomsCommand {
           --reason TEXT    why; the user can see this
 
         ROOM is a room's ID or its name; an ID wins over an equal name. USER is a name in chat, which has
-        no issuer: eve, not web/eve. Lists mark the users whom the issuer of your own token has revoked.
+        no issuer: eve, not web/eve. A name that does have a slash must follow --. Lists mark the users
+        whom the issuer of your own token has revoked.
 
         \(NodeClient.usage)
         """
@@ -44,6 +45,7 @@ enum RoomsCommand {
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         let action = arguments.next() ?? ""
         var positional: [String] = []
+        var literalCount = 0
         var query = ""
         var terms = RestrictionTerms()
         let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
@@ -56,7 +58,10 @@ enum RoomsCommand {
                 terms.duration = try arguments.duration(of: argument, upTo: maximum)
             case ("mute", "--reason"), ("ban", "--reason"):
                 terms.reason = try arguments.value(of: argument)
-            case (_, "--"): positional += arguments.takeRemaining()
+            case (_, "--"):
+                let rest = arguments.takeRemaining()
+                literalCount = rest.count
+                positional += rest
             case _ where argument.hasPrefix("--"): return false
             default: positional.append(argument)
             }
@@ -64,13 +69,16 @@ enum RoomsCommand {
         }
         try positional.forEach(RequestFields.checkSegment)
         do {
+            if action == "inbox", positional.count == 1, literalCount == 0 {
+                try requireChatName(positional[0])
+            }
             guard let action = RoomUserChange.Action(rawValue: action) else {
                 return try run(action, positional, query, nodes)
             }
             guard positional.count == 2 else {
                 throw UsageError("\(action) expects a room and a user")
             }
-            warnIfQualified(positional[1])
+            if literalCount == 0 { try requireChatName(positional[1]) }
             return try RoomUserChange(
                 action: action, room: positional[0], user: positional[1], query: query, terms: terms
             ).send(to: nodes)
@@ -116,7 +124,6 @@ enum RoomsCommand {
                 }
             }
         case ("inbox", 1):
-            warnIfQualified(positional[0])
             let header = ["ID", "NAME", "UNREAD", "LAST MESSAGE"]
             let path = "/users/\(pathSegment(positional[0]))/inbox\(query)"
             return try nodes.list(path, header) { _, body, table in
@@ -128,16 +135,14 @@ enum RoomsCommand {
     }
 
     /// A name in chat may have a slash, but more often it was copied from `parley access revoke`.
-    private static func warnIfQualified(_ user: String) {
+    private static func requireChatName(_ user: String) throws(UsageError) {
         guard user.contains("/") else { return }
         let name =
             (try? UserName(user, issuer: nil))?.name
             ?? String(user.split(separator: "/").last ?? "")
-        guard !name.isEmpty else { return }
-        Output.error(
-            SafeText.line(
-                "parley: warning: chat names carry no issuer, so this concerns only a user who chats "
-                    + "as '\(user)'. If you mean \(name), write just that"))
+        throw UsageError(
+            "chat names carry no issuer. If you mean \(name), write just that; for a user who chats "
+                + "as '\(user)', put -- before the name")
     }
 
     private static func rosterRow(_ user: JSONObject, _ record: JSONObject) -> [String] {
