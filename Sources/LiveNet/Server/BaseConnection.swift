@@ -42,7 +42,9 @@ class BaseConnection {
     var heldBytes: Int { 0 }
 
     /// Which of the client's requests the node serves.
-    final var filter: ClientFilter { server.settings.filter(isLoopback: stream.isLoopback) }
+    final var filter: ClientFilter {
+        server.settings.filter(isLoopback: stream.isLoopback, isCaughtUp: server.view.isAccessKnown)
+    }
 
     /// Browsers and most WebSocket libraries hide the response, so the operator is told too.
     final func log(_ refusal: ClientFilter.Refusal) {

@@ -35,6 +35,10 @@ final class ClientBudgets: Sendable {
                 evictions: Array(repeating: [], count: settings.threads)))
     }
 
+    func setAccess(_ mode: AccessMode) {
+        state.withLock { $0.pool.setRequiresTokens(mode == .closed) }
+    }
+
     /// How much of the memory is in use, and by whom. Any thread may read it.
     var usage: PoolUsage { state.withLock { $0.pool.usage(Self.name) } }
 

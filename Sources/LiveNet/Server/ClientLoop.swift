@@ -25,7 +25,7 @@ enum ClientPort {
 final class ClientLoop {
     let loop: Loop
     let log: Log
-    let settings: NodeSettings
+    private(set) var settings: NodeSettings
     let budgets: ClientBudgets
     let pauses: PauseMonitor
     let reader = JSONReader()
@@ -124,6 +124,14 @@ final class ClientLoop {
             connections[index] = newValue
             timers.cancel(id)
         }
+    }
+
+    /// Closes all connections, including those that the node has not heard of yet: their tokens were
+    /// handled under the other mode.
+    func setAccess(_ mode: AccessMode) {
+        settings.access = mode
+        inputs.setAccess(mode, settings.limits)
+        for case let connection? in connections { connection.close(.serviceRestart) }
     }
 
     // MARK: Memory

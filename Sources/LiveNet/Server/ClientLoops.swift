@@ -53,7 +53,7 @@ final class ClientLoops {
     private var slots: ClientPool
     /// Only callers with tokens can be told apart, so only a closed node evicts for a new
     /// connection.
-    private let evictsForNewClients: Bool
+    private var evictsForNewClients: Bool
     private let loop: Loop
     private var links: [Link] = []
     private var view = ClusterView()
@@ -199,6 +199,13 @@ final class ClientLoops {
         }
         last.write(.deliver(last.receivers, message), bytes: bytes)
         return slow
+    }
+
+    /// Changes the mode of all loops, before they see any later reply.
+    func setAccess(_ mode: AccessMode) {
+        evictsForNewClients = mode == .closed
+        budgets.setAccess(mode)
+        for link in links { link.write(.run { $0.setAccess(mode) }) }
     }
 
     /// Sends the cluster view to all loops if it has changed.

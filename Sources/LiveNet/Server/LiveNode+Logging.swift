@@ -37,6 +37,7 @@ extension LiveNode {
         case .outdatedCopy:
             log.error("not serving", ["why": .text(text(of: NotReady.outdatedCopy))])
             links.close()
+        case .accessChanged(let mode): onAccessChanged(to: mode)
         case .workerBlocked(let queue, let limit): reportBlockedWorker(of: queue, limit)
         case .slowClientDropped(let connection, let bytes):
             log.warning(

@@ -17,7 +17,8 @@ import Glibc
 public final class LiveNode: PeerLinkOwner {
     let loop: Loop
     let log: Log
-    let settings: NodeSettings
+    /// Only its `access` ever changes.
+    var settings: NodeSettings
     let storage: Storage
     /// The state machine, exposed for status reports.
     public private(set) var node: Node
@@ -144,6 +145,10 @@ public final class LiveNode: PeerLinkOwner {
             throw StartError("\(error)")
         }
         startClients()
+        // The snapshot may say that the cluster is closed.
+        if case let mode = node.configuration.access, mode != settings.access {
+            onAccessChanged(to: mode)
+        }
         logReadiness(of: opened)
         step(.storage(.compacted(through: opened.compactedThrough)))
         if let usage = storage.diskMonitor?.takeUsage() { onDiskUsage(usage) }
@@ -165,6 +170,7 @@ public final class LiveNode: PeerLinkOwner {
         configuration.raft = settings.raft
         configuration.limits = settings.limits
         configuration.access = settings.access
+        configuration.followsAccessRecord = settings.followsAccessRecord
         configuration.federation.name = settings.federation.name
         configuration.federation.peers = settings.federation.peers.map(\.name)
         configuration.federation.heartbeatInterval = settings.federation.heartbeatInterval

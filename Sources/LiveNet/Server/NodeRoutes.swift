@@ -164,7 +164,7 @@ enum NodeRoutes {
             String(hex: $0.node.state.rollingDigest, width: 16)
         }
         $0.member("ready", "It is ready to serve.") { $0.node.isReady }
-        $0.member("access", "Its setting `ACCESS`.") { "\($0.settings.access)" }
+        $0.member("access", "Its mode: `open`, `watch` or `closed`.") { "\($0.settings.access)" }
         $0.member("loopback_only", "It refuses other addresses, because `ACCESS` is not set.") {
             $0.settings.servesOnlyLoopback
         }

@@ -28,6 +28,8 @@ package struct Maintenance: Equatable, Sendable {
     /// The number of the node's last request that records a member's disk.
     var diskRecord: UInt64?
     var limitsProposal: LimitsProposal?
+    /// The number of the node's last request that reports its `ACCESS`.
+    var accessReport: UInt64?
     /// The number of the node's last `expireSessions` request.
     var expiry: UInt64?
     /// When the leader must next propose `expireSessions`.

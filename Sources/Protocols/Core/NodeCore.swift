@@ -3,7 +3,8 @@
 /// During a step it holds the current time and collects the effects. Agents see only its
 /// `AgentContext`.
 public struct NodeCore: Equatable, Sendable {
-    public let configuration: NodeConfiguration
+    /// Only its `access` ever changes.
+    public private(set) var configuration: NodeConfiguration
     public internal(set) var raft: Raft
     public package(set) var state: ReplicatedState
     /// Why the node halted; nil while it runs.
@@ -96,6 +97,12 @@ public struct NodeCore: Equatable, Sendable {
         maintenance = Maintenance(now)
         if founders.isEmpty, configuration.members.count == 1 { maintenance.mustBootstrap = true }
         if isRestoredAlone { splitBrain.beginCheck(of: peering.missing, at: now) }
+        if configuration.followsAccessRecord { setAccess(state.accessRecord.mode) }
+    }
+
+    package mutating func setAccess(_ mode: AccessMode) {
+        configuration.access = mode
+        admission.setAccess(mode, configuration.limits)
     }
 
     public var wallTime: WallTime { wall.read(now) }

@@ -22,7 +22,7 @@ package struct InputScheduler: Sendable {
     /// When the driver must call `next` until it returns nil.
     package private(set) var deadline: Instant?
     /// See `NodeLimits.callerWork`; 0 if callers have no work budgets.
-    package let percent: Int
+    package private(set) var percent = 0
     /// Nil unless `NodeLimits.lendsSpareWork`.
     private var demand: Demand?
     private var spent = Interval.zero
@@ -36,9 +36,11 @@ package struct InputScheduler: Sendable {
     private static let expensiveTime = Interval.milliseconds(3)
     private static let maxPause = Interval.milliseconds(500)
 
-    package init(limits: NodeLimits, access: AccessMode) {
+    package init(limits: NodeLimits, access: AccessMode) { setAccess(access, limits) }
+
+    package mutating func setAccess(_ access: AccessMode, _ limits: NodeLimits) {
         percent = access == .closed ? limits.callerWork : 0
-        if percent > 0, limits.lendsSpareWork { demand = Demand() }
+        demand = percent > 0 && limits.lendsSpareWork ? Demand() : nil
     }
 
     /// Returns nil if the connection must stop reading until `next` returns its turn.

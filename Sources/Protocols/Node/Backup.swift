@@ -138,7 +138,7 @@ extension ReplicatedState {
         state.members = state.founders
         state.learners = []
         state.sessions.resetIncarnations()
-        state.services.change(Members.self) { $0 = Members() }
+        state.services.change(Members.self) { $0 = $0.restored }
         state.services.change(Images.self) { $0.keep(images, at: members) }
         state.services.chat.shiftSequences(by: round << 40)
         return state

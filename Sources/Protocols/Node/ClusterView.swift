@@ -10,6 +10,8 @@ public struct ClusterView: Sendable {
     public private(set) var revocations = Revocations()
     /// The cluster version that the node has applied.
     public private(set) var version: UInt32 = 0
+    /// The node has caught up since it started. Before, it may not know that its cluster is closed.
+    public private(set) var isAccessKnown = false
     /// What the above was computed from.
     private var applied: LogIndex?
     private var voters: [Member] = []
@@ -21,6 +23,10 @@ public struct ClusterView: Sendable {
     public mutating func update(from node: Node) -> Bool {
         var isChanged = leader != node.core.raft.leader
         leader = node.core.raft.leader
+        if !isAccessKnown, node.core.session != nil {
+            isAccessKnown = true
+            isChanged = true
+        }
         if applied == nil || voters != node.core.state.members
             || connected != node.core.peering.accepted
         {

@@ -25,7 +25,7 @@ extension MemberAgent: ServiceAgent {
         case .remove?, .removeAcceptingLoss?: leaver = NodeID(name: message.key)
         case .add(let replaced)?: leaver = replaced
         // These are only for nodes.
-        case .announce?, .recordDisk?: return .error(.invalidRequest)
+        case .announce?, .recordDisk?, .recordAccess?: return .error(.invalidRequest)
         case .lead?, nil: leaver = nil
         }
         guard let leaver else { return nil }

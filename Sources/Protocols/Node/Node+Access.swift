@@ -19,6 +19,24 @@ extension Node {
             of: request.requirements(RequestInfo(query), core.state).permissions, by: access)
     }
 
+    /// Takes the mode of the cluster's record, unless a setting determines it.
+    ///
+    /// Every connection has begun under the other mode, so nothing that it has asked for may complete.
+    mutating func followAccessRecord() {
+        guard core.configuration.followsAccessRecord, case let mode = core.state.accessRecord.mode,
+            mode != core.configuration.access
+        else { return }
+        // Agents submit commands and reads for clients too.
+        let commands = core.requests.commands.map(\.key)
+        let reads = core.requests.reads.map(\.key)
+        releaseClients()
+        for connection in core.clients.connections { drop(connection, .serviceRestart) }
+        for number in commands { timeOut(number) }
+        for number in reads { abandonRead(number) }
+        core.setAccess(mode)
+        core.emit(.note(.accessChanged(mode)))
+    }
+
     /// A client has presented a token, or continues without one.
     mutating func onAccess(_ access: Access?, of connection: ConnectionID, lasts: Bool) {
         guard core.clients.isOpen(connection) else { return }

@@ -31,6 +31,7 @@ extension Node {
         core.maintainSession()
         core.monitorLag()
         core.announceMembers()
+        core.reportAccess()
         core.withContext { agents.runPeriodicWork(&$0) }
         core.proposePending(before: core.now - core.configuration.limits.proposalRetry)
         core.detectFailures()
@@ -73,17 +74,7 @@ extension Node {
     private mutating func expireRequests() {
         while let number = core.requests.overdueCommand(core.now) {
             core.mark(.requestTimedOut)
-            guard let pending = core.requests.commands[number] else { continue }
-            // A cancellation is retried until it succeeds.
-            let isCancel = if case .cancel = pending.operation { true } else { false }
-            let isKept = core.withContext {
-                isCancel || agents.chat.shouldKeepRetrying(number, pending.mayHaveHappened, &$0)
-            }
-            if isKept {
-                core.requests.disableTimeout(number)
-                continue
-            }
-            abandonAndRevoke(number)
+            timeOut(number)
         }
         while let first = core.requests.reads.first, first.value.deadline <= core.now {
             core.mark(.requestTimedOut)
@@ -94,6 +85,21 @@ extension Node {
             core.mark(.requestTimedOut)
             if let pending = core.requests.waiting[ticket] { core.fail(pending, .outcomeUnknown) }
             core.stopWaiting(ticket)
+        }
+    }
+
+    /// Abandons a command, unless it must succeed however long that takes.
+    mutating func timeOut(_ number: UInt64) {
+        guard let pending = core.requests.commands[number] else { return }
+        // A cancellation is retried until it succeeds.
+        let isCancel = if case .cancel = pending.operation { true } else { false }
+        let isKept = core.withContext {
+            isCancel || agents.chat.shouldKeepRetrying(number, pending.mayHaveHappened, &$0)
+        }
+        if isKept {
+            core.requests.disableTimeout(number)
+        } else {
+            abandonAndRevoke(number)
         }
     }
 

@@ -224,6 +224,7 @@ public struct Node: Machine {
             core.finishWork(report)
             if report.changed.contains(where: { $0.service == Members.number }) {
                 core.revalidatePeers()
+                followAccessRecord()
             }
             core.wakeWatchers(of: report.changed)
             core.withContext { agents.onKeysChanged(report.changed, &$0) }
@@ -268,6 +269,7 @@ public struct Node: Machine {
                 core.calibrateClock()
                 core.stepStorage(.memberCaughtUp)
                 reviewEarlyCommands()
+                core.reportAccess()
                 core.proposePending(before: core.now)
             } else {
                 core.stepStorage(.memberCaughtUp)
@@ -363,6 +365,8 @@ public struct Node: Machine {
     /// no client sees a gap.
     mutating func handleReplacedState() {
         guard let replaced = core.replacedState.take() else { return }
+        // First, because the snapshot may have news that only tokens may read.
+        followAccessRecord()
         core.withContext { agents.chat.onStateReplaced(from: replaced.value, &$0) }
         let restored =
             core.withdrawIfOutdatedCopy()

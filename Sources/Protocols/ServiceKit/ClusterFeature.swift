@@ -22,6 +22,8 @@ public struct ClusterFeature: Sendable {
     public static let addedRestrictions = Self(version: 29)
     /// Whatever sets `AppliedEntry.hasErased` counts as an erasure, and so starts a purge.
     public static let widerErasures = Self(version: 29)
+    /// The state records that the cluster is closed; see `AccessRecord`.
+    public static let accessRecord = Self(version: 29)
 }
 
 extension UInt32 {

@@ -106,7 +106,7 @@ public struct ExpiringTable<Value: ExpiringValue>: Sendable {
         }
     }
 
-    var parts: Parts { Parts(values: values.makeIterator()) }
+    package var parts: Parts { Parts(values: values.makeIterator()) }
 
     /// Restores the next value of a snapshot. Keys must arrive in ascending order.
     public mutating func restore(

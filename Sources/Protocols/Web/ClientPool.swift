@@ -40,7 +40,7 @@ public struct ClientPool: Equatable, Sendable {
     public let limit: Int
     /// The current total for all connections.
     public private(set) var used = 0
-    private let requiresTokens: Bool
+    private var requiresTokens: Bool
     private var anonymousTotal = 0
     private var lastSequence: UInt64 = 0
     private var charges = OrderedMap<ConnectionID, Charge>()
@@ -52,6 +52,14 @@ public struct ClientPool: Equatable, Sendable {
     public init(limit: Int, requiresTokens: Bool) {
         self.limit = limit
         self.requiresTokens = requiresTokens
+    }
+
+    /// Ranks all connections again, because those without a token now count differently.
+    package mutating func setRequiresTokens(_ requiresTokens: Bool) {
+        let all = charges
+        for (connection, _) in all { close(connection) }
+        self.requiresTokens = requiresTokens
+        for (connection, charge) in all { insert(charge, connection) }
     }
 
     /// The pool's usage, for logs and metrics. Anonymous clients are reported as the caller `no

@@ -41,7 +41,7 @@ struct PairGap: Sendable {
             reason: "only nodes create it",
             rows: [
                 "runSchedule", "runSource", "allowSourceJobs", "releaseJobs", "putSource+creator",
-                "putSource+group", "repack", "recordDisk",
+                "putSource+group", "repack", "recordDisk", "recordAccess",
                 "+moderated", "+firstRun", schedule + "+creator",
             ]),
         PairGap(

@@ -37,8 +37,8 @@ extension NodeSettings {
         configuredAccess = try source.value("ACCESS", "open, watch or closed") { text in
             AccessMode.allCases.first { "\($0)" == text.lowercased() }
         }
-        access = configuredAccess ?? .open
         providers = try IssuerList.providers(source["ACCESS_ISSUERS"] ?? "")
+        access = configuredAccess ?? (providers.isEmpty ? .open : .closed)
         for url in PeerList.items(source["PUBLIC_URLS"] ?? "") {
             let parts = url.split(separator: "/")
             let hasScheme = ["http:", "https:"].contains(parts.first?.lowercased())
@@ -48,15 +48,32 @@ extension NodeSettings {
             }
             configuredURLs.append(parts.joined(separator: "//"))
         }
-        requiresTLS = try source.flag("TLS_REQUIRED")
-        guard !requiresTLS || access == .closed && certificate != nil else {
+        let isTLSRequired = try source.flag("TLS_REQUIRED")
+        allowsPlainTokens = !isTLSRequired && source["TLS_REQUIRED"] != nil
+        if isTLSRequired, certificate == nil || configuredAccess ?? .closed != .closed {
             throw SettingError("TLS_REQUIRED needs ACCESS=closed, TLS_CERT and TLS_KEY")
         }
-        guard access == .open || keySource == .cluster else {
-            throw SettingError(
-                "ACCESS=\(access) needs CLUSTER_KEY: it authenticates the members, and the keys for "
-                    + "tokens are derived from it. Generate one with `openssl rand -hex 32` and give it to all members"
-            )
+        if let missingKeyError { throw missingKeyError }
+    }
+
+    /// No setting determines the mode, so the cluster's `AccessRecord` does.
+    var followsAccessRecord: Bool { configuredAccess == nil && providers.isEmpty }
+
+    /// Whether tokens from other machines are refused without TLS.
+    var requiresTLS: Bool { access == .closed && certificate != nil && !allowsPlainTokens }
+
+    /// Set if the node's mode needs a key that it lacks.
+    var missingKeyError: SettingError? {
+        guard access != .open, keySource != .cluster else { return nil }
+        guard !followsAccessRecord else {
+            return SettingError(
+                "this node's data belongs to a closed cluster, but CLUSTER_KEY is not set: give it the "
+                    + "members' key, or set ACCESS=open to serve that data without tokens")
         }
+        return SettingError(
+            (configuredAccess == nil ? "ACCESS_ISSUERS closes the node, which" : "ACCESS=\(access)")
+                + " needs CLUSTER_KEY: it authenticates the members, and the keys for "
+                + "tokens are derived from it. Generate one with `openssl rand -hex 32` and give it to all members"
+        )
     }
 }

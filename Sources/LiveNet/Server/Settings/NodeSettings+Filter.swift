@@ -7,11 +7,11 @@ extension NodeSettings {
     public var servesOnlyLoopback: Bool { filter(isLoopback: false).refusalOfAddress != nil }
 
     /// The filter for a client. It depends on `access`, so it must not be kept.
-    func filter(isLoopback: Bool) -> ClientFilter {
+    func filter(isLoopback: Bool, isCaughtUp: Bool = true) -> ClientFilter {
         ClientFilter(
             isClosed: access == .closed, hasAccessSetting: configuredAccess != nil,
             admitsRemoteMembers: keySource != .none || isInsecure, origins: allowedOrigins,
-            isLoopback: isLoopback)
+            isLoopback: isLoopback, isCaughtUp: isCaughtUp)
     }
 
     /// Reads `ALLOWED_ORIGINS`, and adds the nodes' own hosts.

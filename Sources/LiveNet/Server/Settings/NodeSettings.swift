@@ -48,8 +48,8 @@ public struct NodeSettings: Sendable {
     var allowedOrigins = AllowedOrigins.only([])
     /// The paths of the TLS certificate for clients and of its private key.
     public var certificate: (certificate: String, key: String)?
-    /// Whether tokens from other machines are refused without TLS.
-    var requiresTLS = false
+    /// `TLS_REQUIRED=0`.
+    var allowsPlainTokens = false
     public var raft = RaftConfiguration.production
     public var limits = NodeLimits.production
     /// Says that `STATE_LIMIT` is too high for the container's memory limit, if it is.

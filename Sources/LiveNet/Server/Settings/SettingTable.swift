@@ -48,7 +48,9 @@ extension Setting {
             "tls_cert", "file.pem",
             "the TLS certificate for clients; reloaded when it changes"),
         .withheld("tls_key", "file.pem", "the certificate's private key"),
-        .withheld("tls_required", "1", "refuse tokens that other machines send without TLS"),
+        .withheld(
+            "tls_required", "1",
+            "refuse other machines' tokens without TLS; 0: accept them (1 if closed, with TLS_CERT)"),
         .withheld("insecure", "1", "allow members on other machines without a key"),
         .withheld(
             "access", "open|watch|closed",

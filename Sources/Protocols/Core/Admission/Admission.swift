@@ -4,7 +4,7 @@
 /// state, and what the members' disks allow. It learns everything else from a `NodeLoad`. `Node.admit`
 /// lists the checks in their order.
 package struct Admission: Equatable, Sendable {
-    private let isClosed: Bool
+    private var isClosed: Bool
     private let maxStateBytes, maxRequests, maxRequestBytes: Int
     private var rates: RateLimits
     private var ledger = StateLedger()
@@ -19,12 +19,17 @@ package struct Admission: Equatable, Sendable {
     private static let sourceJobBytes = 1_024
 
     init(_ limits: NodeLimits, access: AccessMode) {
-        isClosed = access == .closed
         maxStateBytes = min(limits.stateBytes, DiskUsage.maxBytes)
         maxRequests = limits.pendingRequests
         maxRequestBytes = limits.pendingBytes
         rates = RateLimits(limits)
         budgets = WorkBudgets(limits, access: access)
+        isClosed = access == .closed
+    }
+
+    mutating func setAccess(_ access: AccessMode, _ limits: NodeLimits) {
+        isClosed = access == .closed
+        budgets.setAccess(access, limits)
     }
 
     var stateLimit: Int { min(maxStateBytes, disks.state) }

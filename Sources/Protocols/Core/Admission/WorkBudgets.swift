@@ -16,7 +16,7 @@ package struct WorkBudgets: Equatable, Sendable {
     }
 
     /// A caller's share of the time; 0 if nobody is charged.
-    private let percent: Int
+    private var percent = 0
     private let lends: Bool
     private let unit: Interval
     private let maxBytes: Int
@@ -47,10 +47,14 @@ package struct WorkBudgets: Equatable, Sendable {
     static let retryInterval = Interval.milliseconds(2)
 
     init(_ limits: NodeLimits, access: AccessMode) {
-        percent = access == .closed ? limits.callerWork : 0
         lends = limits.lendsSpareWork
         unit = limits.workUnit
         maxBytes = limits.pendingBytes
+        setAccess(access, limits)
+    }
+
+    mutating func setAccess(_ access: AccessMode, _ limits: NodeLimits) {
+        percent = access == .closed ? limits.callerWork : 0
     }
 
     var isEnabled: Bool { percent > 0 }

@@ -9,9 +9,11 @@
 /// This is only the desired state. The leader converges on it one member at a time with
 /// `membership` entries, which alone determine who votes (`Raft+Members`). A voter that leaves is a
 /// learner for as long as data may depend on it; see `Retirements`.
-public struct Members: TableService {
+public struct Members: Service {
     /// All known nodes, by name.
     public var table = ExpiringTable<MemberRow>()
+    /// What the members' settings say about tokens.
+    package private(set) var access = AccessRecord()
 
     public static let number: UInt8 = 8
     public static let name = "member"
@@ -20,6 +22,16 @@ public struct Members: TableService {
     static let limit = 1_000
 
     public init() {}
+
+    public var count: Int { table.count }
+    public var byteCount: Int { table.byteCount }
+
+    /// The state of a cluster that is restored from a backup: it has other members, but stays closed.
+    package var restored: Members {
+        var members = Members()
+        members.access = access.restored
+        return members
+    }
 
     public subscript(id: NodeID) -> MemberRow? { table[TextKey(id.description)] }
 
@@ -84,6 +96,9 @@ public struct Members: TableService {
             row.disk = budget
             set(row)
             entry.marks.insert(.diskRecorded)
+        case .recordAccess(let setting):
+            guard entry.version.supports(.accessRecord) else { throw .malformed }
+            access = access.recording(setting, of: id, voters: entry.members.map(\.id))
         case .lead:
             guard var row = known else { return .done(.unknown) }
             // The leader transfers leadership after it has applied this entry.
@@ -137,6 +152,34 @@ public struct Members: TableService {
 
     public func answer(_ query: Nothing, of key: String, at time: ClusterTime) -> MemberAnswer {
         .rows(rows)
+    }
+
+    // MARK: Snapshots
+
+    private static let accessKind: UInt8 = 2
+
+    /// The access record, if the cluster is closed, and then the rows.
+    public struct Parts: SnapshotParts {
+        fileprivate var access: AccessRecord?
+        fileprivate var rows: ExpiringTable<MemberRow>.Parts
+
+        public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
+            guard let access = access.take() else { return rows.writeNext(to: &writer) }
+            writer.item { $0.write(kind: Members.accessKind, access) }
+            return true
+        }
+    }
+
+    public func makeParts() -> Parts {
+        Parts(access: access.isClosed ? access : nil, rows: table.parts)
+    }
+
+    public mutating func restore(
+        _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
+    ) throws(DecodeError) {
+        guard kind == Self.accessKind else { return try table.restore(kind, from: &reader) }
+        guard !access.isClosed, count == 0 else { throw .malformed }
+        access = try reader.stream.read()
     }
 }
 
@@ -220,6 +263,8 @@ public enum MemberCommand: Wire {
     case lead
     /// From the leader: records what the node's disk can hold, or that it no longer limits the others.
     case recordDisk(DiskBudget?)
+    /// From the node itself: its `ACCESS`, or nil if it has none. See `AccessRecord`.
+    case recordAccess(AccessMode?)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -229,6 +274,7 @@ public enum MemberCommand: Wire {
         case .lead: writer.write(byte: 3)
         case .removeAcceptingLoss: writer.write(byte: 4)
         case .recordDisk(let budget): writer.write(kind: 5, budget)
+        case .recordAccess(let setting): writer.write(kind: 6, setting)
         }
     }
 
@@ -240,6 +286,7 @@ public enum MemberCommand: Wire {
         case 3: self = .lead
         case 4: self = .removeAcceptingLoss
         case 5: self = .recordDisk(try reader.read())
+        case 6: self = .recordAccess(try reader.read())
         default: throw .malformed
         }
     }

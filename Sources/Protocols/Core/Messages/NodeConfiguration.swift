@@ -21,6 +21,8 @@ public struct NodeConfiguration: Equatable, Sendable {
     public var limits = NodeLimits()
     public var federation = FederationConfiguration()
     public var access = AccessMode.open
+    /// No setting determines `access`, so the node keeps it equal to the cluster's `AccessRecord`.
+    public var followsAccessRecord = false
     /// The cluster versions at which this program serves. It refuses a peer that has none of them.
     public var versions: ClosedRange<UInt32> = oldestVersion...newestVersion
 

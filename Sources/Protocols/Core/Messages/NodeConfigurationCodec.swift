@@ -3,6 +3,8 @@ extension NodeConfiguration {
     /// Any change other than a new field at the end of a `FieldGroup` requires a new version.
     static let formatVersion: UInt8 = 8
     static let maximumMembers = 1_024
+    /// Precedes `access` if `followsAccessRecord` is set. It is no `AccessMode`.
+    private static let followsRecordMarker: UInt8 = 0x40
 
     package func write(to writer: inout ByteWriter) {
         writer.write(kind: NodeConfiguration.formatVersion, id, members, incarnation, address, boot)
@@ -12,7 +14,9 @@ extension NodeConfiguration {
         limits.write(to: &writer)
         writer.write(fields: federation.name, federation.peers)
         federation.write(to: &writer)
-        writer.write(fields: versions.lowerBound, versions.upperBound, hasImages, access)
+        writer.write(fields: versions.lowerBound, versions.upperBound, hasImages)
+        if followsAccessRecord { writer.write(byte: Self.followsRecordMarker) }
+        writer.write(fields: access)
     }
 
     /// Rejects a configuration from which no node could be created.
@@ -39,6 +43,9 @@ extension NodeConfiguration {
         guard oldest <= newest else { throw .malformed }
         versions = oldest...newest
         hasImages = try reader.read()
+        var ahead = reader
+        followsAccessRecord = try ahead.byte() == Self.followsRecordMarker
+        if followsAccessRecord { reader = ahead }
         access = try reader.read()
     }
 }

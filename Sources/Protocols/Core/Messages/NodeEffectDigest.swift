@@ -130,6 +130,7 @@ extension Note: Writable {
         case .imageRepaired(let id): writer.write(kind: 56, id)
         case .imageUnrecoverable(let id): writer.write(kind: 57, id)
         case .retiring: writer.write(kind: 58)
+        case .accessChanged(let mode): writer.write(kind: 70, mode)
         }
     }
 }

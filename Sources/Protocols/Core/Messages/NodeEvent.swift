@@ -210,6 +210,9 @@ public enum Note: Equatable, Sendable {
     case retiring
     /// The disk completes writes again.
     case diskRecovered
+    /// The node has no `ACCESS`, and has taken this mode from the cluster's record. The driver must
+    /// close every client connection before it performs a later effect.
+    case accessChanged(AccessMode)
     /// A federated cluster missed two heartbeats. Its users were removed from the rooms.
     case clusterAway(ClusterName)
     /// A federated cluster is reachable again.

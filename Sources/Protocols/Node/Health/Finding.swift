@@ -9,6 +9,7 @@ package struct Finding: Equatable, Sendable {
         case memberJoining = "member_joining"
         case memberRetiring = "member_retiring"
         case singleMember = "single_member"
+        case accessDiffers = "access_differs"
         case leaderChanges = "leader_changes"
         case clusterFull = "cluster_full"
         case poolNearlyExhausted = "pool_nearly_exhausted"

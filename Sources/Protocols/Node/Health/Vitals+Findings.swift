@@ -44,6 +44,15 @@ extension Vitals {
                     .singleMember, "", .notice, "the cluster has one member",
                     remedy: "Its disk is the only copy: add two more nodes."))
         }
+        if let deviantAccess {
+            found.append(
+                Finding(
+                    .accessDiffers, node, .warning,
+                    "the cluster is closed, but \(node) has ACCESS=\(deviantAccess) and requires no token",
+                    remedy:
+                        "Set ACCESS=closed there. To reopen the cluster instead, set ACCESS=open on all members."
+                ))
+        }
         if trends.electionCount > 4 {
             found.append(
                 Finding(

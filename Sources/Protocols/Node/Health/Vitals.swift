@@ -7,6 +7,8 @@ package struct Vitals: Sendable {
     package var term = Term.zero
     package var voters: [NodeID] = [], unreachable: [NodeID] = []
     package var newcomers: [NodeID] = [], retiring: [NodeID] = []
+    /// The node's mode, if it requires no tokens although the cluster is recorded as closed.
+    package var deviantAccess: AccessMode?
     package var pools: [PoolUsage] = []
     /// The limit for which even a small write of a caller who holds nothing is refused.
     package var fullAt: Limit?
@@ -47,6 +49,9 @@ extension Node {
         // Omit those that are gone again, such as a node that was started once without its disk.
         vitals.newcomers = newcomers.filter(connected.contains)
         vitals.retiring = retiringMembers
+        if state.accessRecord.isClosed, configuration.access != .closed {
+            vitals.deviantAccess = configuration.access
+        }
         vitals.pools = pools + servicePools + [core.diskPool].compactMap(\.self)
         vitals.fullAt = exhaustedStorage
         vitals.isDiskFull = core.storage.disk.isFull

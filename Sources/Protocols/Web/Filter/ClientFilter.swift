@@ -15,12 +15,15 @@ public struct ClientFilter: Equatable, Sendable {
         case host(String?)
         /// It is a page of this origin; nil if the browser does not name one.
         case origin(String?)
+        /// The node may yet learn that its cluster is closed, so the client should try again.
+        indirect case provisional(Refusal)
     }
 
     /// The pages that the node serves.
     public let origins: AllowedOrigins
     private let servesAddress: Bool
     private let admitsRemoteMembers: Bool
+    private let isProvisional: Bool
 
     /// Refuses nobody.
     public static let unrestricted = ClientFilter(
@@ -30,13 +33,15 @@ public struct ClientFilter: Equatable, Sendable {
     /// - Parameters:
     ///   - admitsRemoteMembers: The members have a key, or the operator has waived it.
     ///   - isLoopback: The client has a loopback address.
+    ///   - isCaughtUp: The node knows whether its cluster is recorded as closed.
     public init(
         isClosed: Bool, hasAccessSetting: Bool, admitsRemoteMembers: Bool, origins: AllowedOrigins,
-        isLoopback: Bool
+        isLoopback: Bool, isCaughtUp: Bool = true
     ) {
         self.origins = isClosed ? .all : origins
         servesAddress = isClosed || hasAccessSetting || isLoopback
         self.admitsRemoteMembers = admitsRemoteMembers
+        isProvisional = !hasAccessSetting && !isCaughtUp
     }
 
     /// Why the client is refused, whatever it asks for; nil if its address is served.
@@ -47,8 +52,9 @@ public struct ClientFilter: Equatable, Sendable {
 
     /// Why an HTTP request or a WebSocket handshake is refused; nil if it is not.
     public func refusal(of request: HTTPRequest) -> Refusal? {
-        if let refusalOfAddress, !request.isHealthCheck { return refusalOfAddress }
-        return origins.refusal(of: request)
+        let refusal =
+            !servesAddress && !request.isHealthCheck ? .address : origins.refusal(of: request)
+        return isProvisional ? refusal.map(Refusal.provisional) : refusal
     }
 }
 
@@ -69,10 +75,16 @@ extension ClientFilter.Refusal {
         case .origin(nil):
             "An open node refuses pages that do not name their origin, such as files. Serve the "
                 + "page from localhost or a site in ALLOWED_ORIGINS, and let it send a Referer."
+        case .provisional(let refusal):
+            "This node does not know yet whether its cluster is closed; nothing was done. "
+                + refusal.text
         }
     }
 
-    var response: HTTPResponse { .problem(HTTPStatus(403), text, closes: true) }
+    var response: HTTPResponse {
+        let status: UInt16 = if case .provisional = self { 503 } else { 403 }
+        return .problem(HTTPStatus(status), text, closes: true)
+    }
 }
 
 extension HTTPRequest {

@@ -114,6 +114,7 @@ extension StepState {
                     .ask("remove") { change($0, .remove) },
                     .ask("remove accepting loss") { change($0, .removeAcceptingLoss) },
                     .submit("record disk", change(0, .recordDisk(nil))),
+                    .submit("record access", change(0, .recordAccess(nil))),
                     .ask("lead") { change($0, .lead) },
                     .ask("list") { _ in ServiceMessage(Members.self, "", query: Nothing()) },
                 ]
