@@ -31,7 +31,7 @@ package struct AccessFuzzer {
     static let issuers = ["web", "web", "https://id.example/"]
     static let users = [nil, "ann", "ann", "\u{E9}", "e\u{301}"]
 
-    /// Runs this fuzzer, and those for pools, attachments, work and the creators of rooms.
+    /// Runs this fuzzer, and then the others that concern tokens.
     package static func run(steps: Int, _ prng: inout Prng) throws(Violation) {
         var fuzzer = try AccessFuzzer(prng.split())
         for _ in 0..<3 { try fuzzer.createRoom() }
@@ -44,6 +44,7 @@ package struct AccessFuzzer {
         try AttachmentFuzzer.run(steps: steps / 4, prng.split())
         try WorkFuzzer.run(prng.split())
         try CreatorFuzzer.run(rooms: 6, prng.split())
+        try AccessRecordFuzzer.run(prng.split())
     }
 
     init(_ seeded: Prng) throws(Violation) {
