@@ -72,7 +72,9 @@ extension LiveNode {
 
     nonisolated(unsafe) private static let routes = [
         Route(declaration: NodeRoutes.confirmBackup) { node, _, _, _ in node.confirmBackup() },
-        Route(declaration: NodeRoutes.greeting) { node, request, _, _ in node.greeting(request) },
+        Route(declaration: NodeRoutes.greeting) { node, request, _, access in
+            node.greeting(request, access)
+        },
         Route(declaration: NodeRoutes.health) { node, _, _, _ in node.liveness() },
         Route(declaration: NodeRoutes.ready) { node, _, _, _ in node.ready() },
         Route(declaration: NodeRoutes.cluster) { node, request, _, _ in node.cluster(request) },
@@ -104,14 +106,14 @@ extension LiveNode {
     }
 
     /// Returns the console to browsers, and a short JSON summary to other clients.
-    private func greeting(_ request: HTTPRequest) -> HTTPResponse {
+    private func greeting(_ request: HTTPRequest, _ access: Access?) -> HTTPResponse {
         if request.fields["accept"]?.contains("text/html") == true,
             var console = BrowserFile.at(["clients", "console", "index.html"])
         {
             console.fields.append("Vary", "Accept")
             return console
         }
-        return NodeRoutes.hello.response(settings)
+        return NodeRoutes.hello.response((settings, access))
     }
 
     /// 200 as long as the process could serve requests, given a leader.

@@ -69,15 +69,30 @@ enum NodeRoutes {
         $0.status("ok")
         $0.member("node", name) { $0 }
     }
-    static let hello = Shape<NodeSettings> {
-        $0.member("message", "A greeting with the node's name.") { "Hello from Node \($0.node)" }
-        $0.member("port", "Its HTTP port.") { Int($0.http?.port ?? 0) }
-        $0.member("websocket", "Its WebSocket port, or 0.") { Int($0.webSocket?.port ?? 0) }
+    static let hello = Shape<(settings: NodeSettings, access: Access?)> {
+        $0.member("message", "A greeting with the node's name.") {
+            "Hello from Node \($0.settings.node)"
+        }
+        $0.member("port", "Its HTTP port.") { Int($0.settings.http?.port ?? 0) }
+        $0.member("websocket", "Its WebSocket port, or 0.") {
+            Int($0.settings.webSocket?.port ?? 0)
+        }
         // Do not reveal the peers' addresses to unauthenticated clients.
-        $0.optional("peers", "The other nodes, unless the cluster requires tokens.") { settings in
+        $0.optional("peers", "The other nodes, unless the cluster requires tokens.") {
+            settings, _ in
             let peers = settings.members.filter { $0.id != settings.node }
             return settings.access == .closed ? nil : peers.map { "http://\($0.endpoint)" }
         }
+        $0.when({ !$0.settings.prefixedIssuers(shownTo: $0.access).isEmpty }) {
+            $0.list(
+                "user_prefixes", of: userPrefix,
+                "The identity providers whose users have a prefix in chat. Only for moderators."
+            ) { $0.settings.prefixedIssuers(shownTo: $0.access) }
+        }
+    }
+    private static let userPrefix = Shape<Issuer> {
+        $0.member("issuer", "The name of a provider.") { $0.name }
+        $0.member("prefix", "What precedes its users' names.") { $0.policy.userPrefix.text }
     }
 
     static let view = Shape<(live: LiveNode, urls: [String])> {

@@ -38,6 +38,8 @@ public struct ChatQuery: Wire {
     public var isListedOnly = false
     /// That of the caller's token. The answer marks the users whom it has revoked.
     public var issuer: String?
+    /// That of `issuer`.
+    public var userPrefix = UserPrefix.empty
 
     /// The longest page of changes, or of an inbox. Each item may be in another evicted block.
     public static let maximumScatteredItems = 100
@@ -67,6 +69,7 @@ public struct ChatQuery: Wire {
         requester.write(to: &writer)
         // Recordings have queries that end here.
         if let issuer { writer.write(issuer) }
+        if userPrefix != .empty { writer.write(userPrefix.text) }
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
@@ -89,6 +92,9 @@ public struct ChatQuery: Wire {
         }
         requester = try reader.read()
         if !reader.isAtEnd { issuer = try reader.string() }
+        guard !reader.isAtEnd else { return }
+        userPrefix = UserPrefix(try reader.string())
+        guard userPrefix != .empty else { throw .malformed }
     }
 }
 

@@ -35,7 +35,7 @@ extension Node {
         }
         for write in writes {
             guard let user = access.otherUser(write.user) else { continue }
-            if core.state.revocations.isWhollyRevoked(user, of: access.issuer) {
+            if core.state.revocations.isWhollyRevoked(user, for: access) {
                 return .error(.userRevoked)
             }
         }

@@ -108,6 +108,10 @@ public final class AccessKeys {
     ) throws(TokenError) -> Access {
         try policy.checkDuplicates(in: claims)
         let user = policy.userClaim == nil ? try subject(claims) : try policy.user(in: claims)
+        if let user, let taken = policy.reservedPrefixes.first(where: { $0.begins(user) }) {
+            throw .invalid(
+                policy.userClaim ?? "sub", mustBe: "a name that does not begin with \(taken.text)")
+        }
         var granted: IssuerPolicy.Rule
         if let rule = try policy.permissions(for: claims) {
             granted = rule
@@ -128,10 +132,11 @@ public final class AccessKeys {
         let times = claims.has("iat") ? (try? Self.times("iat", claims)) ?? [] : []
         let issued = times.allSatisfy { $0.milliseconds <= latest } ? times.min() : nil
         let access = Access(
-            issuer: issuer, user: user, issued: issued, expires: expires, write: granted.write,
-            read: granted.read, isReadOnly: granted.isReadOnly,
+            issuer: issuer, user: user.map(policy.userPrefix.user), issued: issued,
+            expires: expires, write: granted.write, read: granted.read,
+            isReadOnly: granted.isReadOnly,
             forbidsSending: granted.forbidsSending, forbidsCreating: granted.forbidsCreating,
-            maxUploadSize: try Self.maxUploadSize(claims))
+            maxUploadSize: try Self.maxUploadSize(claims), userPrefix: policy.userPrefix)
         // Callers are revoked by name, so the name must fit in a revocation's key.
         guard access.caller.utf8.count <= TextRules.maximumName else {
             throw .invalid(

@@ -1,3 +1,4 @@
+import Protocols
 import Synchronization
 
 /// An identity provider: its name, its policy and its current keys.
@@ -18,6 +19,16 @@ public final class Issuer: Sendable {
     }
 
     public var keyCount: Int { state.withLock { $0.keys.count } }
+
+    /// `ISSUER/1001` for `ISSUER/partner:1001`, if that is this provider's prefix; otherwise nil.
+    func caller(misnamed caller: String) -> String? {
+        let starts = [name + "/"] + (name.hasSuffix("/") ? [name] : [])
+        guard let start = starts.first(where: { caller.utf8.starts(with: $0.utf8) }) else {
+            return nil
+        }
+        let user = String(decoding: caller.utf8.dropFirst(start.utf8.count), as: UTF8.self)
+        return policy.userPrefix.begins(user) ? start + policy.userPrefix.subject(of: user) : nil
+    }
 
     /// Incremented whenever the keys change.
     var keyVersion: Int { version.load(ordering: .acquiring) }

@@ -11,6 +11,10 @@ public struct IssuerPolicy: Sendable {
     public var audienceClaim = "aud"
     /// The claim that names the user. If nil, it is `sub`, which may be missing.
     public var userClaim: String?
+    /// Precedes the user's name in chat.
+    public var userPrefix = UserPrefix.empty
+    /// The prefixes of all providers. No user's own name may begin with one.
+    public var reservedPrefixes: [UserPrefix] = []
     /// A token gets the permissions of all matching rules. If nil, it gets those in its own `read`
     /// and `write` claims.
     public var rules: [Rule]?

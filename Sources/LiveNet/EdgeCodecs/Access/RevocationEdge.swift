@@ -88,8 +88,8 @@ public enum RevocationEdge: ServiceEdge {
         throw matchesNobody(name, reason)
     }
 
-    /// The error for a message that revokes a URL that belongs to none of these identity providers;
-    /// otherwise nil.
+    /// The error for a message that revokes a URL that belongs to none of these identity providers,
+    /// or a user's name in chat; otherwise nil.
     public static func problem(
         with message: ServiceMessage, issuers: [String: Issuer]
     ) -> HTTPProblem? {
@@ -101,6 +101,9 @@ public enum RevocationEdge: ServiceEdge {
                 let base = issuer.hasSuffix("/") ? String(issuer.dropLast()) : issuer
                 return name == issuer || name == base
                     || name.utf8.starts(with: (base + "/").utf8) && name != base + "/"
+            }
+            if let caller = issuers.values.compactMap({ $0.caller(misnamed: name) }).min() {
+                return matchesNobody(name, "the prefix is only for chat. Revoke \(caller)")
             }
             let known = Set(issuers.values.map(\.name)).sorted()
             // A backend's user may be a URL, too: web/spiffe://example.org/job.

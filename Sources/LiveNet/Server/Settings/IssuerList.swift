@@ -1,5 +1,6 @@
 import EdgeCodecs
 import LiveCodecs
+import Protocols
 import Glibc
 
 /// Parses `ACCESS_ISSUERS`: `ISSUER=SOURCE` entries, with the same separators as other lists.
@@ -16,9 +17,9 @@ enum IssuerList {
     private static let expected =
         "expected an issuer and its keys: https://id.example.org=/etc/parley/id.pem"
 
-    static func providers(_ text: String) throws(SettingError) -> [IdentityProvider] {
+    static func providers(_ source: SettingSource) throws(SettingError) -> [IdentityProvider] {
         var found: [(name: String, sources: [KeySource], policy: IssuerPolicy?)] = []
-        for item in try items(text) {
+        for item in try items(source[variable] ?? "") {
             let (name, location) = try entry(item)
             let (sources, policy) = try read(location)
             guard let index = found.firstIndex(where: { $0.name == name }) else {
@@ -36,10 +37,13 @@ enum IssuerList {
         where !names.insert(name).inserted {
             throw SettingError(variable, name, "the issuer is named twice, once as an alias")
         }
-        return try found.map { entry throws(SettingError) in
-            try IdentityProvider(
-                Issuer(name: entry.name, policy: entry.policy ?? IssuerPolicy()),
-                sources: entry.sources)
+        let prefixes = try UserNames.prefixes(source["USER_NAMES"], of: found.map(\.name))
+        return try found.indices.map { index throws(SettingError) in
+            var policy = found[index].policy ?? IssuerPolicy()
+            policy.userPrefix = prefixes[index]
+            policy.reservedPrefixes = prefixes
+            return try IdentityProvider(
+                Issuer(name: found[index].name, policy: policy), sources: found[index].sources)
         }
     }
 

@@ -25,19 +25,26 @@ extension NodeSettings {
     /// The identity providers, by every `iss` that their tokens may have.
     public var issuers: [String: Issuer] { IdentityProvider.issuers(of: providers) }
 
+    /// The providers that have a prefix, if the caller may export or erase their users.
+    func prefixedIssuers(shownTo caller: Access?) -> [Issuer] {
+        let rooms = Permission(ChatRequest.moderationScope, nil, isWrite: false)
+        guard access != .closed || caller?.allows(rooms) == true else { return [] }
+        return providers.map(\.issuer).filter { $0.policy.userPrefix != .empty }
+    }
+
     /// The identity providers from `ACCESS_ISSUERS` or `CONFIG_FILE`, for command-line tools.
     public static func providers(
         in environment: [String: String]
     ) throws(SettingError) -> [IdentityProvider] {
         let source = try SettingSource(arguments: [], environment: environment)
-        return try IssuerList.providers(source["ACCESS_ISSUERS"] ?? "")
+        return try IssuerList.providers(source)
     }
 
     mutating func readAccess(_ source: SettingSource) throws(SettingError) {
         configuredAccess = try source.value("ACCESS", "open, watch or closed") { text in
             AccessMode.allCases.first { "\($0)" == text.lowercased() }
         }
-        providers = try IssuerList.providers(source["ACCESS_ISSUERS"] ?? "")
+        providers = try IssuerList.providers(source)
         access = configuredAccess ?? (providers.isEmpty ? .open : .closed)
         for url in PeerList.items(source["PUBLIC_URLS"] ?? "") {
             let parts = url.split(separator: "/")

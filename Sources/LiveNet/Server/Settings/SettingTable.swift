@@ -50,7 +50,8 @@ extension Setting {
         .withheld("tls_key", "file.pem", "the certificate's private key"),
         .withheld(
             "tls_required", "1",
-            "refuse other machines' tokens without TLS; 0: accept them (1 if closed, with TLS_CERT)"),
+            "refuse other machines' tokens without TLS; 0: accept them (1 if closed, with TLS_CERT)"
+        ),
         .withheld("insecure", "1", "allow members on other machines without a key"),
         .withheld(
             "access", "open|watch|closed",
@@ -59,6 +60,10 @@ extension Setting {
         .passed(
             "access_issuers", "https://id.example.org=/etc/parley/id.json,...",
             "trusted identity providers, each with a file or a JWKS URL"),
+        .passed(
+            "user_names", "shared|ISSUER=PREFIX,...",
+            "needed with several providers: equal names are one user, or all providers but one get a prefix"
+        ),
         .withheld(
             "public_urls", "http://host:port,...",
             "where browsers reach the nodes, for the console (the addresses in PEERS)"),

@@ -10,6 +10,7 @@ public struct Access: Equatable, Sendable {
         let caller: TextKey
         let issuer: String
         let user: String?
+        let userPrefix: UserPrefix
         let issued: WallTime?
         let expires: WallTime
         let write: [Scope]
@@ -27,6 +28,10 @@ public struct Access: Equatable, Sendable {
     public var issuer: String { claims.value.issuer }
     /// The user that the caller acts as; nil if the token names none.
     public var user: String? { claims.value.user }
+    /// What precedes the issuer's name for a user in `user`.
+    public var userPrefix: UserPrefix { claims.value.userPrefix }
+    /// The issuer's name for `user`.
+    package var subject: String? { user.map(userPrefix.subject) }
     /// Nil if the token has no `iat` claim.
     public var issued: WallTime? { claims.value.issued }
     /// The token is accepted for `leeway` beyond this time.
@@ -61,16 +66,17 @@ public struct Access: Equatable, Sendable {
     public init(
         issuer: String, user: String? = nil, issued: WallTime? = nil, expires: WallTime,
         write: [Scope] = [], read: [Scope] = [], isReadOnly: Bool = false,
-        forbidsSending: Bool = false, forbidsCreating: Bool = false, maxUploadSize: UInt64? = nil
+        forbidsSending: Bool = false, forbidsCreating: Bool = false, maxUploadSize: UInt64? = nil,
+        userPrefix: UserPrefix = .empty
     ) {
         // A token may contain any number.
         let expires = min(max(expires, WallTime(milliseconds: 0)), Self.maxExpiry)
-        let caller = user.map { "\(issuer)/\($0)" } ?? issuer
+        let caller = user.map { "\(issuer)/\(userPrefix.subject(of: $0))" } ?? issuer
         let kinds = ["*", Permission.user, ChatRequest.moderationScope]
         claims = Box(
             Claims(
-                caller: TextKey(caller), issuer: issuer, user: user, issued: issued,
-                expires: expires, write: isReadOnly ? [] : write,
+                caller: TextKey(caller), issuer: issuer, user: user, userPrefix: userPrefix,
+                issued: issued, expires: expires, write: isReadOnly ? [] : write,
                 read: isReadOnly ? read + write : read, isReadOnly: isReadOnly,
                 forbidsSending: forbidsSending, forbidsCreating: forbidsCreating,
                 mayActForOthers: write.contains { kinds.contains($0.kind) },
@@ -82,7 +88,9 @@ public struct Access: Equatable, Sendable {
     package var callerKey: TextKey { claims.value.caller }
 
     /// The caller's name that a user of the same issuer has.
-    package func callerKey(of user: String) -> TextKey { TextKey("\(issuer)/\(user)") }
+    package func callerKey(of user: String) -> TextKey {
+        TextKey("\(issuer)/\(userPrefix.subject(of: user))")
+    }
 
     /// The user whom a request names, unless that is the token's own.
     package func otherUser(_ named: String?) -> String? { isUser(named) ? nil : named }
@@ -190,11 +198,15 @@ extension Access: Wire {
     private static let readOnlyMarker = "read-only"
     private static let noSendMarker = "no-send"
     private static let noCreateMarker = "no-create"
+    private static let prefixMarker = "user-prefix"
     private static let uploadSizeMarker = "max-upload-size"
 
     /// Older recordings start with the issuer, which is never empty in them. So a leading empty
     /// string signals that `issued` follows. Without `issued`, a marker may take the issuer's place.
     public func write(to writer: inout ByteWriter) {
+        if userPrefix != .empty {
+            writer.write(fields: "", WallTime?.none, Self.prefixMarker, userPrefix.text)
+        }
         if forbidsCreating { writer.write(fields: "", WallTime?.none, Self.noCreateMarker) }
         if forbidsSending { writer.write(fields: "", WallTime?.none, Self.noSendMarker) }
         if let maxUploadSize {
@@ -211,12 +223,18 @@ extension Access: Wire {
         var maxUploadSize = UInt64?.none
         var forbidsSending = false
         var forbidsCreating = false
+        var userPrefix = UserPrefix.empty
         var issuer: String = try reader.read()
         while issuer.isEmpty {
             issued = try reader.read()
             issuer = try reader.read()
             guard issued == nil, !issuer.isEmpty else { break }
             switch issuer {
+            case Self.prefixMarker
+            where userPrefix == .empty && !forbidsCreating && !forbidsSending && !isReadOnly
+                && maxUploadSize == nil:
+                userPrefix = UserPrefix(try reader.string())
+                guard userPrefix != .empty else { throw .malformed }
             case Self.noCreateMarker
             where !forbidsCreating && !forbidsSending && !isReadOnly && maxUploadSize == nil:
                 forbidsCreating = true
@@ -233,6 +251,6 @@ extension Access: Wire {
             issuer: issuer, user: try reader.read(), issued: issued, expires: try reader.read(),
             write: try reader.read(), read: try reader.read(), isReadOnly: isReadOnly,
             forbidsSending: forbidsSending, forbidsCreating: forbidsCreating,
-            maxUploadSize: maxUploadSize)
+            maxUploadSize: maxUploadSize, userPrefix: userPrefix)
     }
 }

@@ -30,14 +30,20 @@ public struct Revocations: TableService {
         // Operators write user ann of issuer `https://id.example.org/` with a single slash.
         guard access.issuer.utf8.last == UInt8(ascii: "/") else { return false }
         return revokes(TextKey(String(access.issuer.unicodeScalars.dropLast())))
-            || revokes(TextKey(access.issuer + (access.user ?? "")))
+            || revokes(TextKey(access.issuer + (access.subject ?? "")))
     }
 
     /// True if even future tokens of this user are revoked.
-    package func isWhollyRevoked(_ user: String, of issuer: String) -> Bool {
+    package func isWhollyRevoked(_ user: String, of issuer: String, prefix: UserPrefix) -> Bool {
+        guard count > 0 else { return false }
         let never = WallTime(milliseconds: .max)
-        return count > 0
-            && isRevoked(Access(issuer: issuer, user: user, issued: never, expires: never))
+        return isRevoked(
+            Access(issuer: issuer, user: user, issued: never, expires: never, userPrefix: prefix))
+    }
+
+    /// The same for a user in whose name this token acts.
+    package func isWhollyRevoked(_ user: String, for access: Access) -> Bool {
+        isWhollyRevoked(user, of: access.issuer, prefix: access.userPrefix)
     }
 
     /// Adds or removes a revocation. A second revocation of a caller never covers less than the

@@ -32,7 +32,7 @@ extension ReplicatedState {
         else { return answer }
         return answer.marking(user: query.requester.user) {
             work += Work.item
-            return revocations.isWhollyRevoked($0, of: issuer)
+            return revocations.isWhollyRevoked($0, of: issuer, prefix: query.userPrefix)
         }
     }
 

@@ -209,6 +209,7 @@ package struct RoomAuthorizer {
         case .room, .history, .members, .users, .signal, .message, .changes, .roster: break
         }
         query.issuer = query.subject.namesUsers ? access?.issuer : nil
+        if query.issuer != nil, let access { query.userPrefix = access.userPrefix }
         query.requester = decide(query, for: key, in: rooms).requester
     }
 }

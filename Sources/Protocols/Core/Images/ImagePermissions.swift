@@ -174,7 +174,7 @@ package struct ImagePermissions {
     /// Why the caller may not send the next bytes of its upload, if at all.
     package func refusal(ofUpload id: String) -> Rejection? {
         let user = actingUser(for: id)
-        if let user, revocations.isWhollyRevoked(user, of: access.issuer) {
+        if let user, revocations.isWhollyRevoked(user, for: access) {
             return .error(.userRevoked)
         }
         guard let room = images[id]?.room, permission(to: .write, in: room, as: user) == nil

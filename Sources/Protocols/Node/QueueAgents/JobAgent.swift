@@ -96,7 +96,7 @@ struct JobAgent: ServiceAgent {
 
 extension Access {
     fileprivate var creator: ScheduleCreator {
-        ScheduleCreator(issuer: issuer, user: user, issued: issued)
+        ScheduleCreator(issuer: issuer, user: subject, issued: issued)
     }
 }
 

@@ -38,12 +38,13 @@ enum EraseCommand {
             return true
         }
         guard let name else { throw UsageError("erase expects ISSUER/USER, such as web/ann") }
-        let user = try UserName(name, issuer: issuer)
+        let given = try UserName(name, issuer: issuer)
         guard isDryRun || isConfirmed || isatty(STDIN_FILENO) == 1 else {
             throw UsageError("there is no terminal to confirm on; pass --yes or --dry-run")
         }
         let cluster = DataClient(nodes)
         _ = try cluster.get("/rooms?limit=1")
+        let user = try given.resolved(in: cluster)
         let token = try TokenCheck(nodes)
         guard isDryRun || !token.callers.contains(where: user.owners.contains) else {
             throw DataError("this command's own token belongs to \(user.caller); use another")
@@ -78,7 +79,7 @@ enum EraseCommand {
         Output.error(
             """
             This revokes \(user.caller), and removes \(preview.summary) for good.
-            Chat names carry no issuer, so it affects everybody who chats as '\(user.name)'.
+            It affects everybody who chats as '\(user.name)'.
             Type yes to continue:
             """)
         return readLine()?.split(whereSeparator: \.isWhitespace) == ["yes"]
@@ -112,7 +113,7 @@ enum EraseCommand {
         - All jobs, schedules, sources and values.
         - Copies in earlier backups, exports, clients and other clusters. The nodes' disks keep the
           removed data until their next purge, which is due within 30 minutes.
-        - Access for '\(user.name)' of another issuer, who is the same user in chat, and for anybody if
+        - Access for '\(user.name)' of another issuer that shares names with this one, and for anybody if
           the nodes require no tokens.
         """
     }

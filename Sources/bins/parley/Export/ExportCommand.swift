@@ -43,7 +43,7 @@ enum ExportCommand {
         guard issuer == nil || !users.isEmpty else { throw UsageError("--issuer needs --user") }
         for name in users { selections.append(.user(try UserName(name, issuer: issuer))) }
         guard selections.count < 2 else { throw UsageError("give --rooms or --user only once") }
-        let selection = selections.first ?? .everything
+        var selection = selections.first ?? .everything
 
         let cluster = DataClient(nodes)
         _ = try cluster.get("/rooms?limit=1")
@@ -51,7 +51,9 @@ enum ExportCommand {
         switch selection {
         case .everything: try token.require(read: ["moderate", "image"], write: ["queue"])
         case .rooms(let prefix): try token.require(read: ["moderate"], prefix: prefix)
-        case .user: try token.require(read: ["moderate", "image"])
+        case .user(let user):
+            try token.require(read: ["moderate", "image"])
+            selection = .user(try user.resolved(in: cluster))
         }
 
         let directory = try ExportDirectory(path)

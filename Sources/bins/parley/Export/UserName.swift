@@ -6,10 +6,12 @@ import Protocols
 struct UserName {
     /// As it was given.
     let caller: String
-    /// The name in chat.
-    let name: String
+    /// The name in chat, once `resolved`.
+    private(set) var name: String
     /// The names under which the user may own images.
     let owners: [String]
+    /// Without a slash at its end.
+    private let issuer: String
 
     /// `issuer` is needed if a URL has several slashes at which the user's name could begin.
     init(_ text: String, issuer given: String?) throws(UsageError) {
@@ -38,8 +40,25 @@ struct UserName {
         name = String(decoding: bytes[(separator + 1)...], as: UTF8.self)
         // The name of a provider may end with a slash, which a revocation may leave out.
         let isDoubled = isURL && bytes[separator - 1] == slash
-        let issuer = String(decoding: bytes[..<(separator - (isDoubled ? 1 : 0))], as: UTF8.self)
+        issuer = String(decoding: bytes[..<(separator - (isDoubled ? 1 : 0))], as: UTF8.self)
         owners = isURL ? ["\(issuer)/\(name)", "\(issuer)//\(name)"] : [text]
+    }
+
+    /// Adds the issuer's prefix in this cluster to the name in chat, which would otherwise be that of
+    /// another provider's user.
+    func resolved(in cluster: DataClient) throws -> UserName {
+        var user = self
+        for entry in try cluster.get("/")?.objects("user_prefixes") ?? [] {
+            let owner = entry.cell("issuer")
+            let prefix = UserPrefix(entry.cell("prefix"))
+            if [issuer, issuer + "/"].contains(owner) { user.name = prefix.user(of: name) }
+            // Only a backend can name another issuer's user.
+            guard prefix.begins(name), issuer.contains("://") || owner == issuer else { continue }
+            throw DataError(
+                "\(prefix.text) is the prefix of \(owner) in chat; name that user as "
+                    + "\(owner)/\(prefix.subject(of: name))")
+        }
+        return user
     }
 
     /// Compares bytes, as rooms do: canonically equivalent names are different users.

@@ -100,6 +100,13 @@ struct ClusterDiagnostics {
     private func checkAccess() {
         let open = nodes.filter(\.isOpenToOthers).map(\.name).joined(separator: ", ")
         if !open.isEmpty { report.warnAboutOpenAccess(to: open) }
+        // The nodes notice this themselves only once the cluster version has the record.
+        let closed = nodes.filter { $0.report.text("access") == "closed" }.map(\.name)
+        let others = nodes.filter { ["open", "watch"].contains($0.report.text("access")) }
+        guard !closed.isEmpty, !others.isEmpty else { return }
+        report.warn(
+            "the nodes disagree about ACCESS: closed on \(closed.joined(separator: ", ")), but not on "
+                + others.map(\.name).joined(separator: ", "), "Give all nodes the same ACCESS.")
     }
 
     /// The later checks leave out the nodes of a second cluster that does not serve.

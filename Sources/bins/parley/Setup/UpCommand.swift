@@ -17,7 +17,8 @@ struct UpCommand {
         on 127.0.0.1: HTTP on port 800N, chat on 808N, XML-RPC on 909N and members on 700N.
 
           --access MODE     open, closed (clients need tokens) or watch (log what closed would
-                            refuse). Default: ACCESS, or the mode of the last start, or open
+                            refuse). Default: ACCESS, or the mode of the last start, or open;
+                            closed instead of that open if ACCESS_ISSUERS is set
           --port-offset N   add N to all ports, for a second cluster in another directory.
                             Default: PORT_OFFSET, or 0
           --timeout TIME    how long to wait for the nodes. Default: UP_SECONDS, or 60s
@@ -57,6 +58,8 @@ struct UpCommand {
         }
         // The mode is remembered: a plain `parley up` must not add an open node to a closed cluster.
         let previous = try SetupFiles.words(in: "\(state)/access").first
+        let hasIssuers = ClusterLocator.variable("ACCESS_ISSUERS")?.isEmpty == false
+        if hasIssuers, mode == nil, previous != "watch" { mode = "closed" }
         access = SettingValue.trimmed(mode ?? previous ?? "open").lowercased()
         guard ["open", "watch", "closed"].contains(access) else {
             throw UsageError("ACCESS must be open, watch or closed, not '\(access)'")
