@@ -129,6 +129,14 @@ struct AccessRecordFuzzer {
         hosts[host].disk.entries.removeAll { $0.index <= snapshot.point.index }
     }
 
+    private mutating func save(_ write: LogWrite, at host: Int) {
+        if let hardState = write.hardState { hosts[host].disk.hardState = hardState }
+        if write.startAfter != nil { hosts[host].disk.entries = [] }
+        guard let first = write.entries.first else { return }
+        hosts[host].disk.entries.removeAll { $0.index >= first.index }
+        hosts[host].disk.entries += write.entries
+    }
+
     /// Runs until the nodes are ready, and have had the time to report their settings in turn.
     private mutating func settle() throws(Violation) {
         let end = now + .seconds(30)
@@ -163,7 +171,7 @@ struct AccessRecordFuzzer {
             case .send(let peer, let message):
                 events.append((Int(peer.number) - 1, .peer(Self.members[host], message)))
             case .persist(let write, let token):
-                hosts[host].disk.apply(write)
+                save(write, at: host)
                 events.append((host, .persisted(token)))
             case .saveSnapshot(let snapshot, let token):
                 save(snapshot, at: host)

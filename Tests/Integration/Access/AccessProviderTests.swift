@@ -14,7 +14,7 @@ struct IdentityProviderTests {
     private static let claims = #""iss":"\#(issuer)","aud":"parley","sub":"ann","write":"room:tea""#
 
     private func providers(_ list: String) throws -> [IdentityProvider] {
-        try NodeSettings.providers(in: ["ACCESS_ISSUERS": list])
+        try NodeSettings.providers(in: ["ACCESS_ISSUERS": list, "USER_NAMES": "shared"])
     }
 
     private func keys(_ providers: [IdentityProvider]) -> AccessKeys {

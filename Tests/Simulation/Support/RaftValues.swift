@@ -96,3 +96,13 @@ func logSnapshot(_ index: UInt64, term: UInt64 = 1, chunks: Int = 3) -> Snapshot
             (0..<chunk * 100).map { UInt8(truncatingIfNeeded: $0 &+ Int(index) &+ chunk) }
         })
 }
+
+extension DurableState {
+    mutating func apply(_ write: LogWrite) {
+        if let hardState = write.hardState { self.hardState = hardState }
+        if write.startAfter != nil { entries = [] }
+        guard let first = write.entries.first else { return }
+        entries.removeAll { $0.index >= first.index }
+        entries += write.entries
+    }
+}

@@ -45,7 +45,7 @@ extension Federation {
         var grant: PeerGrant?
         if Self.usesGrants(node), let access = node.clients.access(of: connection) {
             grant = PeerGrant(
-                issuer: access.issuer, user: access.user, issued: access.issued,
+                issuer: access.issuer, user: access.subject, issued: access.issued,
                 expires: access.expires, rooms: readableRooms(of: connection, node))
         }
         if grant != node.state.clusters.table[peer]?.grant { submit(grant, of: peer, &node) }
