@@ -2,7 +2,6 @@
 
 import { probeInterval } from "./client.js";
 import { AttemptError, OUTDATED_NODE, ParleyError } from "./errors.js";
-import { nodeProcess } from "./platform.js";
 import { statuses } from "./routes.js";
 import { after, Condition, now, onAbort, race, Scope, sleep } from "./time.js";
 
@@ -18,7 +17,6 @@ const ANSWERS = {
   authenticate: ["authenticated", "authenticate_error"],
   ping: ["pong"],
   discover_rooms: ["global_rooms_list"],
-  create_room: ["room_created"],
   delete_room: ["delete_room_success", "delete_room_failed"],
   join_room: ["join_room_success", "join_room_error"],
   leave_room: ["leave_room_success"],
@@ -29,7 +27,6 @@ const ANSWERS = {
   send_message: ["message_sent", "message_error"],
   delete_message: ["delete_message_success", "delete_message_error"],
   get_history: ["history", "history_error"],
-  mark_read: ["read_position", "mark_read_error"],
 };
 const ANSWER_TYPES = new Set(["error", ...Object.values(ANSWERS).flat()]);
 
@@ -53,8 +50,6 @@ const PONG_TIMEOUT = 1;
 const silentCounts = new WeakMap();
 
 export class Channel {
-  /** Only HTTP has keys. But nodes that require no tokens may refuse it to a page. */
-  allowsHTTP = nodeProcess !== undefined;
   #client;
   #listener;
   #scope;
@@ -272,7 +267,6 @@ export class Channel {
     if (!token) return;
     try {
       const answer = await this.request("authenticate", { token }, this.signal);
-      this.allowsHTTP ||= Boolean(answer.user ?? answer.expires_in);
       this.#scheduleRenewal(answer.expires_in);
     } catch (error) {
       // Let the next room try again.

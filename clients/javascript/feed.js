@@ -104,13 +104,13 @@ export class Feed {
   /**
    * Runs `action` while subscribed, with retries.
    * @template T
-   * @param {CallOptions & {isChange?: boolean, once?: boolean, earlier?: Promise<unknown>}} options
+   * @param {CallOptions & {isChange?: boolean, earlier?: Promise<unknown>}} options
    *   `earlier` must settle before `action` runs.
    * @param {(subscription: Subscription, attempt: Attempt) => Promise<T>} action
    */
-  async use({ signal, timeout = this.#timeout, isChange, once, earlier }, action) {
+  async use({ signal, timeout = this.#timeout, isChange, earlier }, action) {
     const call = isChange ? this.#client.beginOwn() : undefined;
-    const policy = { signal, timeout, call, once, until: this.signal, hasChannel: true };
+    const policy = { signal, timeout, call, until: this.signal, hasChannel: true };
     try {
       return await this.#client.withRetries(policy, async (attempt) => {
         await race(earlier, attempt.signal);

@@ -49,9 +49,7 @@ export async function findRoom(channel, name, options, signal, post) {
   }
   try {
     const fields = { room_name: name, creator_id: user, description };
-    const created =
-      channel.allowsHTTP ? post(fields) : channel.request("create_room", fields, signal);
-    return (await race(created, signal)).room_id;
+    return (await race(post(fields), signal)).room_id;
   } catch (error) {
     if (error instanceof ParleyError && error.answer?.room_id) return error.answer.room_id;
     throw error;

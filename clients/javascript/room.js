@@ -6,7 +6,7 @@ import { edit, markRead, publish } from "./chat.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { emitChange, Feed } from "./feed.js";
 import {
-  copyData, removal, toChange, toHistoryPage, toMessage, toReadPosition, toSignal,
+  copyData, removal, toChange, toHistoryPage, toMessage, toSignal,
 } from "./messages.js";
 import { uniqueId } from "./request.js";
 import { findRoom } from "./room-list.js";
@@ -165,19 +165,16 @@ export class Room {
   }
 
   /**
-   * Without a key, it is not retried: a late attempt could mark messages that came afterwards.
+   * Only HTTP has keys, without which a late attempt could mark messages that came afterwards.
    * @param {number} sequence
    * @param {CallOptions} [given]
    */
   async markRead(sequence, given) {
     const { user, timeout: usual } = this.#options;
     const { signal, timeout = usual } = checkOptions("room.markRead", given);
-    const [fields, options] = [this.#reference(sequence), { signal, timeout }];
-    if (await this.#feed.use(options, ({ channel }) => Promise.resolve(channel.allowsHTTP))) {
-      const limits = { ...options, epoch: fields.epoch };
-      return await markRead(this.#client, String(this.id), user, sequence, limits);
-    }
-    return toReadPosition(await this.#request("mark_read", fields, { ...options, once: true }));
+    const { epoch } = this.#reference(sequence);
+    const id = await this.#joinedId({ signal, timeout });
+    return await markRead(this.#client, id, user, sequence, { signal, timeout, epoch });
   }
 
   /**
@@ -267,11 +264,11 @@ export class Room {
   /**
    * @param {string} type
    * @param {Json} fields
-   * @param {CallOptions & {once?: boolean, earlier?: Promise<unknown>}} options
+   * @param {CallOptions & {earlier?: Promise<unknown>}} options
    * @returns {Promise<Json>}
    */
-  #request(type, fields, { signal, timeout, once, earlier }) {
-    const options = { signal, timeout, once, earlier, isChange: type !== "get_history" };
+  #request(type, fields, { signal, timeout, earlier }) {
+    const options = { signal, timeout, earlier, isChange: type !== "get_history" };
     return this.#feed.use(options, ({ channel }, attempt) => {
       attempt.sent = true;
       const data = { room_id: this.id, username: this.#options.user, ...fields };
@@ -290,7 +287,7 @@ export class Room {
     return await publish(this.#client, id, this.#options.user, message.content, options);
   }
 
-  /** @param {CallOptions & {earlier: Promise<unknown>}} options */
+  /** @param {CallOptions & {earlier?: Promise<unknown>}} options */
   #joinedId(options) {
     return this.#feed.use(options, () => Promise.resolve(String(this.id)));
   }
