@@ -133,10 +133,11 @@ def in_page(function: str, **argument: object) -> Any:
             server.shutdown()
 
 
-def test_a_page_of_another_site_chats_and_uploads_without_tokens(
-    cluster: Cluster, name: str
+def test_a_page_of_an_allowed_site_chats_and_uploads_without_tokens(
+    tmp_path: Path, name: str
 ) -> None:
-    seen = in_page("visitOpenNodes", nodes=cluster.urls, name=name)
+    with Cluster(tmp_path, ALLOWED_ORIGINS="page.test") as cluster:
+        seen = in_page("visitOpenNodes", nodes=cluster.urls, name=name)
     assert seen == {"readSequence": 1, "revision": 1, "image": "GIF89a", "deleted": 404}
 
 

@@ -115,7 +115,7 @@ extension Live {
         }
 
         @Test(
-            "the membership cannot be changed over WebSocket, and a cross-origin page may only chat"
+            "the membership cannot be changed over WebSocket, and another site's page is refused"
         )
         func permissions() throws {
             let cluster = try Cluster(1)
@@ -135,12 +135,16 @@ extension Live {
             #expect(try roundTrip(query, program).type == "lock_answer")
 
             for port in [node.ports.webSocket, node.ports.http] {
-                let page = try ChatSocket(
+                let other = try ChatSocket(
                     port: port, fields: "Origin: http://elsewhere.example\r\n")
+                try eventually("the handshake is answered") {
+                    other.pump()
+                    return other.isOpen || other.isClosed
+                }
+                #expect(other.closeCode == 403)
+                let page = try ChatSocket(port: port, fields: "Origin: http://localhost:3000\r\n")
                 try page.waitUntilOpen()
-                #expect(try roundTrip(query, page).text("error_code") == "UNAUTHORIZED")
-                #expect(
-                    try page.request("list_rooms", for: "rooms_list").number("total_count") == 0)
+                #expect(try roundTrip(query, page).type == "lock_answer")
             }
         }
 

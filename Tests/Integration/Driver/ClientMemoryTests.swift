@@ -222,8 +222,8 @@ extension Live {
                 ("?\(long.prefix(25_000))", "", 414), ("", "Expect: more\r\n", 417),
             ]
             let routes: [(String, String, String?)] = [
-                ("/queue/q", "http://localhost:3000", "*"), ("/images", "http://evil.example", "*"),
-                ("/queue/q", "http://evil.example", nil),
+                ("/queue/q", "http://localhost:3000", "*"), ("/images", "http://localhost", "*"),
+                ("/queue/q", "http://evil.example", nil), ("/images", "http://evil.example", nil),
             ]
             for (query, field, status) in faults {
                 for (path, origin, allowed) in routes {

@@ -59,6 +59,29 @@ struct SettingsTests {
                 "ordinals.start"))
     }
 
+    @Test("all ports follow the host of BIND, unless they have their own")
+    func bindHost() throws {
+        let settings = try read(["BIND": "127.0.0.1"])
+        let endpoints = [settings.http, settings.tcp, settings.webSocket, settings.xmlRPC]
+        #expect(endpoints.allSatisfy { $0?.host == "127.0.0.1" })
+        #expect(try read(["BIND": "127.0.0.1", "XMLRPC_HOST": "::"]).xmlRPC?.host == "::")
+    }
+
+    @Test("only a node without ACCESS is limited to loopback")
+    func loopbackOnly() throws {
+        #expect(try read().servesOnlyLoopback)
+        #expect(try read(["ACCESS": ""]).servesOnlyLoopback)
+        #expect(try !read(["ACCESS": "open"]).servesOnlyLoopback)
+    }
+
+    @Test("ALLOWED_ORIGINS takes origins, host names and *")
+    func allowedOrigins() {
+        #expect(refusal(["ALLOWED_ORIGINS": "https://a.example:8443/, b.example [::2], *"]) == "")
+        for item in ["null", "*.example", "https://a.example/app", "a.example:http"] {
+            #expect(refusal(["ALLOWED_ORIGINS": item]).hasPrefix("ALLOWED_ORIGINS="), "\(item)")
+        }
+    }
+
     @Test("a key can come from a file, which must not be empty or missing")
     func keyFile() throws {
         let settings = try withFile("\u{FEFF}\(Self.key)\r\n") {

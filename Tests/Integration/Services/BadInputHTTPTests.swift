@@ -121,14 +121,14 @@ extension Live {
             text.ranges(of: "HTTP/1.1 ").compactMap { Int(text[$0.upperBound...].prefix(3)) }
         }
 
-        @Test("a cross-origin page cannot write, and a batch cannot change the membership")
+        @Test("another site's page is refused, and a batch cannot change the membership")
         func crossOrigin() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
             let page = "Origin: http://elsewhere.example\r\n"
             #expect(try sendRequest("POST", node, "/cluster/create", "", page).status == 403)
             #expect(try sendRequest("POST", node, "/lock/a?owner=a", "", page).status == 403)
-            #expect(try sendRequest("GET", node, "/health", "", page).status == 200)
+            #expect(try sendRequest("GET", node, "/health", "", page).status == 403)
             #expect(try sendRequest("GET", node, "/backup", "", page).status == 403)
             let removal = #"{"operations": [{"method": "DELETE", "path": "/members/node2"}]}"#
             let refused = try sendRequest("POST", node, "/batch", removal)
@@ -142,7 +142,7 @@ extension Live {
             }
         }
 
-        @Test("a browser cannot consume messages by GET, or use admin routes via DNS rebinding")
+        @Test("a browser cannot consume messages by GET, or use any route via DNS rebinding")
         func browsers() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -161,7 +161,7 @@ extension Live {
             }
             #expect(try status("GET /backup", "evil.example:8000") == 403)
             #expect(try status("DELETE /members/node2", "evil.example:8000") == 403)
-            #expect(try status("GET /cluster", "evil.example:8000") == 200)
+            #expect(try status("GET /cluster", "evil.example:8000") == 403)
             #expect(try status("GET /backup", "127.0.0.1:8000") == 200)
         }
 

@@ -216,7 +216,7 @@ def test_a_download_has_its_name_and_a_safe_type(
     cluster: Cluster, file_name: str, media_type: str, disposition: str
 ) -> None:
     _, image = begin(cluster, "", name=file_name)
-    _, fields, _ = send(cluster, "", "GET", image, Origin="https://app.example")
+    _, fields, _ = send(cluster, "", "GET", image, Origin="http://localhost:3000")
     assert fields.get_content_type() == media_type
     assert fields.get_content_disposition() == disposition
     _, name = (fields.get_params(header="Content-Disposition") or [])[-1]

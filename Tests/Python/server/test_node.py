@@ -45,23 +45,14 @@ def test_open_nodes_serve_pages_on_their_own_hosts(cluster: Cluster, page: str) 
 
 @pytest.mark.parametrize("page", ["http://elsewhere.example", "http://127.0.0.1.example", "null"])
 def test_open_nodes_keep_other_pages_out(cluster: Cluster, page: str) -> None:
-    assert fetch(cluster, "GET", "/locks", Origin=page)[1] is None
-    assert fetch(cluster, "DELETE", "/queue/pages", Origin=page)[:2] == (403, None)
+    for method, path in [("GET", "/locks"), ("DELETE", "/queue/pages"), ("OPTIONS", "/images")]:
+        status, allowed, body = fetch(cluster, method, path, Origin=page)
+        assert (status, allowed) == (403, None)
+        assert "ALLOWED_ORIGINS" in body
 
 
-def test_other_pages_cannot_use_up_the_keys_of_programs(cluster: Cluster) -> None:
-    page = {"Origin": "http://elsewhere.example"}
-    assert fetch(cluster, "DELETE", "/images/a", **page)[0] == 404
-    assert fetch(cluster, "DELETE", "/images/a", **page, Idempotency_Key="order-17")[0] == 403
-    upload = {"Upload_Length": "0", **page}
-    assert fetch(cluster, "POST", "/images", **upload)[0] == 201
-    assert fetch(cluster, "POST", "/images", **upload, Idempotency_Key="order-17")[0] == 400
-
-
-def test_loopback_addresses_do_not_count_for_a_browser_elsewhere(cluster: Cluster) -> None:
-    remote = {"Host": "10.0.0.5:8000"}
-    assert '"urls":[]' in fetch(cluster, "GET", "/cluster", **remote)[2]
-    assert fetch(cluster, "GET", "/backup", **remote, Origin="http://localhost")[:2] == (403, None)
+def test_a_browser_elsewhere_is_not_given_loopback_addresses(cluster: Cluster) -> None:
+    assert '"urls":[]' in fetch(cluster, "GET", "/cluster", Host="10.0.0.5:8000")[2]
 
 
 def test_closed_nodes_serve_each_page_that_has_a_token(closed_cluster: Cluster) -> None:

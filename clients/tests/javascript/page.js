@@ -45,7 +45,7 @@ export async function visit({ nodes, token }) {
 }
 
 /**
- * Without tokens, a page of another site may only chat over WebSocket and use images.
+ * Chats and uploads without tokens.
  * @param {{nodes: string[], name: string}} cluster
  */
 export async function visitOpenNodes({ nodes, name }) {

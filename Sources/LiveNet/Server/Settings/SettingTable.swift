@@ -15,7 +15,7 @@ public struct Setting: Sendable {
     public let isPassedByUp: Bool
 
     /// True if a configuration file may have the value as a list.
-    var isList: Bool { placeholder.contains("host:port,") }
+    var isList: Bool { placeholder.contains("host:port,") || placeholder.hasPrefix("origin,") }
 
     /// The flag's name, with its dashes.
     public var flag: String {
@@ -68,7 +68,7 @@ extension Setting {
             "public_urls", "http://host:port,...",
             "where browsers reach the nodes, for the console (the addresses in PEERS)"),
         .passed(
-            "allowed_origins", "https://host:port,host,...",
+            "allowed_origins", "origin,host,...",
             "further sites whose pages may use an open node, and its further host names"),
         .withheld("websocket_host", "address", "where the WebSocket edge listens (as BIND)"),
         .withheld("websocket_port", "port", "chat clients (8080)"),
