@@ -62,6 +62,7 @@ struct PlantedTests {
             1310...1312,
             1320...1324,
             1330...1334,
+            1340...1342,
             1350...1354,
             1360...1362,
         ].flatMap { (range: ClosedRange<Int>) in range }
