@@ -30,7 +30,6 @@ const DURATIONS = {
   "30 days": 30 * 86_400,
 };
 const BAN_EFFECT = "A banned user can no longer read the room, and their subscription ends.";
-const MUTE_EFFECT = "A mute without an end lifts a ban, so the user can read the room again.";
 
 /** The card "Muted and banned", which only a moderator gets. */
 export class Restrictions {
@@ -74,12 +73,6 @@ export class Restrictions {
       this.#form());
   }
 
-  /** @param {string} user */
-  #mayBeBanned(user) {
-    const entry = this.#page?.restrictions.find(({ username }) => username === user);
-    return entry ? entry.restriction === "banned" : Boolean(this.#page?.next);
-  }
-
   #form() {
     /**
      * @param {HTMLFormElement} form
@@ -92,10 +85,7 @@ export class Restrictions {
       return outcome;
     }
     const room = this.#room;
-    const mute = action((form) => submit(form, async (user) =>
-      (formValue(form, "duration") || !this.#mayBeBanned(user) ||
-        await confirmed(`Mute ${user}?`, MUTE_EFFECT, "Mute")) &&
-      restrict(room, user, "muted", form)));
+    const mute = action((form) => submit(form, (user) => restrict(room, user, "muted", form)));
     const ban = action(({ form }) => submit(form, async (user) =>
       await confirmed(`Ban ${user}?`, BAN_EFFECT, "Ban") && restrict(room, user, "banned", form)));
     const lift = action(({ form }) => submit(form, async (user) => {
@@ -136,10 +126,8 @@ export class Restrictions {
       h("h2", { id: "question-title" }, "Mute or ban ", h("bdi", {}, user), "?"),
       h("p", { id: "question-text" }, h("bdi", {}, quote)),
       h("form.terms", { onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
-        current && h("div", {}, details(current),
-          h("p.note", {}, "A mute or ban without an end replaces this.")),
+        current && h("div", {}, details(current)),
         termsFields(),
-        this.#mayBeBanned(user) && h("p.note", {}, MUTE_EFFECT),
         h("p.note", {}, BAN_EFFECT),
         problem && h("p.problem", { role: "alert" }, problem),
         h("div.buttons", {},

@@ -625,7 +625,7 @@ export interface Room extends AsyncIterable<Message> {
   markRead(sequence: number, options?: CallOptions): Promise<ReadPosition>;
   /** Sends a transient event, such as "typing", to the others. A refusal is only logged. */
   signal(name: string, data?: unknown, options?: CallOptions): Promise<void>;
-  /** Deletes the room for everyone. Only its creator may do so. */
+  /** Deletes the room for everyone. Only its creator may, until others have used it. */
   delete(options?: CallOptions): Promise<void>;
   close(): void;
 }
@@ -920,9 +920,8 @@ export interface Chat {
   /** For moderators. Pages are fetched while you iterate. */
   subscribers(room: string, options?: CallOptions): AsyncIterable<Subscriber>;
   /**
-   * Lets a user only read a public room. The user can see `reason`. Without `duration`, it replaces
-   * the user's restrictions, even a ban. With one, it is added to them and ends after that many
-   * seconds, and the strictest applies.
+   * Lets a user only read a public room. The user can see `reason`. It is added to the user's
+   * restrictions, and the strictest applies. With `duration`, it ends after that many seconds.
    */
   mute(
     room: string,

@@ -475,9 +475,7 @@ def test_muting_and_banning(cluster: Cluster, new_console: Opener, name: str) ->
     expect(listed).to_have_text([re.compile("^ben banned")])
     user.fill("ben")
     console.press("Mute")
-    expect(console.page.get_by_role("dialog")).to_contain_text("lifts a ban")
-    console.press("Cancel")
-    expect(listed).to_have_text([re.compile("^ben banned")])
+    expect(listed).to_have_text([re.compile("^ben banned.*then muted")])
 
 
 def restricted(console: Console) -> Locator:

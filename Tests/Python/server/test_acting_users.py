@@ -90,6 +90,26 @@ def test_no_send_forbids_only_messages(nodes: Cluster, backend: Caller, room: st
         assert close_reason(chat).startswith("authenticate")
 
 
+def test_a_room_that_others_have_used_takes_a_moderator(nodes: Cluster, backend: Caller) -> None:
+    ann, ben = caller(nodes, "ann"), caller(nodes, "ben")
+    own, written, attached = (
+        ann.http(201, "POST /rooms", {"room_name": uuid.uuid4().hex})["room_id"] for _ in range(3)
+    )
+    ann.http(201, f"POST /rooms/{own}/messages", {"content": "x"})
+    assert begin(backend, own, "ann")[0] == 201
+    ann.http(200, f"DELETE /rooms/{own}")
+    ben.http(201, f"POST /rooms/{written}/messages", {"content": "x"})
+    assert begin(backend, attached, "ben")[0] == 201
+    for used in written, attached:
+        assert "only a moderator" in ann.http(403, f"DELETE /rooms/{used}")["detail"]
+        assert "only a moderator" in ann.chat("delete_room", room_id=used, username="ann")
+        backend.http(403, f"DELETE /rooms/{used}?username=ann")
+    moderator = caller(nodes, "ann", "--write", "moderate*:")
+    moderator.http(200, f"DELETE /rooms/{written}")
+    with socket(moderator) as chat:
+        chat_request(chat, "delete_room", "delete_room_success", room_id=attached, username="ann")
+
+
 def test_no_create_forbids_only_creating_and_deleting_rooms(nodes: Cluster, room: str) -> None:
     own = caller(nodes, "ann").http(201, "POST /rooms", {"room_name": uuid.uuid4().hex})["room_id"]
     ann = caller(nodes, "ann", "--no-create")

@@ -95,7 +95,7 @@ class Chat:
         return cluster.run(calls.get_room, cluster, id, user)
 
     def delete_room(self, id: str, user: str | None = None) -> None:
-        """Deletes a room with its messages, as its creator or as a moderator."""
+        """Deletes a room with its messages. Once others have used it, that takes a moderator."""
         cluster = self._core.cluster
         cluster.run(calls.delete_room, cluster, id, user)
 
@@ -224,8 +224,8 @@ class Chat:
     ) -> None:
         """Lets a user only read a public room. The user can see `reason`.
 
-        Without `duration`, it replaces the user's restrictions, even a ban. With one, it is added
-        to them and ends by itself, and the strictest applies.
+        It is added to the user's restrictions, and the strictest applies. With `duration`, it ends
+        by itself.
         """
         cluster = self._core.cluster
         cluster.run(calls.restrict, cluster, room, user, "muted", duration, reason)

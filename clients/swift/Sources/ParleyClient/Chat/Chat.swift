@@ -227,8 +227,8 @@ extension Parley {
 
         /// Lets a user only read a public room. The user can see `reason`.
         ///
-        /// Without `duration`, it replaces the user's restrictions, even a ban. With one, it is
-        /// added to them and ends after that many seconds, and the strictest applies.
+        /// It is added to the user's restrictions, and the strictest applies. With `duration`, it
+        /// ends after that many seconds.
         public func mute(
             _ room: String, _ user: String, duration: Double? = nil, reason: String? = nil
         ) async throws {
