@@ -106,9 +106,8 @@ def test_a_certificate_keeps_tokens_off_the_plain_network(tmp_path: Path, requir
                 request(OTHER, port, "GET /cluster", None, **basic),
                 request(OTHER, port, f"GET /cluster?access_token={token}"),
             ]:
-                assert (status, "only over TLS" in body) == (
-                    (200, False) if required else (401, True)
-                )
+                assert status == (200 if required == "0" else 401)
+                assert status == 200 or "only over TLS" in body
             assert request(OTHER, port, "GET /ready")[0] == 200
             assert request("127.0.0.1", port, "GET /cluster", None, **bearer)[0] == 200
 
