@@ -148,6 +148,8 @@ extension ChatSession {
         if let name = query.name {
             if phase == .finding, let target, target.name == name {
                 onLookup(of: target, rooms, reach)
+                // After an outdated list, the next lookup waits for its retry.
+                if phase == .finding { return }
             } else if phase == .inRoom, let room = rooms.first(where: { $0.id == target?.id }) {
                 onMuteExplained(room)
             }
