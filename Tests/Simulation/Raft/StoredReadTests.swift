@@ -85,7 +85,7 @@ struct StoredReadTests {
         let (files, writer, log) = try written()
         let read = try #require(writer.files.read(evicted(log)))
         var failures = 0
-        for name in files.disk.listing where name.hasPrefix("log-") {
+        for name in files.disk.names where name.hasPrefix("log-") {
             let bytes = try #require(files.disk.read(name))
             for offset in bytes.indices {
                 var (damaged, content) = (files, bytes)
