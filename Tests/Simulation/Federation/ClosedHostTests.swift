@@ -88,6 +88,19 @@ struct ClosedHostTests {
         #expect(host.hasSent("commitDeletion") && !host.hasSent("staff/pay"))
     }
 
+    @Test("a peer cannot call under the name of another one")
+    func impersonation() throws {
+        var net = NodeNet.closed(1) { $0.federation.peers = [ClusterName("b"), ClusterName("c")] }
+        let boss = net.connectUser("boss", write: ["*"])
+        let tea = try net.createRoom("tea", users: nil, via: boss)
+        let peer = net.connectUser("b", write: ["peer*:", "room*:"])
+        for name in ["b", "c"] {
+            let join = FederationCall.joinRoom(room: tea, user: "ben", from: ClusterName(name))
+            _ = net.send(1, peer, ChatRequest.call(join, CallContext()))
+        }
+        #expect(net[1].state.members(of: tea) == ["ben@b"])
+    }
+
     @Test("the guests of a peer that may only read cannot post")
     func readOnly() throws {
         var host = try ClosedHost(write: [], read: ["room*:"])

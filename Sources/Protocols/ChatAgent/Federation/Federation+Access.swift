@@ -2,6 +2,16 @@
 //
 // A call is judged by its own token. The leader's pushes are judged by the `PeerGrant`.
 extension Federation {
+    /// True if the token's user is one peer, and the call claims to come from another cluster.
+    func isImpersonating(_ caller: ClusterName, _ connection: ConnectionID, _ node: AgentContext)
+        -> Bool
+    {
+        guard node.configuration.access == .closed,
+            let owner = node.clients.access(of: connection)?.user.map({ ClusterName($0) })
+        else { return false }
+        return owner != caller && peerStatuses.contains(owner)
+    }
+
     /// Why the caller's token does not allow a join or a message, if at all. To a cluster that may
     /// not read it, a room does not exist.
     func refusal(

@@ -5,6 +5,10 @@ extension Federation {
         _ call: FederationCall, _ context: CallContext, from connection: ConnectionID,
         _ pendingCount: Int, _ node: inout AgentContext
     ) {
+        if let caller = call.caller ?? context.caller, isImpersonating(caller, connection, node) {
+            let text = "The token belongs to another cluster"
+            return node.reply(connection, .answer(.refused(.invalidRequest, text)))
+        }
         if case .heartbeat = call {
             if let caller = context.caller, overload(pendingCount, node) == nil {
                 recordGrant(of: caller, from: connection, &node)
