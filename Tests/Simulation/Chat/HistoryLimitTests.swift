@@ -127,6 +127,7 @@ struct HistoryLimitTests {
     @Test("a message that arrives during a start does not overtake the limits")
     func messageDuringStart() {
         var (net, room) = Self.fullRoom(nodes: 1)
+        net.storeSnapshot(of: 1)
         net.restart(1)
         Self.publish(in: room, at: 1, &net)
         #expect(net[1].state.room(room)?.history.last(9).map(\.content) == ["kept", "new"])
@@ -137,7 +138,14 @@ struct HistoryLimitTests {
         var (net, room) = Self.fullRoom(nodes: 3)
         let old = net.leader
         let new = net.followers[0]
+        // The node finds no leader in its first tick, and asks for a session only in the next.
+        net.storeSnapshot(of: new)
+        net.isolate(new)
         net.restart(new)
+        net.tickDue()
+        net.heal()
+        net.connectAll()
+        net.deliver()
         net.step(old, .transfer(NodeID(new)))
         net.deliver()
         try #require(net.leader == new && net[new].core.session == nil)
