@@ -105,7 +105,7 @@ def test_a_prefix_makes_them_two_people(tmp_path: Path) -> None:
             return sorted((each["username"], each["content"]) for each in messages)
 
         room, ticket = create(room_name="a"), create(room_name="b", private=True, users=["1001"])
-        assert post(customer, "mine") == post(partner, "theirs") == 200
+        assert post(customer, "mine") == post(partner, "theirs") == 201
         assert history() == [("1001", "mine"), ("partner:1001", "theirs")]
         assert request(nodes, customer, "GET", f"{ticket}/messages")[0] == 200
         assert request(nodes, partner, "GET", f"{ticket}/messages")[0] in (403, 404)
@@ -113,7 +113,7 @@ def test_a_prefix_makes_them_two_people(tmp_path: Path) -> None:
         assert "user_prefixes" not in request(nodes, customer, "GET", "/")[1]
 
         assert parley(nodes, "room", "ban", "a", "partner:1001").returncode == 0
-        assert (post(customer, "more"), post(partner, "more")) == (200, 403)
+        assert (post(customer, "more"), post(partner, "more")) == (201, 403)
 
         export = tmp_path / "export"
         assert parley(nodes, "export", str(export), "--user", f"{PARTNERS}/1001").returncode == 0
@@ -128,6 +128,6 @@ def test_a_prefix_makes_them_two_people(tmp_path: Path) -> None:
         assert f"Revoke {PARTNERS}/1001" in problem["detail"]
 
         assert parley(nodes, "erase", f"{PARTNERS}/1001", "--yes").returncode == 0
-        assert [content for _, content in history() if content] == ["mine", "more"]
+        assert [content for _, content in history()] == ["mine", "more", "[deleted]"]
         # Node 1 has applied the revocation: the read above came after it.
-        assert (post(customer, "still"), post(partner, "gone")) == (200, 401)
+        assert (post(customer, "still"), post(partner, "gone")) == (201, 401)
