@@ -141,8 +141,8 @@ enum RoomsCommand {
             (try? UserName(user, issuer: nil))?.name
             ?? String(user.split(separator: "/").last ?? "")
         throw UsageError(
-            "chat names carry no issuer. If you mean \(name), write just that; for a user who chats "
-                + "as '\(user)', put -- before the name")
+            "chat names carry no issuer. If you mean \(name), write just that, after any prefix "
+                + "of their provider; for a user who chats as '\(user)', put -- before the name")
     }
 
     private static func rosterRow(_ user: JSONObject, _ record: JSONObject) -> [String] {
