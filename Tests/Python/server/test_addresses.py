@@ -25,7 +25,9 @@ def test_without_access_other_addresses_get_only_health_checks_and_links(tmp_pat
         refused = [
             *(request(OTHER, ports[name], "GET /cache/a") for name in ["http", "tcp", "calls"]),
             *(request(OTHER, ports["http"], f"GET {path}") for path in ["/backup", "/metrics"]),
-            request(OTHER, ports["http"], "POST /cache/a", json.dumps({"data": "a" * 100_000})),
+            request(OTHER, ports["http"], "POST /cache/a", '{"data": 1}'),
+            # The refusal does not wait for a long body.
+            request(OTHER, ports["http"], "POST /cache/a", None, **{"Content-Length": "100000"}),
             request(OTHER, ports["http"], "POST /images"),
             request(OTHER, ports["calls"], "POST /", call),
         ]
