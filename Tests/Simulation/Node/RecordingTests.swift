@@ -214,13 +214,14 @@ struct RecordingTests {
         configuration.versions = 3...31
         configuration.hasImages = true
         configuration.access = .closed
+        configuration.followsAccessRecord = true
         var writer = ByteWriter()
         configuration.write(to: &writer)
         var reader = ByteReader(writer.bytes)
         #expect(try NodeConfiguration(from: &reader) == configuration)
         #expect(reader.isAtEnd)
         // A new field must be added to the recording format and to this test.
-        #expect(Mirror(reflecting: configuration).children.count == 13)
+        #expect(Mirror(reflecting: configuration).children.count == 14)
         #expect(
             Mirror(reflecting: configuration.raft).children.count == RaftConfiguration.fields.count)
         #expect(Mirror(reflecting: configuration.state).children.count == StateLimits.fields.count)
