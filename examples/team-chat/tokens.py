@@ -19,7 +19,7 @@ class Tokens:
     def for_user(self, user: str) -> str:
         """The cluster itself checks private rooms' lists, mutes and bans, also for pictures."""
         write = ["room*:team/public/", "own-image*:"]
-        # Only the backend creates rooms, and nobody deletes one with everybody's messages.
+        # Only the backend creates and deletes rooms.
         return self._sign(user, write, read=[], no_create=True, max_upload_size=MAX_PICTURE_BYTES)
 
     def for_backend(self) -> str:
