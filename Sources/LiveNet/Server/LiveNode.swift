@@ -144,6 +144,11 @@ public final class LiveNode: PeerLinkOwner {
             recorder?.close(node)
             throw StartError("\(error)")
         }
+        start(from: opened)
+    }
+
+    /// Begins to serve, and gives the node its first events.
+    private func start(from opened: OpenedStorage) {
         startClients()
         // The snapshot may say that the cluster is closed.
         if case let mode = node.configuration.access, mode != settings.access {

@@ -387,18 +387,23 @@ extension Chat {
         guard rooms.table[room]?.members[TextKey(user)] ?? 0 <= 0 else {
             // The user left through another connection after this join was sent. That leave is
             // still queued, so it must be followed by another join.
-            let isLeaving = clusters.table.read(name) { cluster in
-                cluster.outbox.items.contains { key, item in
-                    if case .leave(room, user, _) = item { return key > number }
-                    return false
-                }
-            }
-            if isLeaving == true { rejoin(user, room) }
+            if hasQueuedLeave(of: user, room, to: name, after: number) { rejoin(user, room) }
             return
         }
         // The client left while the join was in flight.
         entry.emit(.guestLeft(room: room, host: name, user: user, reason: .disconnected))
         if rooms.anyLocalUser(in: room) == nil { rooms.remove(room) }
+    }
+
+    private func hasQueuedLeave(
+        of user: String, _ room: UniqueID, to name: ClusterName, after number: UInt64
+    ) -> Bool {
+        clusters.table.read(name) { cluster in
+            cluster.outbox.items.contains { key, item in
+                if case .leave(room, user, _) = item { return key > number }
+                return false
+            }
+        } == true
     }
 
     private mutating func joinRefused(

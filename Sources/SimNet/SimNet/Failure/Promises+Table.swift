@@ -31,7 +31,7 @@ extension Promises {
         exclusion: While a client holds an exclusive lock, no other client holds it, and each later grant has a higher fence.
         expiry: A leader proposes the expiry of leases, waits, values and sessions as soon as it is due.
         failover: A leader removes a dead node's clients from wait queues, where they would otherwise be granted locks and messages.
-        federation: In the end, federated clusters agree on the messages and members of each room.
+        federation: In the end, federated clusters agree on the messages, changes and members of each room.
         fresh-reads: A read reflects every entry that was committed when the read began. ReadIndex and read leases guarantee this for any key (section 6.4 of Ongaro's thesis).
         freshness: No client reads a value that was replaced or removed before the read began.
         groups: The jobs of a group are delivered in order, and no two of them are leased at once, even if the first is canceled or purged while its worker runs.
@@ -62,6 +62,7 @@ extension Promises {
         retention: Only a limit in a member's settings deletes history. The log's initial limits never do, and neither does a missing setting.
         rollback: After a member is upgraded, the log stays readable by its old program for the promised time.
         schedules: A schedule creates at most one job per due time, in order and at no other times. Every due time that it has passed either got a job or is reported as skipped.
+        sharing: A closed host lists and opens only the rooms that a peer's token allows, and its guests have qualified names.
         snapshot-transfer: A leader continues a snapshot with the chunk that its follower asks for (Raft section 7).
         sources: Each event of a room gets exactly one job from a source, in order, or else is covered by a gap that comes before the room's later jobs.
         state-agreement: Replicas that applied the same entries have the same state (state machine replication, Schneider 1990): their rolling digests at the same index are equal.

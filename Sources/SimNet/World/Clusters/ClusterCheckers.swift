@@ -18,7 +18,7 @@ public struct ClusterCheckers: Sendable {
     private var chat = ChatChecker()
     private var conversation = ConversationChecker()
     /// The messages of each room by number, as its host has them.
-    private var messages: [UniqueID: [UInt64: ChatMessage]] = [:]
+    private var originals: [UniqueID: [UInt64: ChatMessage]] = [:]
     /// The host of each room, also of deleted ones.
     private var hosts: [UniqueID: Int] = [:]
     /// The last message of each room and mirror that was compared, by cluster.
@@ -70,7 +70,7 @@ public struct ClusterCheckers: Sendable {
             {
                 if room.host == nil {
                     if isClosed[cluster] { try PeerTokens.check(message, in: room) }
-                    messages[id, default: [:]][message.sequence] = message
+                    originals[id, default: [:]][message.sequence] = message
                 } else {
                     try checkMirrored(message, of: id, by: cluster)
                 }
@@ -82,7 +82,7 @@ public struct ClusterCheckers: Sendable {
         _ message: ChatMessage, of room: UniqueID, by cluster: Int
     ) throws(Violation) {
         exercised[0] += 1
-        if let original = messages[room]?[message.sequence] {
+        if let original = originals[room]?[message.sequence] {
             guard message.data == nil, original.shared.isVersion(of: message.shared) else {
                 throw Violation(
                     "mirror",
@@ -95,7 +95,7 @@ public struct ClusterCheckers: Sendable {
         // A node can apply a message and the deletion of its room in one step. No state shows the
         // message then, and only the mirrors can be compared.
         if let host = hosts[room], states[host].room(room) == nil {
-            messages[room, default: [:]][message.sequence] = message
+            originals[room, default: [:]][message.sequence] = message
             return
         }
         guard let host = hosts[room], lastCompared[host][room] ?? 0 >= message.sequence else {
