@@ -106,6 +106,7 @@ extension ChatAgent: ServiceAgent {
         _ node: inout AgentContext
     ) -> Bool {
         guard refusal == .unavailable, let query = info.chat?.roomQuery, query.isGlobal,
+            !node.mayHaveMissedClosing,
             node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
         else { return false }
         node.adjustPendingLists(1, of: connection)
@@ -167,5 +168,13 @@ extension ChatAgent: ServiceAgent {
             pending.connection.digest(into: &digest)
         }
         for (number, _) in federation.operations { digest.combine(number) }
+    }
+}
+
+extension AgentContext {
+    /// The node is open only because its snapshot says so, and the log may say otherwise. It must
+    /// not do anything for a client that would not wait for the log.
+    var mayHaveMissedClosing: Bool {
+        configuration.followsAccessRecord && configuration.access == .open && session == nil
     }
 }

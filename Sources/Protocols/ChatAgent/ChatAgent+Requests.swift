@@ -132,6 +132,7 @@ extension ChatAgent {
             guard let (key, command) = action.change else { return nil }
             return refusal(of: command, for: key, among: 1, from: connection, node)
         case .signal(let signal, _):
+            if node.mayHaveMissedClosing { return .error(.unavailable) }
             return RoomAuthorizer(of: connection, node).refusal(ofActingUser: signal.user)
                 ?? refusal(ofGuestName: signal.user, from: connection, node)
         case .listen(let user, _, _):

@@ -189,7 +189,9 @@ public struct ChatAgent: Equatable, Sendable {
         let request = RoomLists.Request(
             connection: read.connection, query: query, isOutdated: !isCaughtUp)
         if isCaughtUp, query.isGlobal { return list(for: .discovery(request), &node) }
-        if isCaughtUp || query.isGlobal { return enqueue(request, &node) }
+        if isCaughtUp || query.isGlobal && !node.mayHaveMissedClosing {
+            return enqueue(request, &node)
+        }
         node.adjustPendingLists(-1, of: read.connection)
         fail(read, .unavailable, &node)
     }

@@ -27,6 +27,14 @@ def mode(nodes: Cluster, node: int) -> str:
     return str(nodes.call("GET", "/cluster", node=node)["access"])
 
 
+def is_closed(nodes: Cluster, node: int) -> bool:
+    """A node ends its connections at the moment when it closes."""
+    try:
+        return mode(nodes, node) == "closed"
+    except OSError:
+        return False
+
+
 def test_a_node_without_access_follows_its_cluster(tmp_path: Path) -> None:
     with in_own_network(Nodes(tmp_path)) as nodes:
         nodes.access = nodes.token("--write", "*")
@@ -36,7 +44,7 @@ def test_a_node_without_access_follows_its_cluster(tmp_path: Path) -> None:
             restart(nodes, 3, access="closed")
             with pytest.raises(ConnectionClosed, match="1012"):
                 chat.recv(60)
-        until(lambda: mode(nodes, 2) == "closed", "node2 to close")
+        until(lambda: is_closed(nodes, 2), "node2 to close")
 
         # Without a leader it cannot know, and must not turn a client away for good.
         nodes.settings["ACCESS"] = ""
@@ -46,7 +54,8 @@ def test_a_node_without_access_follows_its_cluster(tmp_path: Path) -> None:
         until(lambda: answers(nodes), "node1 to listen")
         connection = http.client.HTTPConnection(OTHER, nodes.port(1), timeout=30)
         connection.request("GET", "/cache/a", headers=bearer)
-        assert connection.getresponse().status == 503
+        response = connection.getresponse()
+        assert (response.status, b"does not know yet" in response.read()) == (503, True)
         connection.close()
 
         nodes.start(2, 3)
@@ -58,7 +67,7 @@ def test_a_node_without_access_follows_its_cluster(tmp_path: Path) -> None:
 
 def answers(nodes: Cluster) -> bool:
     try:
-        return nodes.request_once("GET", "/health", node=1)[0] == 200
+        return nodes.request_once("GET", "/cluster", node=1)[0] == 200
     except OSError:
         return False
 

@@ -52,6 +52,24 @@ private struct Cluster {
         #expect(cluster.net.error(of: put, ann) == nil)
     }
 
+    @Test("a node whose snapshot precedes the closing neither lists rooms nor signals alone")
+    func snapshotBeforeClosing() {
+        var cluster = Cluster(nil, nil, nil)
+        _ = cluster.net.connectToNewRoom(1)
+        cluster.net.storeSnapshot(of: 1)
+        cluster.restart(2, with: .closed)
+        cluster.net.isolate(1)
+        cluster.restart(1, with: nil)
+        let client = cluster.net.connectClient(1)
+        #expect(
+            cluster.net.send(1, client, .chat(.discoverRooms), for: 10_000)
+                == [.reply(.failed(.unavailable))])
+        let signal = Signal(to: .user("ben"), from: "ann", name: "hi")
+        #expect(
+            cluster.net.send(1, client, .signal(signal))
+                == [.chat(.requestFailed(.signal(.user("ben")), .unavailable))])
+    }
+
     @Test("a node that has missed the closing completes nothing that it was asked meanwhile")
     func missedClosing() {
         var cluster = Cluster(nil, nil, nil)
