@@ -30,7 +30,9 @@ extension Federation {
     {
         let all = history.firstSequence..<history.lastSequence + 1
         guard let since else { return all.suffix(Self.maximumHostedBytes / Self.xmlPerMessage) }
-        let missed = (min(since, history.lastSequence) + 1..<all.upperBound).clamped(to: all)
+        var missed = (min(since, history.lastSequence) + 1..<all.upperBound).clamped(to: all)
+        // A new mirror would pass a whole history through its log, and keep only this many.
+        if since == 0 { missed = missed.suffix(StateLimits().historyCount) }
         return missed.prefix(max(1, node.configuration.limits.joinHistory))
     }
 
