@@ -44,7 +44,7 @@ extension LiveNode {
             if let reason = node.notReady, reason != .diskFull {
                 return completion(.respond(notReady(reason)))
             }
-            guard storage.admitsBackup else { return completion(.respond(refuse(.backups))) }
+            guard admitsBackup else { return completion(.respond(refuse(.backups))) }
             logBackup(by: access?.caller, to: address)
             completion(.backup)
         }

@@ -5,11 +5,20 @@ import Glibc
 
 // The node's side of `GET /backup`, and the time of the last complete backup.
 extension LiveNode {
+    /// Each has a thread, and a copy of the state.
+    private static let maxEncodingBackups = 4
+
+    var admitsBackup: Bool { storage.admitsBackup && encodingBackups < Self.maxEncodingBackups }
+
     /// Captures what the node has applied.
     func backup(then completion: @escaping (BackupWriter) -> Void) {
         let storage = storage
         let log = log
-        finish(withNode { storage.backup(of: $0, log: log) }, then: completion)
+        encodingBackups += 1
+        finish(withNode { storage.backup(of: $0, log: log) }) { [unowned self] writer in
+            encodingBackups -= 1
+            completion(writer)
+        }
     }
 
     /// Encoding a large state takes a thread of its own.

@@ -53,6 +53,8 @@ public final class LiveNode: PeerLinkOwner {
     var deferredSends: [NodeID: DeferredSends] = [:]
     /// Shows that a peer is still catching up, which can take hours with a large history.
     var blocksSent = 0
+    /// The backups whose state is being encoded.
+    var encodingBackups = 0
     lazy var lastBackupTime = readLastBackupTime()
     var refusals = RefusalCounts()
     private var explanations = PendingExplanations()

@@ -174,8 +174,10 @@ public struct Cache: Service {
 
     /// Only an increment answers with the value.
     public func quotesErasedData(_ answer: ServiceMessage) -> Bool {
-        guard case .incremented? = answer.answer(of: Cache.self) else { return false }
-        return self[answer.key] == nil
+        guard case .incremented(_, let version, _)? = answer.answer(of: Cache.self) else {
+            return false
+        }
+        return self[answer.key]?.version != version
     }
 
     /// Saves the copy of a value that `answer(_:of:at:)` would make.

@@ -145,7 +145,7 @@ public enum BatchEdge: ServiceEdge {
             return HTTPProblem(
                 HTTPStatus(422), "Key used before",
                 "The Idempotency-Key came with another request in the last ten minutes, or its slot with a "
-                    + "later one."
+                    + "later one, or its request was executed before the cluster was restored."
             ).response
         case .tooManyKeys?: return context.refuse(.idempotencyKeys)
         case nil: return HTTPProblem(.outcomeUnknown).response
