@@ -26,7 +26,7 @@ struct NodeClient {
                            optionally with a path prefix; separate several with commas. Every
                            address of a host name is tried. Without a scheme, TLS is used if
                            PARLEY_HTTP_NODES lists the address with https://, or if TLS_REQUIRED
-                           is set. Certificates are verified against PARLEY_CA, or else the
+                           is 1. Certificates are verified against PARLEY_CA, or else the
                            system's authorities. A server has these in /etc/parley/parley.env.
                            Default: PARLEY_HTTP_NODES, or the nodes of parley up (127.0.0.1:8001
                            to 8003), or 127.0.0.1:8000 and then the nodes in that file
