@@ -111,7 +111,7 @@ def test_libraries_avoid_a_node_whose_clock_refuses_the_token(
     def refusals() -> int:
         return int(nodes.call("GET", "/metrics", node=1)["unauthenticated_total"])
 
-    def meets_the_node(do: str, **fields: str) -> bool:
+    def meets_the_node(do: str, **fields: object) -> bool:
         """A client begins at a random node."""
         before = refusals()
         start(f"{nodes.url(1)},{nodes.url(2)}", PARLEY_ACCESS=token).call(do, **fields)
