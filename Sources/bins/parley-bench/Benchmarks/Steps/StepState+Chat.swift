@@ -58,6 +58,7 @@ extension StepState {
                 ]
             },
             StepState("chat-subscribers", 20_000, subscribers),
+            StepState("chat-personal", 20_000, personal),
             StepState("chat-guests", 990, guests),
             StepState("chat-mirror", 990, mirror),
         ]
@@ -130,6 +131,21 @@ extension StepState {
             .ask("publish") { _ in publish(room) },
             .ask("list") { _ in query(room, .roster(.subscribers, Paging())) },
             .ask("delete the room", frees: true) { _ in command(room, .deleteRoom) },
+        ]
+    }
+
+    /// Only the room's creator, who is no moderator, has written in it.
+    private static func personal(_ node: inout TimedNode, _ size: Int) -> [StepRow] {
+        let room = create("r", &node)
+        node.fill(size) { _ in publish(room) }
+        let creator = node.connect(as: "ann", scope: "room*:")
+        return [
+            StepRow(name: "delete the room", freesState: true) {
+                $0.ask(.room(room.description, RoomCommand(.deleteRoom, by: "ann")), from: creator)
+            },
+            StepRow(name: "delete it by WebSocket", freesState: true) {
+                $0.send(.chat(.deleteRoom(room: room, user: "ann")), from: creator)
+            },
         ]
     }
 
