@@ -299,7 +299,7 @@ def test_roles_a_closed_room_and_an_inbox(cluster: Cluster, name: str) -> None:
         return cluster.request("POST", f"/rooms/{busy}/messages", body)[0]
 
     busy, quiet = (create_room(cluster, f"{name}/{number}", ["ann"]) for number in (1, 2))
-    room("add", busy, "b/en", "--role", "reader")
+    room("add", busy, "--role", "reader", "--", "b/en")
     room("add", busy, "cat")
     assert "poster" in room("add", busy, "cat", "--role", "owner", code=1)[0]
     assert room("users", busy) == ["USER ROLE TOKENS", "ann editor", "b/en reader", "cat editor"]

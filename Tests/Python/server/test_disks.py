@@ -199,8 +199,10 @@ def test_chat_is_refused_before_the_smallest_disk_is_full(nodes: Cluster) -> Non
     expect_writes(nodes, *NODES)
 
 
-def test_uploads_that_were_admitted_fit_and_leave_room_for_others(nodes: Cluster) -> None:
+def test_uploads_fill_only_their_share_and_leave_room_for_others(nodes: Cluster) -> None:
     image = os.urandom(min(MEGABYTES) << 16)
+    # Most get their space as their bytes arrive, and the log may have taken some of it by then.
+    refused: set[str] = set()
 
     def begin(ann: Caller) -> tuple[int, Any]:
         return ann.request("POST", "/images", Upload_Length=str(len(image)), **TUS)
@@ -217,7 +219,10 @@ def test_uploads_that_were_admitted_fit_and_leave_room_for_others(nodes: Cluster
             status, reply = caller.request(
                 "PATCH", f"/images/{name}", image[int(offset) :], **fields
             )
-            assert status != 507, reply
+            if status == 507:
+                assert "space for images" in reply["detail"]
+                refused.add(name)
+                parley(nodes, "images", "delete-image", name)
 
     def unfinished() -> list[str]:
         return [upload["id"] for upload in read(nodes, "/images?unfinished=true")["uploads"]]
@@ -230,9 +235,10 @@ def test_uploads_that_were_admitted_fit_and_leave_room_for_others(nodes: Cluster
     assert len(fill(nodes, "own-image*:", begin)) >= 8
     names = unfinished()
     until(finish_all, "the uploads to finish")
+    assert len(refused) < len(names) / 2
     expect_modest_write(nodes)
     restart(nodes)
-    for name in names:
+    for name in set(names) - refused:
         assert read(nodes, f"/images/{name}") == image
         parley(nodes, "images", "delete-image", name)
     until(lambda: begin(Caller(nodes, 3, nodes.access))[0] == 201, "uploads to resume")

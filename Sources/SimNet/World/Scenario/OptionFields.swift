@@ -149,7 +149,6 @@ public struct OptionField: Sendable {
         OptionField("lends-spare-work", \.limits.lendsSpareWork),
         OptionField("work-unit", \.limits.workUnit),
         OptionField("caller-work", \.limits.callerWork, in: 0...100),
-        OptionField("room-limit", \.limits.roomLimit),
         OptionField("member-limit", \.limits.memberLimit),
         OptionField("reports-pauses", \.reportsPauses),
         OptionField("queue-work-per-entry", \.state.queueWorkPerEntry),

@@ -91,7 +91,7 @@ extension Subject {
                 40% @idle-members
                 25% chat-bursts yes
                 33% hot-spot yes
-                25% kept-history 16<<128; history 1..4; history-block 128<<512; @restarts
+                25% kept-history 16<<128; history 1..4; history-block 128<<512
                 """),
         Subject(
             "moderation",
