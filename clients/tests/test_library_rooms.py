@@ -304,8 +304,9 @@ def test_streams_outlive_a_token_but_not_a_revoked_user(
     sees(user, "badges", [1, [1, "a", False, None]])
     assert user.call("fetches") == 2
     closed.call("POST", f"/access/revoked/new%2F{name}")
-    for do in ["next", "inbox_end", "get", "upload"]:
-        assert refusal(user, do, key=name, text="a") == (401, "revoked"), do
+    for do in ["next", "inbox_end", "get"]:
+        assert refusal(user, do, key=name) == (401, "revoked"), do
+    assert refusal(user, "upload", text="a") == (401, "revoked")
 
 
 # Attachments
