@@ -67,7 +67,8 @@ def wait_for_expiry(cluster: Cluster, seconds: float) -> None:
     """Blocks until a new lease of `seconds` has expired in cluster time."""
     for _ in range(2):
         path = f"/lock/py-clock-{seconds}?ttl={seconds}&wait={TIMEOUT}"
-        assert cluster.request("POST", path, timeout=TIMEOUT)[0] == 200
+        # 409 means that the lease has expired even before the response.
+        assert cluster.request("POST", path, timeout=TIMEOUT)[0] in (200, 409)
 
 
 def short_lived_token(cluster: Cluster) -> str:

@@ -89,8 +89,9 @@ def test_each_route_succeeds_with_the_documented_response(tmp_path: Path) -> Non
 
 
 def is_listening(cluster: Cluster) -> bool:
+    """A slow start is answered with 503 by a listener that then gives way to the node's."""
     with contextlib.suppress(OSError):
-        return bool(cluster.request_once("GET", "/cluster"))
+        return cluster.request_once("GET", "/cluster")[0] == 200
     return False
 
 
