@@ -72,6 +72,7 @@ def answers(nodes: Cluster) -> bool:
         return False
 
 
+@pytest.mark.long
 def test_a_stray_setting_is_reported_and_opens_no_other_node(tmp_path: Path) -> None:
     with Cluster(tmp_path, ACCESS="closed") as nodes:
         restart(nodes, 1, access="open")
