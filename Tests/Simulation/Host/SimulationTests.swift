@@ -94,8 +94,11 @@ private struct Careless: HostMachine {
         switch mistake {
         case .storedDictionary: for (key, _) in table { out.emit(.send(to: peer, key)) }
         case .temporaryDictionary:
-            for (key, _) in Dictionary(grouping: 0..<8, by: { $0 }) {
-                out.emit(.send(to: peer, key))
+            // The allocator can give one dictionary the same address in both copies by chance.
+            for size in [4, 8, 16, 32] {
+                for (key, _) in Dictionary(grouping: 0..<size, by: { $0 }) {
+                    out.emit(.send(to: peer, key))
+                }
             }
         case .unseededRandom: table[0] = Int.random(in: 0...Int.max)
         case .appendsToMissingFile: out.emit(.disk([.append("log", [1])], token: 0))
