@@ -1,8 +1,8 @@
 /// Lets the creator of a room on a `SingleNode` try to delete it, while others use it.
 ///
 /// On a closed node, that succeeds only for a moderator, or if nobody else has been told that their
-/// message, attachment, mute or ban was accepted. Another cluster, which never votes, keeps a
-/// deletion over WebSocket open for five seconds.
+/// message, attachment, mute or ban was accepted. With another cluster, a deletion over WebSocket
+/// takes two entries, and a message may come between them.
 struct CreatorFuzzer {
     private var prng: Prng
     private var host: SingleNode
@@ -75,10 +75,7 @@ struct CreatorFuzzer {
         let user = prng.pick([Self.creator, "ben", "x/ann"])
         let key = room.description
         switch prng.below(3) {
-        case 0:
-            let post = RoomCommand(.publish(MessageDraft(content: "hi")), by: user)
-            guard case .published? = try ask(.room(key, post), as: user).roomAnswer else { return }
-            if user != Self.creator { uses.append("a message of \(user)") }
+        case 0: try post(as: user)
         case 1:
             let metadata = NewImage.roomKey + " " + Base64.encode(Array(key.utf8))
             let new = NewImage(length: 0, name: "", metadata: metadata, at: .init(milliseconds: 0))
@@ -92,6 +89,13 @@ struct CreatorFuzzer {
         }
     }
 
+    private mutating func post(as user: String) throws(Violation) {
+        let command = RoomCommand(.publish(MessageDraft(content: "hi")), by: user)
+        let answer = try ask(.room(room.description, command), as: user)
+        guard case .published? = answer.roomAnswer, user != Self.creator else { return }
+        uses.append("a message of \(user)")
+    }
+
     private mutating func deleteRoom() throws(Violation) {
         let isModerator = prng.chance(1, in: 5)
         let connection = try connect(Self.creator, isModerator: isModerator)
@@ -102,11 +106,15 @@ struct CreatorFuzzer {
             .service(command, request: nil),
             .service(ServiceMessage(Batch([command], key: "k\(requestCount)")), request: nil),
         ])
-        let reply = try host.ask(request, on: connection)
-        if host.node.state.room(room)?.deletion != nil {
-            if prng.chance(2, in: 3) { try useRoom() }
-            try host.run(for: 6_000)
+        try host.step(.request(connection, request))
+        if case .chat = request, !host.node.configuration.federation.peers.isEmpty,
+            prng.chance(2, in: 3)
+        {
+            try post(as: "ben")
         }
+        try host.settle()
+        if host.node.state.room(room)?.deletion != nil { try host.run(for: 6_000) }
+        let reply = host.takeMessages(for: connection).first
         try host.step(.disconnected(connection))
         let mustStay = mode == .closed && !isModerator && !uses.isEmpty
         try AccessChecker.require(
