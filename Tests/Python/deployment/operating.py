@@ -99,13 +99,18 @@ def assert_served(network: Servers, *servers: int) -> None:
     until(lambda: all("hello" in read(network, each) for each in addresses), "the value", 120)
 
 
-def damage_image(network: Servers, *nodes: int) -> None:
-    """Uploads an image, and changes its file on these servers."""
+def damage_image(network: Servers, *nodes: int, stopping: int | None = None) -> None:
+    """Uploads an image, and changes its file on these servers.
+
+    The server `stopping` is stopped before that, so that its copy cannot repair the others.
+    """
     image = network.run(OPERATOR + "echo hello | parley images send-image - --name a.txt")
     [name] = {f".{each}.image" for each in re.findall(r"\b[0-9a-f]{32}\b", image)}
     for node in NODES:
         path = network.root(node) / f"var/lib/parley/node{node}/images" / name
         until(path.with_name(f"{name[1:33]}_a.txt").exists, "the file")
+    if stopping:
+        network.run(systemctl("stop", stopping))
     for node in nodes:
         network.run(on(node, f"echo jello >/var/lib/parley/node{node}/images/{name}"))
 

@@ -31,7 +31,6 @@ from operating import (
     remedy,
     set_up,
     slow,
-    systemctl,
     three_servers,
 )
 
@@ -220,8 +219,7 @@ def test_a_server_in_the_middle_is_removed(fresh: Servers) -> None:
 
 
 def test_a_lost_server_is_removed_with_the_last_copy_of_an_image(fresh: Servers) -> None:
-    damage_image(fresh, 1, 2)
-    fresh.run(systemctl("stop", 3))
+    damage_image(fresh, 1, 2, stopping=3)
     fresh.run(OPERATOR + "parley blocks verify", code=1)
     assert "upgrade node3" in remedy(fresh, "unavailable images")
     assert "--accept-loss" in fresh.run(OPERATOR + "parley cluster remove node3", code=1)
