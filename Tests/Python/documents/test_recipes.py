@@ -220,23 +220,27 @@ def test_a_job_expires_only_old_attachments(
     until(lambda: not is_on_disk(closed_cluster, "GIF89a, expired"), "the files to be removed")
 
 
+@pytest.mark.parametrize("erased", ["message", "image"])
 def test_a_purge_also_removes_the_deleted_data_of_other_services(
-    closed_cluster: Cluster, admin: Parley
+    closed_cluster: Cluster, admin: Parley, erased: str
 ) -> None:
-    secrets = ["secret-value", "secret-job", "secret-register", "secret-name", "secret-message"]
-    secrets += ["secret-description", "secret-data"]
+    secrets = ["secret-value", "secret-job", "secret-register", "secret-description", "secret-data"]
+    secrets += [f"secret-{erased}"]
     admin.cache.set("a", secrets[0])
     admin.cache.delete("a")
     admin.cancel("a", admin.send("a", {"text": secrets[1]}))
     for text in [secrets[2], ""]:
         admin.registers.set("a", text)
-    admin.delete_image(admin.upload(b"GIF89a", secrets[3]))
-    room = admin.chat.create_room("a", description=secrets[5], data=secrets[6]).id
+    room = admin.chat.create_room("a", description=secrets[3], data=secrets[4]).id
     admin.chat.update_room(room, description="other", data=None)
-    admin.chat.publish(room, "ann", secrets[4])
+    admin.chat.publish(room, "ann", "secret-message")
+    image = admin.upload(b"GIF89a", "secret-image")
     assert [text for text in secrets if is_on_disk(closed_cluster, text)] == secrets
-    # A node's first purge is not delayed.
-    admin.chat.delete(room, 1)
+    # Only a node's first purge is not delayed, so only one deletion may start a purge.
+    if erased == "message":
+        admin.chat.delete(room, 1)
+    else:
+        admin.delete_image(image)
     for text in secrets:
         until(lambda: not is_on_disk(closed_cluster, text), f"the purge of {text}")  # noqa: B023
 
