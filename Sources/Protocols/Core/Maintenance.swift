@@ -84,7 +84,7 @@ extension NodeCore {
     ///
     /// Every command of a client or an agent needs the session, so none is written by old rules.
     package mutating func maintainSession() {
-        guard raft.leader != nil, splitBrain.obstacle == nil, !state.needsRaise else { return }
+        guard raft.leader != nil, obstacle == nil, !state.needsRaise else { return }
         guard session != nil else {
             if let requested = maintenance.sessionRequestedAt,
                 now - requested < configuration.limits.proposalRetry
@@ -93,8 +93,8 @@ extension NodeCore {
             }
             maintenance.sessionRequestedAt = now
             maintenance.firstSessionRequestedAt = maintenance.firstSessionRequestedAt ?? now
-            if splitBrain.committedBeforeSession == nil {
-                splitBrain.committedBeforeSession = max(raft.commitIndex, raft.leaderCommit)
+            if copyGuard.committedBeforeSession == nil {
+                copyGuard.committedBeforeSession = max(raft.commitIndex, raft.leaderCommit)
             }
             let command = Command(
                 session: SessionID(0), sequence: 0, acknowledgedBelow: 0,

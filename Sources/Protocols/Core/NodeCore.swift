@@ -11,6 +11,7 @@ public struct NodeCore: Equatable, Sendable {
     public internal(set) var halted: HaltReason?
     package var peering: Peering
     package var splitBrain = SplitBrainGuard()
+    package var copyGuard = CopyGuard()
     /// The membership against which the accepted peers were last validated.
     private var validatedMembers: [Member] = []
     package var requests = Requests()
@@ -198,7 +199,7 @@ public struct NodeCore: Equatable, Sendable {
     // MARK: Peers
 
     package mutating func onHello(_ hello: PeerHello, from peer: NodeID) {
-        guard splitBrain.obstacle != .outdatedCopy else { return }
+        guard !copyGuard.isOutdated else { return }
         defer { if halted == nil { checkCluster(of: peer, hello) } }
         switch peering.handleHello(hello, from: peer, state, latestMembers: raft.latestMembers) {
         case .accepted:

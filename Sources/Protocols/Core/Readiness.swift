@@ -48,6 +48,9 @@ public enum NotReady: Equatable, Sendable {
 }
 
 extension NodeCore {
+    /// Why the node must not serve whatever Raft says; nil if it may.
+    package var obstacle: NotReady? { copyGuard.isOutdated ? .outdatedCopy : splitBrain.obstacle }
+
     /// See `NodeEvent.paused`.
     package mutating func onPaused(for pause: Interval, at now: Instant) {
         raft.extendTimeouts(by: pause, at: now)

@@ -98,9 +98,9 @@ extension Node {
     }
 
     /// How stale the local state may be. Nil until the node first catches up, and while
-    /// `SplitBrainGuard` keeps it from serving.
+    /// `NodeCore.obstacle` keeps it from serving.
     public func copyAge(at now: Instant) -> Interval? {
-        core.splitBrain.obstacle == nil ? core.freshness.asOf.map { now - $0 } : nil
+        core.obstacle == nil ? core.freshness.asOf.map { now - $0 } : nil
     }
 
     /// When the oldest pending request arrived; `nil` if there is none.

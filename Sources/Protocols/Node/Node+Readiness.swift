@@ -3,7 +3,7 @@ extension Node {
     /// Why the node cannot serve; `nil` when it can.
     public var notReady: NotReady? {
         if core.maintenance.drain.isSome { return .draining }
-        if let obstacle = core.splitBrain.obstacle { return obstacle }
+        if let obstacle = core.obstacle { return obstacle }
         if !missingMembers.isEmpty { return .waitingForMembers(missingMembers) }
         if core.maintenance.isDiskStalled { return .diskStalled }
         if raft.isContradicted { return .contradicted }

@@ -1,7 +1,6 @@
-/// Keeps a node from serving beside the cluster or the member that its data was copied from.
+/// Keeps a restored node from serving beside the cluster that its data was copied from.
 ///
-/// A backup that is restored on one server has a quorum of its own, so Raft does not stop it. A copy
-/// of a data directory has the right incarnation, so `Peering` does not.
+/// A backup that is restored on one server has a quorum of its own, so Raft does not stop it.
 package struct SplitBrainGuard: Equatable, Sendable {
     /// Nil if the node may serve.
     package fileprivate(set) var obstacle: NotReady?
@@ -11,9 +10,6 @@ package struct SplitBrainGuard: Equatable, Sendable {
     /// The numbers of those that belong to another live cluster. Silence does not remove one, because
     /// its cluster may go on behind a partition.
     fileprivate var livePeers: [NodeID] = []
-    fileprivate var isOutdatedCopy = false
-    /// These entries were committed before this process first asked for a session.
-    var committedBeforeSession: LogIndex?
 
     /// Long enough for either side to open a link.
     private static let checkTime = Interval.seconds(3)
@@ -32,16 +28,11 @@ package struct SplitBrainGuard: Equatable, Sendable {
 
     fileprivate mutating func updateObstacle() {
         obstacle =
-            isOutdatedCopy
-            ? .outdatedCopy
-            : !livePeers.isEmpty
-                ? .secondCluster(livePeers) : unheard.isEmpty ? nil : .checkingPeers
+            !livePeers.isEmpty ? .secondCluster(livePeers) : unheard.isEmpty ? nil : .checkingPeers
     }
 }
 
 extension NodeCore {
-    // MARK: A restored node
-
     var isRestoredAlone: Bool {
         state.epoch > 0 && raft.quorum.voters == [configuration.id]
     }
@@ -76,29 +67,7 @@ extension NodeCore {
             let voters = raft.quorum.voters
             let connected = voters.count { $0 == configuration.id || peering.accepts($0) }
             let hasQuorum = raft.leader != nil || connected > voters.count / 2
-            emit(.send(peer, .clusterStatus(isLive: hasQuorum && splitBrain.obstacle == nil)))
+            emit(.send(peer, .clusterStatus(isLive: hasQuorum && obstacle == nil)))
         }
-    }
-
-    // MARK: A copied directory
-
-    /// Withdraws the node, and returns true, if the state has a session of this or a later boot that
-    /// another process has opened. Each copy of a directory counts its boots from the same number.
-    package mutating func withdrawIfOutdatedCopy() -> Bool {
-        guard !splitBrain.isOutdatedCopy else { return true }
-        guard let known = state.sessions.nodes[configuration.id],
-            known.incarnation == configuration.incarnation, known.boot >= configuration.boot
-        else { return false }
-        let openedAt =
-            known.session.map { LogIndex($0.rawValue % (1 << 40)) } ?? state.applied.index
-        guard
-            known.boot > configuration.boot
-                || openedAt <= splitBrain.committedBeforeSession ?? openedAt
-        else { return false }
-        splitBrain.isOutdatedCopy = true
-        splitBrain.updateObstacle()
-        for (peer, _) in peering.hellos { peering.forget(peer) }
-        emit(.note(.outdatedCopy))
-        return true
     }
 }
