@@ -172,6 +172,7 @@ public final class LiveNode: PeerLinkOwner {
             id: settings.node, members: settings.members.map(\.id),
             incarnation: opened.identity.incarnation, boot: opened.identity.boot,
             seed: randomNumber())
+        configuration.bootRecord = opened.bootRecord
         configuration.address = settings.address
         configuration.hasImages = ImageStore.hasImages(in: settings.imageDirectory)
         configuration.raft = settings.raft
@@ -521,6 +522,11 @@ public final class LiveNode: PeerLinkOwner {
                 "entry \(index.rawValue) needs chat history that is damaged in \(directory), and no "
                 + "other member has sent it: check the disk, and replace this member"
         case .hasImages: line = leftoverImagesMessage
+        case .needsMemberList:
+            return end(
+                .needsOperator(
+                    "\(node) is new, and has no list of members: set PEERS to all members of its cluster. "
+                        + "For a cluster of one, list only this node, or remove NODE_ID"))
         case .removed:
             return end(
                 .needsOperator(

@@ -18,6 +18,7 @@ public struct OpenedStorage {
     /// See `StorageResult.compacted`.
     public let compactedThrough: LogIndex
     public let packIndexFault: PackIndex.Fault?
+    public let bootRecord: BootRecord
 }
 
 /// The data directory: makes log writes and snapshots durable and reports their completion.
@@ -127,7 +128,8 @@ public final class Storage {
         return OpenedStorage(
             storage: storage, durable: recovered.durable, identity: recovered.identity,
             tornTail: recovered.tornTail, isNew: isNew,
-            compactedThrough: recovered.compactedThrough, packIndexFault: recovered.packIndexFault)
+            compactedThrough: recovered.compactedThrough, packIndexFault: recovered.packIndexFault,
+            bootRecord: recovered.bootRecord)
     }
 
     /// Reads the state in the directory at `path`, whatever its node ID, without modifying its

@@ -86,6 +86,7 @@ extension NodeCore {
     package mutating func maintainSession() {
         guard raft.leader != nil, obstacle == nil, !state.needsRaise else { return }
         guard session != nil else {
+            guard copyGuard.mayRequestSession else { return }
             if let requested = maintenance.sessionRequestedAt,
                 now - requested < configuration.limits.proposalRetry
             {
@@ -93,9 +94,6 @@ extension NodeCore {
             }
             maintenance.sessionRequestedAt = now
             maintenance.firstSessionRequestedAt = maintenance.firstSessionRequestedAt ?? now
-            if copyGuard.committedBeforeSession == nil {
-                copyGuard.committedBeforeSession = max(raft.commitIndex, raft.leaderCommit)
-            }
             let command = Command(
                 session: SessionID(0), sequence: 0, acknowledgedBelow: 0,
                 operation: .openNodeSession(

@@ -25,6 +25,14 @@ extension NodeCore {
         state.learners.contains { $0.id == id } && desiredMembers?[id]?.desiredState == .leaves
     }
 
+    /// This node or a connected member, if its settings list no other member.
+    package var memberWithoutPeers: NodeID? {
+        if configuration.members.count == 1 { return configuration.id }
+        return peering.accepted.first {
+            state.incarnation(of: $0) != nil && peering.hellos[$0]?.configured.count == 1
+        }
+    }
+
     // MARK: Announcements
 
     /// Records this node's incarnation and address in the log, and the nodes that ask to join.

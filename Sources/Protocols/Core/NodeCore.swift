@@ -11,7 +11,7 @@ public struct NodeCore: Equatable, Sendable {
     public internal(set) var halted: HaltReason?
     package var peering: Peering
     package var splitBrain = SplitBrainGuard()
-    package var copyGuard = CopyGuard()
+    package var copyGuard: CopyGuard
     /// The membership against which the accepted peers were last validated.
     private var validatedMembers: [Member] = []
     package var requests = Requests()
@@ -95,6 +95,7 @@ public struct NodeCore: Equatable, Sendable {
         self.prng = prng
         appliedAt = now
         peering = Peering(configuration, founders: founders)
+        copyGuard = CopyGuard(configuration, state)
         maintenance = Maintenance(now)
         if founders.isEmpty, configuration.members.count == 1 { maintenance.mustBootstrap = true }
         if isRestoredAlone { splitBrain.beginCheck(of: peering.missing, at: now) }

@@ -99,6 +99,7 @@ public struct RecoveryResult: Equatable, Sendable {
     /// See `StorageResult.compacted`.
     public var compactedThrough = LogIndex.zero
     public var packIndexFault: PackIndex.Fault?
+    public var bootRecord = BootRecord(claimed: Boot(0))
     /// The current boot.
     public var boot: Boot { identity.boot }
 }
@@ -174,6 +175,7 @@ extension DataDirectory {
         result.operations += operations
         result.packIndexFault = fault
         result.writer.files.packs = packs
+        result.recoverBootRecord(names: names)
         return result
     }
 }

@@ -81,6 +81,8 @@ public struct LogWriter: Equatable, Sendable {
     private let machine: MachineBoot
     /// The log may lack entries that the node acknowledged.
     private var mayLackTail: Bool
+    /// Nil until a boot has been claimed.
+    var bootFile: BootFile?
 
     private var segment: UInt64 { segments[segments.count - 1].number }
 

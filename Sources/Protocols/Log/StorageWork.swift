@@ -74,6 +74,8 @@ extension LogWriter {
         case .closeSegment: return [.deliver(.segmentClosed(highest: closeSegment()))]
         case .compact(let index, let kept): return remove(compact(through: index, keeping: kept))
         case .blocks(let request): return [plan(request)]
+        case .claimBoot: return [.job(planClaim())]
+        case .markOutdated: return [.job(planOutdatedMark())]
         }
     }
 

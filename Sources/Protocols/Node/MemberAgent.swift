@@ -1,5 +1,5 @@
-/// Refuses membership changes that would cost the cluster its quorum. The leader carries out all
-/// others; see `NodeCore+Members`.
+/// Refuses membership changes that would cost the cluster its quorum, or let it fork. The leader
+/// carries out all others; see `NodeCore+Members`.
 public struct MemberAgent: Equatable, Sendable {
     static let unknownNode =
         "The node to remove or replace is unknown; \(HTTPAdvice.listMembers.rawValue)"
@@ -13,9 +13,25 @@ extension MemberAgent: ServiceAgent {
         _ node: AgentContext
     ) -> Rejection? {
         for message in info.messages where message.service == Members.number {
-            if let rejection = refusal(of: message, node) { return rejection }
+            if let rejection = refusal(of: message, node) ?? refusal(ofGrowth: message, node) {
+                return rejection
+            }
         }
         return nil
+    }
+
+    /// A member that lists only itself founds a cluster when it starts with an empty disk. That is
+    /// harmless only as long as there is no other member.
+    private func refusal(ofGrowth message: ServiceMessage, _ node: AgentContext) -> Rejection? {
+        guard case .add? = message.command(to: Members.self),
+            let newcomer = NodeID(name: message.key), node.state.incarnation(of: newcomer) == nil,
+            let member = node.memberWithoutPeers
+        else { return nil }
+        return Rejection(
+            .majorityAtRisk,
+            because:
+                "\(member) lists no other member, so it could found a second cluster if it lost "
+                + "its disk: list all members and \(newcomer) in its PEERS, and restart it first")
     }
 
     /// The remaining members must have a quorum.

@@ -73,7 +73,7 @@ public struct Node: Machine {
         switch event {
         case .tick: onTick()
         case .peerUp(let peer):
-            core.emit(.send(peer, .hello(core.peering.hello)))
+            if !core.copyGuard.isOutdated { core.emit(.send(peer, .hello(core.peering.hello))) }
             agents.images.onLinkChanged(peer)
         case .peerDown(let peer):
             core.peering.forget(peer)
@@ -115,6 +115,7 @@ public struct Node: Machine {
             if core.peering.accepts(peer) { core.withContext { agents.onEvent(event, &$0) } }
         case .persisted(let token): core.stepRaft(.persisted(token))
         case .snapshotSaved(let token): core.stepRaft(.snapshotSaved(token))
+        case .storage(.bootClaimed): core.onBootClaimed()
         case .storage(let result): onStorage(result)
         case .diskUsage(let usage): core.stepStorage(.diskUsage(usage))
         case .connected(let connection): onConnected(connection)
@@ -144,6 +145,7 @@ public struct Node: Machine {
         applyCommitted()
         guard core.halted == nil else { return }
         core.updateFreshness()
+        core.continueClaim()
         // Check even without new entries: the applied ones may only now be durable here.
         core.runStorage(.snapshot)
         if core.maintenance.mustPropose {

@@ -59,7 +59,7 @@ extension Raft {
         switch result {
         case .entries(let entries): log.load(entries)
         case .snapshotWritten(.leader, let bytes): onChunkWritten(bytes: bytes)
-        case .snapshotWritten(.local, _), .blocks, .compacted: break
+        case .snapshotWritten(.local, _), .blocks, .compacted, .bootClaimed: break
         case .segmentClosed(let highest):
             // After an installed snapshot, the log continues above anything that was written.
             let index = max(highest, snapshot?.point.index ?? .zero)

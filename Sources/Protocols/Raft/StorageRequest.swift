@@ -19,6 +19,10 @@ public enum StorageRequest: Equatable, Sendable {
     case compact(through: LogIndex, keeping: [LogIndex])
     /// Only for a node with `NodeLimits.blockCacheBytes`.
     case blocks(BlockRequest)
+    /// Durably make the current boot `BootRecord.claimed`, then deliver `bootClaimed`.
+    case claimBoot
+    /// Durably set `BootRecord.isOutdated`.
+    case markOutdated
 }
 
 /// The driver's answer to a `StorageRequest`.
@@ -33,6 +37,7 @@ public enum StorageResult: Equatable, Sendable {
     /// When the node started, its directory had no entry up to this index, and no snapshot before
     /// it. A driver may deliver this first, unasked, to spare the node a purge.
     case compacted(through: LogIndex)
+    case bootClaimed
 }
 
 /// Where a snapshot comes from. A node writes at most one from each source at a time.
@@ -101,6 +106,8 @@ extension StorageRequest: Writable {
         case .closeSegment: writer.write(kind: 5)
         case .compact(let index, let kept): writer.write(kind: 6, index, kept)
         case .blocks(let request): writer.write(kind: 7, request)
+        case .claimBoot: writer.write(kind: 16)
+        case .markOutdated: writer.write(kind: 17)
         }
     }
 }
@@ -116,6 +123,7 @@ extension StorageResult: Wire {
         case .segmentClosed(let highest): writer.write(kind: 3, highest)
         case .blocks(let result): writer.write(kind: 4, result)
         case .compacted(let index): writer.write(kind: 5, index)
+        case .bootClaimed: writer.write(kind: 16)
         }
     }
 
@@ -130,6 +138,7 @@ extension StorageResult: Wire {
         case 3: self = .segmentClosed(highest: try reader.read())
         case 4: self = .blocks(try reader.read())
         case 5: self = .compacted(through: try reader.read())
+        case 16: self = .bootClaimed
         default: throw .malformed
         }
     }

@@ -144,7 +144,7 @@ public struct NodeStorage: Equatable, Sendable {
         case .compacted(let index): return onCompacted(through: index, state)
         case .entries: isReadingEntries = false
         case .segmentClosed: purge.needsSnapshot = true
-        case .snapshotWritten(.leader, _): break
+        case .snapshotWritten(.leader, _), .bootClaimed: break
         }
         emit(.raft(.storage(result)))
     }

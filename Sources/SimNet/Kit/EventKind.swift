@@ -25,6 +25,7 @@ package enum EventKind: Int, CaseIterable, Sendable {
     case segmentClosed
     case blocks
     case compacted
+    case bootClaimed
     case verifyBlocks
     case giveUpBlocks
     case job
@@ -64,6 +65,7 @@ package enum EventKind: Int, CaseIterable, Sendable {
             case .storage(.segmentClosed): .segmentClosed
             case .storage(.blocks): .blocks
             case .storage(.compacted): .compacted
+            case .storage(.bootClaimed): .bootClaimed
             }
     }
 }

@@ -187,6 +187,11 @@ extension World {
             environment.hosts[host].disk.perform(.truncate(name, length: 0))
             environment.hosts[host].disk.perform(.append(name, identity))
             environment.hosts[host].disk.perform(.sync(name))
+            // Without the record of its boots, the node takes all earlier ones for its own.
+            for name in backup.disk.listing where name.hasPrefix("boots-") {
+                environment.hosts[host].disk.perform(.delete(name))
+            }
+            environment.hosts[host].disk.perform(.syncDirectory)
             hosts[host].backup = nil
             let last = max(hosts[host].highestWritten, nodes[host].core.raft.log.lastIndex)
             hosts[host].restoredFrom = max(last, hosts[host].restoredFrom ?? last)

@@ -42,7 +42,7 @@ extension World: Driver {
     private mutating func makeNode(_ host: Int, _ recovered: RecoveryResult, _ reading: Instant) {
         do throws(StartRefusal) {
             nodes[host] = try Node(
-                configuration(host, recovered.identity), durable: recovered.durable, now: reading)
+                configuration(host, recovered), durable: recovered.durable, now: reading)
         } catch {
             refuse(host, "\(error)")
             return
@@ -71,7 +71,8 @@ extension World: Driver {
         beginMeasuring(host, compactedThrough: recovered.compactedThrough)
     }
 
-    private func configuration(_ host: Int, _ identity: DirectoryIdentity) -> NodeConfiguration {
+    private func configuration(_ host: Int, _ recovered: RecoveryResult) -> NodeConfiguration {
+        let identity = recovered.identity
         var configuration = NodeConfiguration(
             id: hosts[host].id, members: hosts.map(\.id), incarnation: identity.incarnation,
             boot: identity.boot,
@@ -82,6 +83,7 @@ extension World: Driver {
         configuration.versions = NodeConfiguration.oldestVersion...hosts[host].version
         // A host moves to another address from time to time.
         configuration.address = "host\(host):\(identity.boot.rawValue / 4)"
+        configuration.bootRecord = recovered.bootRecord
         configuration.hasImages = !hosts[host].images.files.isEmpty
         if let remoteClusters { configuration.federation = remoteClusters.configuration }
         return configuration

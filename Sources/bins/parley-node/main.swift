@@ -135,14 +135,6 @@ func logRemarks(about settings: NodeSettings, _ log: Log) {
     }
     if let warning = settings.memoryWarning { log.warning(warning, [:]) }
     if let note = settings.stateLimitNote { log.info(note, [:]) }
-    // systemd ignores lines that start with `export` or a byte order mark, so the list of members
-    // can go missing unnoticed.
-    if settings.address.isEmpty, settings.members.count == 1, settings.node != NodeID(1) {
-        log.warning(
-            "no PEERS, ALL_NODES or PEER_NODES: a new \(settings.node) forms a single-node cluster",
-            [:]
-        )
-    }
 }
 
 /// The parent process may have blocked signals, in which case only SIGKILL would stop the node.

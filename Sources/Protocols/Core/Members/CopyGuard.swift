@@ -1,28 +1,78 @@
 /// Keeps an outdated copy of a data directory from acting as the member that it was copied from.
 ///
-/// A copy has the right incarnation, so `Peering` does not stop it.
+/// ## Overview
+/// A copy has the right incarnation, so `Peering` does not stop it. But the state has the last boot in
+/// which the member opened a session. If this directory has not *claimed* that boot, another one has
+/// been in use, and this one may have forgotten votes and acknowledged entries.
+///
+/// ```
+/// original   claims 4 ── is copied ── starts as 5, claims 5, opens a session
+/// copy                   starts as 5, crashes, starts as 6, finds 5 in the state: it claimed only 4
+/// ```
+///
+/// ## Function
+/// A node catches up, then claims its boot durably, and only then requests a session. So no number of
+/// restarts or crashes hides a copy, and it never ends the original's session. It also records the
+/// finding, so that it does not vote again before it has caught up.
 package struct CopyGuard: Equatable, Sendable {
-    package fileprivate(set) var isOutdated = false
-    /// These entries were committed before this process first asked for a session.
-    var committedBeforeSession: LogIndex?
+    fileprivate enum Phase: Equatable, Sendable {
+        case catchingUp
+        case claiming
+        case claimed
+        /// The directory is outdated, and the node has yet to say so.
+        case withdrawing
+        case withdrawn
+    }
+
+    fileprivate var phase: Phase
+    fileprivate var claimed: Boot
+
+    init(_ configuration: NodeConfiguration, _ state: ReplicatedState) {
+        claimed = configuration.bootRecord?.claimed ?? configuration.boot
+        phase = configuration.bootRecord == nil ? .claimed : .catchingUp
+        if configuration.bootRecord?.isOutdated == true || isSuperseded(configuration, in: state) {
+            phase = .withdrawing
+        }
+    }
+
+    package var isOutdated: Bool { phase == .withdrawing || phase == .withdrawn }
+    var mayRequestSession: Bool { phase == .claimed }
+
+    fileprivate func isSuperseded(_ configuration: NodeConfiguration, in state: ReplicatedState)
+        -> Bool
+    {
+        guard let known = state.sessions.nodes[configuration.id] else { return false }
+        return known.incarnation == configuration.incarnation && known.boot > claimed
+    }
 }
 
 extension NodeCore {
-    /// Withdraws the node, and returns true, if the state has a session of this or a later boot that
-    /// another process has opened. Each copy of a directory counts its boots from the same number.
+    /// Claims the boot once the node has caught up. Call it after each step.
+    package mutating func continueClaim() {
+        guard copyGuard.phase != .claimed, !withdrawIfOutdatedCopy() else { return }
+        // A new leader learns what is committed only with an entry of its own term.
+        guard copyGuard.phase == .catchingUp, freshness.asOf != nil, state.applied.term == raft.term
+        else { return }
+        copyGuard.phase = .claiming
+        emit(.storage(.claimBoot))
+    }
+
+    package mutating func onBootClaimed() {
+        guard copyGuard.phase == .claiming else { return }
+        copyGuard.phase = .claimed
+        copyGuard.claimed = configuration.boot
+        maintainSession()
+    }
+
+    /// Withdraws the node, and returns true, if its directory is an outdated copy.
     package mutating func withdrawIfOutdatedCopy() -> Bool {
-        guard !copyGuard.isOutdated else { return true }
-        guard let known = state.sessions.nodes[configuration.id],
-            known.incarnation == configuration.incarnation, known.boot >= configuration.boot
-        else { return false }
-        let openedAt =
-            known.session.map { LogIndex($0.rawValue % (1 << 40)) } ?? state.applied.index
-        guard
-            known.boot > configuration.boot
-                || openedAt <= copyGuard.committedBeforeSession ?? openedAt
-        else { return false }
-        copyGuard.isOutdated = true
+        guard copyGuard.phase != .withdrawn else { return true }
+        guard copyGuard.isOutdated || copyGuard.isSuperseded(configuration, in: state) else {
+            return false
+        }
+        copyGuard.phase = .withdrawn
         for (peer, _) in peering.hellos { peering.forget(peer) }
+        emit(.storage(.markOutdated))
         emit(.note(.outdatedCopy))
         return true
     }

@@ -13,6 +13,8 @@ public struct NodeConfiguration: Equatable, Sendable {
     public var hasImages = false
     /// How many times the node has started with this directory.
     public var boot: Boot
+    /// Nil if the driver keeps none, and so does not answer `StorageRequest.claimBoot`.
+    public var bootRecord: BootRecord?
     /// Seeds the node's random numbers; chosen again at each boot.
     public var seed: UInt64
     public var raft = RaftConfiguration()
@@ -46,7 +48,12 @@ public struct NodeConfiguration: Equatable, Sendable {
     }
 
     /// Why this node must not bootstrap a cluster. An unmounted disk looks like a new one.
-    var bootstrapBlocker: HaltReason? { hasImages ? .hasImages : nil }
+    var bootstrapBlocker: HaltReason? {
+        if hasImages { return .hasImages }
+        // A name other than node1 implies other nodes. Any list that has only this node has its address.
+        let hasList = members.count > 1 || !address.isEmpty || !federation.peers.isEmpty
+        return hasList || id == NodeID(1) ? nil : .needsMemberList
+    }
 }
 
 /// The federated clusters, and the timeouts for calls to them.

@@ -5,6 +5,8 @@ extension NodeConfiguration {
     static let maximumMembers = 1_024
     /// Precedes `access` if `followsAccessRecord` is set. It is no `AccessMode`.
     private static let followsRecordMarker: UInt8 = 0x40
+    /// The same for `bootRecord`.
+    private static let bootRecordMarker: UInt8 = 0x48
 
     package func write(to writer: inout ByteWriter) {
         writer.write(kind: NodeConfiguration.formatVersion, id, members, incarnation, address, boot)
@@ -15,6 +17,9 @@ extension NodeConfiguration {
         writer.write(fields: federation.name, federation.peers)
         federation.write(to: &writer)
         writer.write(fields: versions.lowerBound, versions.upperBound, hasImages)
+        if let bootRecord {
+            writer.write(kind: Self.bootRecordMarker, bootRecord.claimed, bootRecord.isOutdated)
+        }
         if followsAccessRecord { writer.write(byte: Self.followsRecordMarker) }
         writer.write(fields: access)
     }
@@ -44,6 +49,11 @@ extension NodeConfiguration {
         versions = oldest...newest
         hasImages = try reader.read()
         var ahead = reader
+        if try ahead.byte() == Self.bootRecordMarker {
+            reader = ahead
+            bootRecord = BootRecord(claimed: try reader.read(), isOutdated: try reader.read())
+        }
+        ahead = reader
         followsAccessRecord = try ahead.byte() == Self.followsRecordMarker
         if followsAccessRecord { reader = ahead }
         access = try reader.read()

@@ -161,6 +161,7 @@ extension HaltReason: Writable {
         case .hasImages: writer.write(kind: 8)
         case .reloading: writer.write(kind: 9)
         case .blockLost(let index): writer.write(kind: 10, index)
+        case .needsMemberList: writer.write(kind: 16)
         }
     }
 }

@@ -142,6 +142,8 @@ public enum HaltReason: Equatable, Sendable {
     case removed
     /// Bootstrapping a new cluster would delete the images on this disk.
     case hasImages
+    /// The node is new and is not node1, but its settings name no members and no other clusters.
+    case needsMemberList
     /// The leader's snapshot has a format that only a later version can read.
     case snapshotUnreadable(at: LogIndex)
     /// The cluster runs this version, which is newer than the program.

@@ -19,7 +19,7 @@ public struct FlightNode: Sendable {
     private var olderSnapshots: [Snapshot] = []
     /// The chunks so far of the snapshots that are being written in parts.
     private(set) var drafts: [SnapshotPart] = []
-    /// The reads and `closeSegment` requests that have no answer yet.
+    /// The reads, and the `closeSegment` and `claimBoot` requests, that have no answer yet.
     private(set) var requests: [StorageRequest] = []
     /// The answers that the node still expects for parts of `drafts`, or of earlier snapshots.
     private(set) var partResults: [StorageResult] = []
@@ -87,7 +87,8 @@ public struct FlightNode: Sendable {
                 olderSnapshots.append(snapshot)
             }
             snapshot = snapshots.remove(at: index).snapshot
-        case .storage(.entries): requests.removeAll { $0 != .closeSegment }
+        case .storage(.entries): requests.removeAll { $0 != .closeSegment && $0 != .claimBoot }
+        case .storage(.bootClaimed): requests.removeAll { $0 == .claimBoot }
         case .storage(.segmentClosed): requests.removeAll { $0 == .closeSegment }
         case .storage(.blocks(let result)):
             _ = blockRequests.firstIndex(where: result.answers).map { blockRequests.remove(at: $0) }
@@ -115,7 +116,8 @@ public struct FlightNode: Sendable {
 
     private mutating func record(_ request: StorageRequest) {
         switch request {
-        case .readEntries, .closeSegment: requests.append(request)
+        case .readEntries, .closeSegment, .claimBoot: requests.append(request)
+        case .markOutdated: break
         case .writeSnapshot(let part):
             partResults.append(.snapshotWritten(part.source, bytes: part.size))
             guard var draft = takeDraft(part.source), part.number > 0 else {
