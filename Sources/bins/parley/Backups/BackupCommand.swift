@@ -60,6 +60,10 @@ enum BackupCommand {
         return 0
     }
 
+    private static let lossAdvice =
+        "See what is lost with parley blocks verify, and delete it with: "
+        + "parley blocks give-up --accept-image-loss"
+
     private static let confirmPath = "/backup/confirm"
 
     /// Tries each node once. Returns true if any has recorded the backup.
@@ -124,6 +128,14 @@ enum BackupCommand {
         if !response.body.isEmpty { try add(response.body, isFirst: true) }
         let state = try output.state()
         let images = state.completeImages
+        // Otherwise this would show only after all earlier images were downloaded.
+        let lost = images.isEmpty ? [] : BlockReport.lostImages(at: nodes)
+        let lostIDs = Set(lost.map(\.name))
+        if let id = images.first(where: { lostIDs.contains($0.id) })?.id,
+            let image = lost.first(where: { $0.name == id })
+        {
+            throw BackupError("\(image.contents) is lost: no member has a good copy. \(lossAdvice)")
+        }
         for (number, image) in images.enumerated() {
             if isatty(STDERR_FILENO) == 1 { Output.error("image \(number + 1) of \(images.count)") }
             try append(image, to: &output, from: nodes)
@@ -168,8 +180,8 @@ enum BackupCommand {
             }
         } catch let failure as HTTPClient.Failure {
             throw BackupError(
-                "image \(image.id) (\(image.name)) cannot be read: \(failure.reason). If no member has it, "
-                    + "run: parley images delete-image \(image.id)")
+                "image \(image.id) (\(image.name)) cannot be read: \(failure.reason). "
+                    + lossAdvice)
         }
         switch result {
         case .complete: break

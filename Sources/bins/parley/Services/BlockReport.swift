@@ -58,6 +58,15 @@ struct BlockReport {
         images.listed = Self.items("images", named: "id", reader)
     }
 
+    /// The first images that each node knows to be unrecoverable. Each is asked once, and may refuse.
+    static func lostImages(at nodes: NodeClient) -> [Item] {
+        ((try? nodes.eachNode()) ?? []).flatMap { node -> [Item] in
+            let response = try? node.requestWithToken("GET", "/blocks", within: .seconds(1))
+            let report = response.flatMap { try? BlockReport($0) }
+            return report?.images.listed.filter(\.possibleHolders.isEmpty) ?? []
+        }
+    }
+
     private static func items(_ list: StaticString, named name: StaticString, _ reader: JSONReader)
         -> [Item]
     {

@@ -96,7 +96,14 @@ enum BlocksCommand {
             Output.error(
                 "parley: warning: could not ask \(Output.sanitized(name)) about its blocks")
         }
-        return survey.answers.map(\.server) + survey.failures.map(\.server)
+        guard survey.haveAllAnswered else {
+            return survey.answers.map(\.server) + survey.failures.map(\.server)
+        }
+        // Such as that of a server that was removed.
+        for (server, _) in survey.failures {
+            Output.error("parley: warning: \(server.address) does not answer, but all members do")
+        }
+        return survey.answers.map(\.server)
     }
 
     private static func report(of node: NodeClient) throws -> BlockReport {
@@ -180,6 +187,8 @@ enum BlocksCommand {
     {
         var last = 0
         var deadline = NodeClient.now
+        // Giving up a page of items takes one round of the log, and there may be hundreds of pages.
+        var pauseMicroseconds: UInt32 = 1_000
         while true {
             let current = try report(of: node)
             let count = remaining(current)
@@ -188,7 +197,8 @@ enum BlocksCommand {
                 deadline = NodeClient.now + node.timeout
             }
             guard count > 0, NodeClient.now < deadline else { return current }
-            usleep(200_000)
+            usleep(pauseMicroseconds)
+            pauseMicroseconds = min(2 * pauseMicroseconds, 200_000)
         }
     }
 
@@ -198,8 +208,9 @@ enum BlocksCommand {
         while !items.isEmpty {
             let lost = items.filter(\.possibleHolders.isEmpty)
             // If none is unrecoverable, the node's refusal says why.
-            for item in lost.isEmpty ? [items[0]] : lost {
-                try post(kind.path + item.name, to: node)
+            let chosen = lost.isEmpty ? [items[0]] : lost
+            try post(kind.path + chosen.map(\.name).joined(separator: ","), to: node)
+            for item in chosen {
                 let line = Output.sanitized("giving up \(item.contents)")
                 if isJSON { Output.error(line) } else { Output.line(line) }
             }

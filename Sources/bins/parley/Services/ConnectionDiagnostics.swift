@@ -5,9 +5,8 @@ import Protocols
 // What `parley doctor` says about addresses, certificates and tokens.
 extension DoctorCommand.Report {
     func diagnoseConnections(_ survey: MemberSurvey) {
-        let isComplete = !survey.answers.isEmpty && survey.unasked.isEmpty
         for (server, error) in survey.failures {
-            diagnose(error, at: "\(server.address)", haveAllAnswered: isComplete)
+            diagnose(error, at: "\(server.address)", haveAllAnswered: survey.haveAllAnswered)
         }
         for balancer in survey.balancers { checkCertificate(of: balancer.server, expiry: .max) }
         // The check of the quorum names those that are down.

@@ -294,6 +294,7 @@ enum ImagesCommand {
                 probe.headers = [:]
                 probe.timeout = .seconds(5)
                 guard rangeSize > 64 << 10,
+                    !BlockReport.lostImages(at: nodes).contains(where: { $0.name == id }),
                     (try? probe.request("HEAD", "/images/\(pathSegment(id))")) != nil
                 else { throw failure }
                 rangeSize /= 8

@@ -91,6 +91,9 @@ struct MemberSurvey {
         }
     }
 
+    /// True if the `failures` are not members, or are further addresses of members.
+    var haveAllAnswered: Bool { !answers.isEmpty && unasked.isEmpty }
+
     /// True if a node that has answered is this one, or has a link to it.
     func isConnected(_ name: String) -> Bool {
         (answers + balancers).contains {
