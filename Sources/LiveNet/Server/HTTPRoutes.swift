@@ -83,10 +83,10 @@ extension LiveNode {
         },
         Route(declaration: BlockRoutes.verify) { node, _, _, _ in node.verifyBlocks() },
         Route(declaration: BlockRoutes.giveUp) { node, _, fields, _ in
-            node.giveUpBlock(named: fields[BlockRoutes.name])
+            node.giveUpBlocks(named: fields[BlockRoutes.name])
         },
         Route(declaration: BlockRoutes.giveUpImage) { node, _, fields, _ in
-            node.giveUpImage(fields[BlockRoutes.image])
+            node.giveUpImages(named: fields[BlockRoutes.image])
         },
         Route(declaration: NodeRoutes.metrics) { node, request, _, _ in node.metrics(request) },
         Route(declaration: NodeRoutes.description) { node, _, _, _ in node.description() },

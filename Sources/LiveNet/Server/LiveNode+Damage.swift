@@ -16,25 +16,27 @@ enum BlockRoutes {
         responses: [accepted])
     static let giveUp = HTTPRoute(
         "block.give_up", .post, "/blocks/give-up",
-        "Give up an unrecoverable block on all members, and lose its contents", query: [name],
+        "Give up unrecoverable blocks on all members, and lose their contents", query: [name],
         responses: [
             accepted,
             HTTPResponseSpec(409, "a member may still have a copy, or it cannot be done now"),
         ])
     static let name = Field(
         required: "block", .string.example("9f3c52d1e07a44b8-65210"),
-        "Its name in this node's `GET /blocks`. A block that is not listed there stays as it is.")
+        "Their names in this node's `GET /blocks`, separated by commas. A block that is not "
+            + "listed there stays as it is.")
 
     static let giveUpImage = HTTPRoute(
         "block.give_up_image", .post, "/blocks/give-up-image",
-        "Give up an unrecoverable image, which deletes it on all members", query: [image],
+        "Give up unrecoverable images, which deletes them on all members", query: [image],
         responses: [
             accepted,
             HTTPResponseSpec(409, "a member may still have a copy, or it cannot be done now"),
         ])
     static let image = Field(
         required: "image", .string.example("3f2a1b4c5d6e7f8a3f2a1b4c5d6e7f8a"),
-        "Its ID in this node's `GET /blocks`. An image that is not listed there stays as it is.")
+        "Their IDs in this node's `GET /blocks`, separated by commas. An image that is not "
+            + "listed there stays as it is.")
 
     private static let accepted = HTTPResponseSpec(
         202, "it will be done; GET /blocks shows how far it is", pending.schema)
@@ -140,31 +142,40 @@ extension LiveNode {
         return Self.accepted
     }
 
-    func giveUpBlock(named name: String) -> HTTPResponse {
-        let listed = node.core.damagedBlocks(limit: BlockRoutes.maxCount)
-        guard let block = listed.first(where: { "\($0.name)" == name }) else {
-            return Self.accepted
-        }
-        if let reason = obstacle(toGivingUp: block) {
+    /// Gives up all of the blocks, or none.
+    func giveUpBlocks(named list: String) -> HTTPResponse {
+        let names = Set(list.split(separator: ",").map(String.init))
+        let blocks = node.core.damagedBlocks(limit: BlockRoutes.maxCount)
+            .filter { names.contains("\($0.name)") }
+        if let reason = blocks.compactMap(obstacle(toGivingUp:)).first {
             return HTTPProblem(.conflict, "Not given up", reason).response
         }
-        log.error(
-            "an operator gives up a block",
-            ["block": .text(name), "contents": "\(node.state.contents(of: block.loss))"])
-        step(.giveUpBlocks([block.name]))
+        for block in blocks {
+            log.error(
+                "an operator gives up a block",
+                ["block": "\(block.name)", "contents": "\(node.state.contents(of: block.loss))"])
+        }
+        step(.giveUpBlocks(blocks.map(\.name)))
         return Self.accepted
     }
 
-    func giveUpImage(_ id: String) -> HTTPResponse {
-        let listed = node.imageReport(limit: BlockRoutes.maxCount).items
-        guard let image = listed.first(where: { $0.id == id }) else { return Self.accepted }
+    /// Gives up all of the images, or none.
+    func giveUpImages(named list: String) -> HTTPResponse {
+        let ids = Set(list.split(separator: ",").map(String.init))
+        let images = node.imageReport(limit: BlockRoutes.maxCount).items
+            .filter { ids.contains($0.id) }
+        guard !images.isEmpty else { return Self.accepted }
         let reason =
-            obstacle(holders: image.possibleHolders) ?? (node.core.session == nil ? summary : nil)
+            images.compactMap { obstacle(holders: $0.possibleHolders) }.first
+            ?? (node.core.session == nil ? summary : nil)
         if let reason { return HTTPProblem(.conflict, "Not given up", reason).response }
-        let owner = node.state.images[id]?.owner
-        log.error(
-            "an operator gives up an image", ["image": .text(id), "owner": .text(owner ?? "none")])
-        step(.giveUpImages([id]))
+        for image in images {
+            let owner = node.state.images[image.id]?.owner
+            log.error(
+                "an operator gives up an image",
+                ["image": .text(image.id), "owner": .text(owner ?? "none")])
+        }
+        step(.giveUpImages(images.map(\.id)))
         return Self.accepted
     }
 

@@ -61,10 +61,11 @@ extension ImageAgent {
         // List the files first: a new file would hide the loss of the old one.
         listFiles(&node)
         pendingWriteBytes += bytes.count
-        performFileStep(
-            .write(id: id, offset: offset, bytes, lease: lease),
+        let number = performFileStep(
+            .write(id: id, offset: offset, bytes, lease: lease, isRepair: writer == nil),
             for: .copy(
                 id: id, lease: lease, offset..<offset + UInt64(bytes.count), writer: writer), &node)
+        if writer == nil { repairOperations[number] = bytes.count }
     }
 
     private mutating func reportStored(

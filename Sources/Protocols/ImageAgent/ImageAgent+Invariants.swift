@@ -10,7 +10,13 @@ extension ImageAgent {
         checkBuffers(&check, node)
         repairs.checkInvariants(&check)
         damage.checkInvariants(&check)
-        check("only a local copy is repaired", repairs.names.allSatisfy(copies.contains))
+        check("only a local copy is repaired", repairs.names().allSatisfy(copies.contains))
+        check(
+            "a failed repair counts as lacking",
+            repairs.names().allSatisfy { !repairs.hasFailed($0) || damage.lacks($0) })
+        check(
+            "only pending operations count against repairs",
+            repairOperations.allSatisfy { fileOperations.contains($0.key) })
         var writing = 0
         for case (_, .copy(_, _, let range, _)) in fileOperations { writing += range.count }
         check("the pending writes add up", pendingWriteBytes == writing)

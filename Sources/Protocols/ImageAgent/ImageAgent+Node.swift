@@ -104,7 +104,7 @@ extension ImageAgent: ServiceAgent {
         beginSkippedLeases(node)
         let images = node.state.images
         damage.removeAll { images[$0.text] == nil }
-        for key in repairs.names where images[key.text] == nil { repairs.remove(key) }
+        for key in repairs.names() where images[key.text] == nil { repairs.remove(key) }
     }
 
     // MARK: Inspection

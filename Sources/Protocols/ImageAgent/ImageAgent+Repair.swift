@@ -42,6 +42,7 @@ extension ImageAgent {
         copies[key] = copy
         guard repairs[key] != start..<start + piece.length else { return }
         repairs.add(key, at: start..<start + piece.length)
+        damage.setLaterPieces(laterPieceCount(of: key, node), of: key)
         continueRepairs(&node)
     }
 
@@ -51,10 +52,7 @@ extension ImageAgent {
         let holders = copyHolders(node)
         sendRequests(among: holders, &node)
         var lengths = repairs.namesInRounds.map { repairs[$0]?.count ?? 0 }
-        for (_, purpose) in fileOperations {
-            if case .copy(_, _, let range, nil) = purpose { lengths.append(range.count) }
-            if case .missing = purpose { lengths.append(0) }
-        }
+        lengths += repairOperations.values
         while lengths.count < Self.maxRepairs,
             lengths.reduce(0, +) <= node.configuration.limits.imageBytes / 4,
             let key = repairs.takeDueNames(limit: 1, at: node.now).first, let range = repairs[key]
@@ -77,20 +75,32 @@ extension ImageAgent {
             let start = range.lowerBound
             let count = UInt64(range.count)
             if source == node.configuration.id {
-                performFileStep(
-                    .read(id: id, offset: start, count: count), for: .missing(id: id, start: start),
-                    &node)
+                guard let piece = node.state.images[id]?.piece(at: start)?.piece else {
+                    repairs.onReply(to: request.id, from: source, lacks: request.names)
+                    continue
+                }
+                let number = performFileStep(
+                    .readPart(id: id, start..<start + piece.length, of: piece, start: start),
+                    for: .missing(id: id, start: start), &node)
+                repairOperations[number] = 0
             } else {
                 node.mark(.imagePieceFetched)
                 send(.fetch(id: id, offset: start, count: count), to: source, &node)
             }
         }
-        for failure in repairs.endRounds(among: holders)
-        where repairs.isUnavailable(failure.name, among: holders) {
-            let id = failure.name.text
-            _ = damage.add(failure.name, from: nil)
-            if failure.hasBecomeUnrecoverable { node.emit(.note(.imageUnrecoverable(id))) }
-            failReaders(of: id, &node)
+        for failure in repairs.endRounds(among: holders) {
+            let key = failure.name
+            if repairs.isUnavailable(key, among: holders) {
+                _ = damage.add(key, from: nil)
+                if failure.hasBecomeUnrecoverable {
+                    node.emit(.note(.imageUnrecoverable(key.text)))
+                }
+                failReaders(of: key.text, &node)
+            }
+            damage.addUnfetched(key)
+            damage.setLaterPieces(0, of: key)
+            repairs.classify(
+                key, isDamage: damage.contains(key), laterCount: laterPieceCount(of: key, node))
         }
     }
 
@@ -109,7 +119,7 @@ extension ImageAgent {
         if source != node.configuration.id { repairs.prefer(source) }
         copy.written = end
         copies[key] = copy
-        // Even bytes from the local file may never have been synced.
+        // Even bytes from the local file may never have been synced, or be only in the cache.
         write(id, copy.lease, offset, bytes, for: nil, &node)
     }
 
@@ -139,7 +149,7 @@ extension ImageAgent {
             piece.length <= count
         else { return send(.fetched(id: id, offset: offset, bytes: []), to: peer, &node) }
         performFileStep(
-            .read(id: id, offset: offset, count: piece.length),
+            .readPart(id: id, start..<start + piece.length, of: piece, start: start),
             for: .member(peer, id: id, offset: offset), &node)
     }
 
@@ -163,7 +173,7 @@ extension ImageAgent {
             && repairs.isUnavailable(TextKey(id), among: copyHolders(node))
     }
 
-    /// Takes time linear in the images that are being repaired.
+    /// Takes time linear in `limit`, however many images are damaged.
     package func report(limit: Int, _ node: AgentContext) -> ImageReport {
         var report = ImageReport(sharers: survey.sharers(in: node.state))
         guard node.isVoter else { return report }
@@ -173,17 +183,12 @@ extension ImageAgent {
             report.verifiedCount = node.state.images.count
         }
         let holders = copyHolders(node)
-        let unavailable = repairs.names.filter { repairs.hasFailed($0) && damage.contains($0) }
-        let unrecoverable = repairs.unrecoverable(among: holders).filter(damage.contains)
         report.damagedCount = damage.count
-        report.pendingPieceCount = copies.reduce(damage.count - unavailable.count) { sum, copy in
-            let isPending = damage.contains(copy.key) && !repairs.hasFailed(copy.key)
-            return sum + (isPending ? laterPieceCount(of: copy.key, node) : 0)
-        }
-        report.unavailableCount = unavailable.count
-        report.unrecoverableCount = unrecoverable.count
-        let first = unrecoverable.prefix(limit)
-        let others = unavailable.prefix(2 * limit).filter { !first.contains($0) }
+        report.unavailableCount = repairs.failures.damagedCount
+        report.unrecoverableCount = repairs.failures.unrecoverableCount(among: holders)
+        report.pendingPieceCount = damage.count - report.unavailableCount + damage.laterPieceCount
+        let first = repairs.failures.unrecoverable(among: holders, limit: limit)
+        let others = repairs.failures.damaged(limit: limit).filter { !first.contains($0) }
         report.items = (first + others).prefix(limit).map {
             .init(id: $0.text, possibleHolders: repairs.possibleHolders(of: $0, among: holders))
         }
@@ -206,39 +211,28 @@ extension ImageAgent {
     ///
     /// - Parameter searchesLog: Includes those that no repair has reached yet, which may take time
     ///   linear in all images.
-    package func images(dependingOn absent: NodeID, searchesLog: Bool, _ node: AgentContext)
-        -> [String]
-    {
+    package func images(
+        dependingOn absent: NodeID, searchesLog: Bool, limit: Int, _ node: AgentContext
+    ) -> [String] {
         let holders = copyHolders(node)
         guard holders.all.contains(absent) else { return [] }
         let logged =
             searchesLog ? node.state.images.lastCopies(at: absent, others: holders.reachable) : []
         let known = Set(logged)
         return logged
-            + repairs.dependents(of: absent, among: holders).map(\.text)
+            + repairs.failures.dependents(of: absent, among: holders, limit: limit).map(\.text)
             .filter { !known.contains($0) }
     }
 
     /// About how many pieces the node lacks that the member may be able to supply.
-    ///
-    /// A repair knows only the first missing piece of an image. If the member lacks that one but an
-    /// absent member may have it, the later pieces may still depend on this member.
     package func pieceCount(awaitedFrom member: NodeID, _ node: AgentContext) -> Int {
         let holders = copyHolders(node)
         guard holders.all.contains(member) else { return 0 }
-        let settled = repairs.names(lackedBy: member).filter { key in
-            repairs.possibleHolders(of: key, among: holders).isEmpty
-                || repairs[key]?.upperBound == node.state.images[key.text]?.offset
-        }
-        return damage.lackingCount + laterPieceCount(node)
-            - settled.filter(damage.lacks).reduce(0) { $0 + 1 + laterPieceCount(of: $1, node) }
+        return damage.lackingCount - repairs.failedCount + damage.laterPieceCount
+            + repairs.failures.count(awaitedFrom: member, among: holders)
     }
 
-    /// The pieces after the first missing one. With them, the repair of a large image shows progress.
-    private func laterPieceCount(_ node: AgentContext) -> Int {
-        copies.reduce(0) { $0 + (damage.lacks($1.key) ? laterPieceCount(of: $1.key, node) : 0) }
-    }
-
+    /// A repair knows only the first missing piece of an image. These follow it.
     private func laterPieceCount(of key: TextKey, _ node: AgentContext) -> Int {
         guard let image = node.state.images[key.text], let synced = copies[key]?.synced,
             synced < image.offset

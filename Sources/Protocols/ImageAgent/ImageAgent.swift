@@ -155,6 +155,8 @@ public struct ImageAgent: Equatable, Sendable {
     /// Uploaded images whose `hold` waits to share an entry with others.
     var gatheredHolds: [TextKey] = []
     var fileOperations = OrderedMap<UInt64, FilePurpose>()
+    /// Those that repairs have started, with the bytes that each holds in memory.
+    var repairOperations = SortedMap<UInt64, Int>()
     /// The number of bytes waiting to be written to the local disk.
     var pendingWriteBytes = 0
     private var lastFileOperation: UInt64 = 0
@@ -356,6 +358,7 @@ public struct ImageAgent: Equatable, Sendable {
                 read(reader, &node)
             }
         }
+        repairOperations[number] = nil
         switch fileOperations.removeValue(forKey: number) {
         case .copy(let id, let lease, let range, let writer)?:
             pendingWriteBytes -= range.count

@@ -5,6 +5,10 @@ struct ImageDamage: Equatable, Sendable {
     private var unfetched = OrderedMap<TextKey, Nothing>()
     /// Where the damage begins in the images of which the log has not learned that yet.
     private var unreported = OrderedMap<TextKey, UInt64>()
+    /// For each image whose repair is under way, the pieces after its first missing one. With them,
+    /// the repair of a large image shows progress.
+    private var laterPieces = OrderedMap<TextKey, Int>()
+    private(set) var laterPieceCount = 0
 
     var count: Int { damaged.count }
     /// Includes the unfetched images.
@@ -28,11 +32,19 @@ struct ImageDamage: Equatable, Sendable {
         if !damaged.contains(key) { unfetched[key] = Nothing() }
     }
 
+    mutating func setLaterPieces(_ count: Int, of key: TextKey) {
+        laterPieceCount -= laterPieces.removeValue(forKey: key) ?? 0
+        guard count > 0, lacks(key) else { return }
+        laterPieces[key] = count
+        laterPieceCount += count
+    }
+
     /// Returns true if the image was damaged.
     mutating func remove(_ key: TextKey) -> Bool {
         guard lackingCount > 0 else { return false }
         unfetched[key] = nil
         unreported[key] = nil
+        setLaterPieces(0, of: key)
         return damaged.removeValue(forKey: key) != nil
     }
 
@@ -46,5 +58,7 @@ struct ImageDamage: Equatable, Sendable {
     func checkInvariants(_ check: inout Invariants) {
         check("an image is not counted twice", unfetched.allSatisfy { !damaged.contains($0.key) })
         check("only damage is reported", unreported.allSatisfy { damaged.contains($0.key) })
+        check("only a lacking image has later pieces", laterPieces.allSatisfy { lacks($0.key) })
+        check("the later pieces add up", laterPieceCount == laterPieces.reduce(0) { $0 + $1.value })
     }
 }

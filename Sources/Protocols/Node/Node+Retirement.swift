@@ -56,8 +56,9 @@ extension Node {
     mutating func findLastHolders() -> [NodeID] {
         let rows = core.desiredMembers?.rows.filter { $0.desiredState == .leaves } ?? []
         // A demoted member may stay for long, and the voters' reports cover all images.
-        return rows.filter { !data(dependingOn: $0.id, searchesLog: !$0.isDemoted).isEmpty }
-            .map(\.id)
+        return rows.filter {
+            !data(dependingOn: $0.id, searchesLog: !$0.isDemoted, limit: 1).isEmpty
+        }.map(\.id)
     }
 
     /// A replacement is never refused: the old member retires instead, if data depends on it.
@@ -78,14 +79,19 @@ extension Node {
     }
 
     /// What this node knows to have no good copy, unless this absent member has one.
-    package func data(dependingOn absent: NodeID, searchesLog: Bool = true) -> DependentData {
+    ///
+    /// - Parameter limit: How many failed repairs of each kind to list.
+    package func data(dependingOn absent: NodeID, searchesLog: Bool = true, limit: Int = .max)
+        -> DependentData
+    {
         guard state.incarnation(of: absent) != nil,
             absent != configuration.id, !core.peering.accepts(absent)
         else { return DependentData() }
         return DependentData(
-            blocks: core.storage.blocks(dependingOn: absent, state),
+            blocks: core.storage.blocks(dependingOn: absent, limit: limit, state),
             images: core.inspect {
-                agents.images.images(dependingOn: absent, searchesLog: searchesLog, $0)
+                agents.images.images(
+                    dependingOn: absent, searchesLog: searchesLog, limit: limit, $0)
             })
     }
 }

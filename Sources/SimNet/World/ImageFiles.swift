@@ -33,6 +33,8 @@ struct ImageFiles: Sendable {
     var lost: Set<String> = []
     /// The images whose files a fault has ever damaged or deleted.
     private(set) var corrupted: Set<String> = []
+    /// How many bytes this host has written to the files.
+    private(set) var writtenBytes = 0
 
     // MARK: Operations
 
@@ -40,10 +42,12 @@ struct ImageFiles: Sendable {
     mutating func perform(_ step: ImageFileStep, at now: Int64 = 0) -> ImageFileResult {
         switch step {
         case .write where isFull(for: step, at: now): return .failed
-        case .write(let id, let offset, let bytes, let lease):
+        case .write(let id, let offset, let bytes, let lease, let isRepair):
             if admits(lease, to: TextKey(id)) {
-                write(bytes, to: TextKey(id), at: Int(offset))
-            } else if files[TextKey(id)]?.dropFirst(Int(offset)).starts(with: bytes) != true {
+                if !isRepair || !isOnDisk(bytes, of: TextKey(id), at: offset) {
+                    write(bytes, to: TextKey(id), at: Int(offset))
+                }
+            } else if !isOnDisk(bytes, of: TextKey(id), at: offset) {
                 return .fenced
             }
             synced.update(TextKey(id), default: []) { $0.overwrite(at: Int(offset), with: bytes) }
@@ -84,7 +88,7 @@ struct ImageFiles: Sendable {
 
     /// True for a write that needs space, if there is none.
     func isFull(for step: ImageFileStep, at now: Int64) -> Bool {
-        guard case .write(let id, let offset, let bytes, _) = step else { return false }
+        guard case .write(let id, let offset, let bytes, _, _) = step else { return false }
         let growth = Int(offset) + bytes.count - (files[TextKey(id)]?.count ?? 0)
         guard growth > 0 else { return false }
         return now < fullUntil
@@ -93,12 +97,26 @@ struct ImageFiles: Sendable {
 
     /// Performs some or all of a write, without its sync. Other operations have no effect.
     mutating func interrupt(_ step: ImageFileStep, at now: Int64, from prng: inout Prng) {
-        guard case .write(let id, let offset, let bytes, let lease) = step,
-            !isFull(for: step, at: now), admits(lease, to: TextKey(id))
+        guard case .write(let id, let offset, let bytes, let lease, let isRepair) = step,
+            !isFull(for: step, at: now), admits(lease, to: TextKey(id)),
+            !isRepair || !isOnDisk(bytes, of: TextKey(id), at: offset)
         else { return }
         let count = prng.chance(1, in: 2) ? bytes.count : prng.int(in: 0..<bytes.count + 1)
         write(Array(bytes.prefix(count)), to: TextKey(id), at: Int(offset))
         dirty.append(TextKey(id))
+        // A faulty disk tears the sector that it was writing.
+        if count < bytes.count, hasFaultyCopy(of: TextKey(id)) {
+            damage(TextKey(id), at: Int(offset) + count)
+        }
+    }
+
+    /// True if the file was complete, and a fault has damaged it at some time.
+    func hasFaultyCopy(of key: TextKey) -> Bool {
+        corrupted.contains(key.text) && names.contains(key)
+    }
+
+    private func isOnDisk(_ bytes: [UInt8], of key: TextKey, at offset: UInt64) -> Bool {
+        files[key]?.dropFirst(Int(offset)).starts(with: bytes) == true
     }
 
     /// Takes over the contents of the shared directory after another host has changed them.
@@ -120,6 +138,7 @@ struct ImageFiles: Sendable {
 
     private mutating func write(_ bytes: [UInt8], to key: TextKey, at offset: Int) {
         if !files.contains(key) { unsyncedRemovals = [] }
+        writtenBytes += bytes.count
         files.update(key, default: []) { $0.overwrite(at: offset, with: bytes) }
     }
 

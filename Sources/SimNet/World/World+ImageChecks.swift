@@ -32,7 +32,7 @@ extension World {
     // MARK: Files
 
     /// The images according to a node that has applied everything that is committed, if one has.
-    private var latestImages: Images? {
+    var latestImages: Images? {
         let committed = checkers.lastCommitted
         return nodes.indices.first { nodes[$0].core.state.applied.index == committed }
             .map { nodes[$0].core.state.images }
@@ -54,7 +54,7 @@ extension World {
     /// Checks the file on which an operation has just completed.
     mutating func checkFile(after step: ImageFileStep, _ host: Int) {
         switch step {
-        case .write(let id, _, _, _), .remove(let id, _):
+        case .write(let id, _, _, _, _), .remove(let id, _):
             guard isSimulatedImage(id), let image = latestImages?[id] else { return }
             checkCopy(of: image, TextKey(id), host)
         case .assignName(let id, let name):

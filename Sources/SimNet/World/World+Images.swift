@@ -33,6 +33,7 @@ extension World {
         guard !hosts[host].images.operations.isEmpty else { return }
         let (number, step) = hosts[host].images.operations.removeFirst()
         var result = ImageFileResult.failed
+        let intact = intactPieces(touchedBy: step, host)
         if hosts[host].images.isFull(for: step, at: now) { statistics.count(.diskFull) }
         if let kind = step.fallibleStep, fails(kind, chance: options.imageFailureChance, host) {
             hosts[host].images.interrupt(step, at: now, from: &stepFailures.prng)
@@ -41,6 +42,7 @@ extension World {
             result = hosts[host].images.perform(step, at: now)
         }
         shareImageFiles(of: host)
+        checkPreserved(intact, host)
         checkFile(after: step, host)
         beginImageOperation(host)
         let revealed = damagedImage(revealedBy: step, host)
@@ -50,7 +52,11 @@ extension World {
 
     /// Applies a crash to the host's image files.
     mutating func crashImageFiles(_ host: Int, _ loss: Loss) {
+        let step = hosts[host].images.operations.first?.step
+        let intact = step.flatMap { intactPieces(touchedBy: $0, host) }
         hosts[host].images.crash(loss, at: now, from: &environment.hosts[host].faultStream)
+        // A power failure may undo bytes that were never synced, whatever was in progress.
+        if !loss.isPowerLoss || hosts[host].images.isShared { checkPreserved(intact, host) }
         shareImageFiles(of: host)
         if !imageChecks.clients.isEmpty, fails(.imageLoss, host) { deleteImageFiles(host) }
     }

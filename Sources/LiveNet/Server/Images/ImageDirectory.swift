@@ -59,8 +59,8 @@ final class ImageDirectory {
     /// A write is durable only after the next `sync`. If it fails, `errno` says why.
     func perform(_ step: ImageFileStep) -> ImageFileResult {
         switch step {
-        case .write(let id, let offset, let bytes, let lease):
-            return write(bytes, to: id, at: Int(offset), under: lease)
+        case .write(let id, let offset, let bytes, let lease, let isRepair):
+            return write(bytes, to: id, at: Int(offset), under: lease, isRepair: isRepair)
         case .read(let id, let offset, let count):
             return read(image: id, offset, count).map { .bytes($0, hash: sha256($0)) } ?? .failed
         case .readPart(let id, let part, let piece, let start):
@@ -112,9 +112,9 @@ final class ImageDirectory {
 
     // MARK: Writing
 
-    private func write(_ bytes: [UInt8], to id: String, at offset: Int, under lease: UInt64)
-        -> ImageFileResult
-    {
+    private func write(
+        _ bytes: [UInt8], to id: String, at offset: Int, under lease: UInt64, isRepair: Bool
+    ) -> ImageFileResult {
         let size = status(of: file(of: id))?.st_size
         // A repair in place takes no space.
         guard (size ?? 0) - bytes.count >= offset || hasFreeSpace else { return .failed }
@@ -127,7 +127,8 @@ final class ImageDirectory {
         if size == nil || names[id] == nil { hasNewNames = true }
         if names[id] == nil { names[id] = .some(nil) }
         func writeBytes() -> Bool {
-            bytes.withUnsafeBytes { writer.write($0, to: file, at: offset) }
+            isRepair && readAll(bytes.count, from: file, at: offset) == bytes
+                || bytes.withUnsafeBytes { writer.write($0, to: file, at: offset) }
         }
         guard let fence else { return writeBytes() ? .done : .failed }
         let shared = LeaseFence.File(id: id, path: self.file(of: id), descriptor: file)
@@ -213,6 +214,12 @@ final class ImageDirectory {
         return true
     }
 
+    /// True if the internal file is shorter than this one, as while it is being repaired from it.
+    private func isSourceOfRepair(_ name: String, of id: String) -> Bool {
+        guard let own = status(of: file(of: id)), own.st_nlink == 1 else { return false }
+        return own.st_size < status(of: "\(path)/\(name)")?.st_size ?? 0
+    }
+
     /// Finds the node's image files and their human-readable links. The directory itself may have
     /// been deleted or replaced.
     @discardableResult
@@ -239,7 +246,7 @@ final class ImageDirectory {
             let id = String(name[..<end])
             if idsByInode[file] == id {
                 names[id] = name
-            } else if names[id] == nil {
+            } else if names[id] == nil || isSourceOfRepair(name, of: id) {
                 separateFiles[id] = name
             }
         }

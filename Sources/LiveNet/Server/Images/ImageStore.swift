@@ -113,7 +113,7 @@ final class ImageStore: @unchecked Sendable {
     private func performNow(_ number: UInt64, _ step: ImageFileStep) {
         let result = directory.perform(step)
         var written: String?
-        if case .write(let id, _, _, _) = step {
+        if case .write(let id, _, _, _, _) = step {
             if result == .done { written = id }
             if result == .failed { record(errno) }
         }

@@ -167,7 +167,10 @@ public enum ImageFileStep: Writable {
     ///
     /// Once a newer lease has written to the file, this changes nothing. It still succeeds if the file
     /// has these bytes already.
-    indirect case write(id: String, offset: UInt64, [UInt8], lease: UInt64)
+    ///
+    /// With `isRepair`, bytes that the disk has already are only synced. Most pieces of a damaged file
+    /// are intact, and must not be written again to a disk that has shown a fault.
+    indirect case write(id: String, offset: UInt64, [UInt8], lease: UInt64, isRepair: Bool = false)
     case read(id: String, offset: UInt64, count: UInt64)
     /// Give the file of a complete image its readable name, unless it already has it.
     case assignName(id: String, name: String)
@@ -188,8 +191,9 @@ public enum ImageFileStep: Writable {
 
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .write(let id, let offset, let bytes, let lease):
+        case .write(let id, let offset, let bytes, let lease, let isRepair):
             writer.write(kind: 0, id, offset, bytes, lease)
+            writer.write(fields: isRepair)
         case .read(let id, let offset, let count): writer.write(kind: 1, id, offset, count)
         case .assignName(let id, let name): writer.write(kind: 2, id, name)
         case .remove(let id, let position): writer.write(kind: 3, id, position)

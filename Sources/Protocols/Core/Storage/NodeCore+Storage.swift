@@ -94,7 +94,7 @@ extension NodeCore {
         storage.imageQuota(configured: configuration.limits.imageQuota)
     }
     package var stalledEntry: LogIndex? { storage.stalledEntry(state) }
-    package var unrecoverableBlockCount: Int { storage.unrecoverableBlocks(state).count }
+    package var unrecoverableBlockCount: Int { storage.unrecoverableBlockCount(state) }
     package func damagedBlocks(limit: Int) -> [DamagedBlock] {
         storage.damagedBlocks(limit: limit, state)
     }

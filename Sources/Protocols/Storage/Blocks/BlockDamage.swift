@@ -59,6 +59,16 @@ struct BlockDamage: Equatable, Sendable {
         return nil
     }
 
+    /// Forgets the blocks that were given up. An operator does that in the order of their names, so
+    /// they are the first ones. A lap finds any others.
+    mutating func forgetGivenUp(among holders: CopyHolders, _ state: some StoredState) {
+        for _ in 0..<RepairRequest.maxCount {
+            guard let name = repairs.failures.unrecoverable(among: holders, limit: 1).first,
+                referenceInUse(name, state) == nil
+            else { return }
+        }
+    }
+
     mutating func requireSnapshot() { needsSnapshot = true }
 
     /// True at most once per `pause`, if the snapshot must be replaced.
@@ -84,7 +94,7 @@ struct BlockDamage: Equatable, Sendable {
 
     func checkInvariants(_ check: inout Invariants) {
         repairs.checkInvariants(&check)
-        for name in repairs.names {
+        for name in repairs.names() {
             check("a damaged block is found by its name", repairs[name]?.reference.name == name)
             check("a located block is not counted twice", !locator.contains(name))
         }

@@ -53,8 +53,10 @@ extension NodeStorage {
     /// The unrecoverable ones come first.
     package func damagedBlocks(limit: Int, _ state: some StoredState) -> [DamagedBlock] {
         guard damage.repairs.count > 0 else { return [] }
-        let first = unrecoverableBlocks(state).prefix(limit)
-        let others = damage.repairs.names.prefix(limit).filter { !first.contains($0) }
+        let first = damage.repairs.failures.unrecoverable(among: copyHolders, limit: limit) {
+            isOnlyInPacks($0, state)
+        }
+        let others = damage.repairs.names(limit: limit).filter { !first.contains($0) }
         return (first + others).prefix(limit).compactMap { damagedBlock($0, state) }
     }
 
@@ -77,20 +79,31 @@ extension NodeStorage {
         }
     }
 
-    package func unrecoverableBlocks(_ state: some StoredState) -> [BlockName] {
-        damage.repairs.unrecoverable(among: copyHolders).filter { isOnlyInPacks($0, state) }
+    /// A block that is in memory again, or no longer used, does not count. Only the first ones are
+    /// checked for that, because there may be 65,536.
+    package func unrecoverableBlockCount(_ state: some StoredState) -> Int {
+        let failures = damage.repairs.failures
+        guard failures.count > 0 else { return 0 }
+        let first = failures.unrecoverable(among: copyHolders, limit: RepairRequest.maxCount)
+        return failures.unrecoverableCount(among: copyHolders)
+            - first.count { !isOnlyInPacks($0, state) }
     }
 
-    /// See `Repairs.dependents`.
-    package func blocks(dependingOn absent: NodeID, _ state: some StoredState) -> [BlockName] {
-        damage.repairs.dependents(of: absent, among: copyHolders)
-            .filter { isOnlyInPacks($0, state) }
+    /// See `RepairFailures.dependents`.
+    package func blocks(dependingOn absent: NodeID, limit: Int, _ state: some StoredState)
+        -> [BlockName]
+    {
+        damage.repairs.failures.dependents(of: absent, among: copyHolders, limit: limit) {
+            isOnlyInPacks($0, state)
+        }
     }
 
     /// How many damaged blocks the member may be able to supply. Repairs that a restart would undo
     /// count as one.
     package func blockCount(awaitedFrom member: NodeID) -> Int {
-        let open = damage.count - damage.repairs.names(lackedBy: member).count
+        let failures = damage.repairs.failures
+        let open =
+            damage.count - failures.count + failures.count(awaitedFrom: member, among: copyHolders)
         return max(open, hasUnsavedRepairs ? 1 : 0)
     }
 }

@@ -63,6 +63,9 @@ extension NodeStorage {
             damage.locate(in: state)
             if damage.isLocating { emit(.resume(at: now + .milliseconds(1))) }
         }
+        if isTick, damage.repairs.failedCount > 0 {
+            damage.forgetGivenUp(among: copyHolders, state)
+        }
         if damage.takeSnapshotRequest(at: now, pause: configuration.requestTimeout) {
             replaceSnapshot()
         }

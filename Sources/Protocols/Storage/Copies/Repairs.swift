@@ -28,8 +28,8 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
 
     private struct Record: Equatable, Sendable {
         var location: Location
-        /// The members whose last answer was that they cannot read it either.
-        var lackedBy: [NodeID] = []
+        var status = RepairFailures<Name>.Status()
+        var laterCount = 0
         var hasFailed = false
         var wasUnrecoverable = false
     }
@@ -61,14 +61,15 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
     /// How many laps have begun since anything gave hope that another one could succeed.
     private var vainLaps = 0
     private var retry = Retry.none
-    /// How many items have had a round in vain.
-    package private(set) var failedCount = 0
+    /// The items that have had a round in vain.
+    package private(set) var failures = RepairFailures<Name>()
 
     package init() {}
 
     // MARK: Items
 
     package var count: Int { records.count }
+    package var failedCount: Int { failures.count }
     package subscript(name: Name) -> Location? { records.read(name) { $0.location } }
     package func contains(_ name: Name) -> Bool { records.contains(name) }
 
@@ -91,9 +92,28 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
         records.update(name) { change(&$0.location) }
     }
 
+    /// Sets how an item counts in `failures`. By default, it is damage and nothing waits behind it.
+    package mutating func classify(_ name: Name, isDamage: Bool, laterCount: Int) {
+        changeRecord(of: name) {
+            $0.status.isDamage = isDamage
+            $0.laterCount = laterCount
+        }
+    }
+
+    /// Keeps `failures` in step with the record.
+    private mutating func changeRecord(of name: Name, _ change: (inout Record) -> Void) {
+        guard let old = records[name] else { return }
+        var new = old
+        change(&new)
+        guard new != old else { return }
+        records[name] = new
+        if old.hasFailed { failures.remove(name, old.status) }
+        if new.hasFailed { failures.add(name, new.status, laterCount: new.laterCount) }
+    }
+
     package mutating func remove(_ name: Name) {
         guard let record = records.removeValue(forKey: name) else { return }
-        if record.hasFailed { failedCount -= 1 }
+        if record.hasFailed { failures.remove(name, record.status) }
         untried[name] = nil
         for index in rounds.indices { rounds[index].names.removeAll { $0 == name } }
         rounds.removeAll { $0.names.isEmpty }
@@ -170,15 +190,15 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
             let index = rounds.firstIndex(where: { $0.request == id && $0.sources[0] == source })
         {
             for name in rounds[index].names where !lacks.contains(name) {
-                records.update(name) { $0.lackedBy.removeAll { $0 == source } }
+                changeRecord(of: name) { $0.status.lackedBy.removeAll { $0 == source } }
                 vainLaps = 0
             }
             rounds[index].sources.removeFirst()
             rounds[index].request = nil
             rounds[index].deadline = .distantFuture
         }
-        for name in lacks {
-            records.update(name) { if !$0.lackedBy.contains(source) { $0.lackedBy.append(source) } }
+        for name in lacks where !isLacked(name, by: source) {
+            changeRecord(of: name) { $0.status.lackedBy = ($0.status.lackedBy + [source]).sorted() }
         }
     }
 
@@ -189,11 +209,12 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
         let names = rounds.filter(\.sources.isEmpty).flatMap(\.names)
         rounds.removeAll(where: \.sources.isEmpty)
         return names.compactMap { name in
-            guard var record = records[name] else { return nil }
-            if !exchange(&record.hasFailed, with: true) { failedCount += 1 }
-            let isNew = !record.wasUnrecoverable && holders.all.allSatisfy(record.lackedBy.contains)
-            if isNew { record.wasUnrecoverable = true }
-            records[name] = record
+            guard let record = records[name] else { return nil }
+            let isNew = !record.wasUnrecoverable && record.status.isLacked(byAll: holders.all)
+            changeRecord(of: name) {
+                $0.hasFailed = true
+                if isNew { $0.wasUnrecoverable = true }
+            }
             return Failure(name: name, hasBecomeUnrecoverable: isNew)
         }
     }
@@ -201,7 +222,9 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
     /// Must follow the start and the end of a link. The peer is then asked again.
     package mutating func forgetReplies(of peer: NodeID) {
         guard !records.isEmpty else { return }
-        records.updateAll { $0.lackedBy.removeAll { $0 == peer } }
+        for name in records.compactMap({ $1.status.lackedBy.contains(peer) ? $0 : nil }) {
+            changeRecord(of: name) { $0.status.lackedBy.removeAll { $0 == peer } }
+        }
         for index in rounds.indices
         where rounds[index].request != nil && rounds[index].sources[0] == peer {
             rounds[index].deadline = .zero
@@ -229,7 +252,7 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
     package func hasFailed(_ name: Name) -> Bool { records.read(name) { $0.hasFailed } ?? false }
 
     package func isLacked(_ name: Name, by member: NodeID) -> Bool {
-        records.read(name) { $0.lackedBy.contains(member) } ?? false
+        records.read(name) { $0.status.lackedBy.contains(member) } ?? false
     }
 
     /// The members that may still have a copy. Without any, the item is unrecoverable.
@@ -239,31 +262,21 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
 
     /// True if waiting is pointless: all connected members, which are a majority, lack the item.
     package func isUnavailable(_ name: Name, among holders: CopyHolders) -> Bool {
-        let lackedBy = records.read(name) { $0.lackedBy } ?? []
+        let lackedBy = records.read(name) { $0.status.lackedBy } ?? []
         return lackedBy.count > holders.voterCount / 2
             && holders.reachable.allSatisfy(lackedBy.contains)
     }
 
-    // The remaining reports take time linear in the records.
-
-    package var names: [Name] { records.map(\.key) }
-
-    package func names(lackedBy member: NodeID) -> [Name] {
-        records.compactMap { $1.lackedBy.contains(member) ? $0 : nil }
-    }
-
-    package func unrecoverable(among holders: CopyHolders) -> [Name] {
-        records.compactMap { holders.all.allSatisfy($1.lackedBy.contains) ? $0 : nil }
-    }
-
-    /// The items that this absent member may have, and that all connected ones lack.
-    package func dependents(of absent: NodeID, among holders: CopyHolders) -> [Name] {
-        guard holders.all.contains(absent), !holders.reachable.contains(absent) else { return [] }
-        return records.compactMap { holders.reachable.allSatisfy($1.lackedBy.contains) ? $0 : nil }
-    }
+    package func names(limit: Int = .max) -> [Name] { records.prefix(limit).map(\.key) }
 
     package func checkInvariants(_ check: inout Invariants) {
+        failures.checkInvariants(&check)
         check("the failed repairs add up", failedCount == records.count { $0.value.hasFailed })
+        for (name, record) in records where record.hasFailed {
+            check(
+                "a failed repair is in its group",
+                failures.laterCount(of: name, record.status) == record.laterCount)
+        }
         let busy = namesInRounds
         check("only recorded items are searched for", busy.allSatisfy(records.contains))
         check("an item is in one round", busy.allSatisfy { name in busy.count { $0 == name } == 1 })

@@ -109,8 +109,9 @@ package enum Trace {
 
     static func text(_ step: ImageFileStep) -> String {
         switch step {
-        case .write(let id, let offset, let bytes, let lease):
-            "write \(bytes.count) bytes of \(id) at \(offset) under lease \(lease)"
+        case .write(let id, let offset, let bytes, let lease, let isRepair):
+            (isRepair ? "repair" : "write")
+                + " \(bytes.count) bytes of \(id) at \(offset) under lease \(lease)"
         case .read(let id, let offset, let count): "read \(count) bytes of \(id) at \(offset)"
         case .assignName(let id, let name): "keep \(id) as \(name)"
         case .remove(let id, _): "remove \(id)"
