@@ -56,8 +56,6 @@ restore:
   claim: ""
   # A file on that volume, or a directory for its newest backup.
   path: ""
-  # 1 plus the number of restores since that backup was made.
-  round: 1
 
 # For the Prometheus Operator.
 monitoring:

@@ -7,15 +7,13 @@
 #   2. on the machine of each node: restore.sh -n node1 BACKUP, and so on
 #   3. on the manager: deploy.sh
 #
-# The node's previous data is kept in its volume, as node.before-DATE. The archive also contains the settings of the
-# stack; extract them with tar -xzf.
+# The nodes serve only once all three have the same backup. A node's previous data is kept in its volume, as
+# node.before-DATE. The archive also contains the settings of the stack; extract them with tar -xzf.
 #
 #   -n, --node NODE    the node of this machine, such as node1
 #   -s, --stack NAME   the stack (chat-system)
 #   -i, --image IMAGE  the image to restore with, on all machines the one that deploy.sh will start, such as
 #                      localhost/chat-node:v1.1 (the image that ran when the backup was made)
-#   -r, --round N      1 plus the number of restores, of any backup, since this backup was made; the same
-#                      on all machines (1)
 #   -h, --help         show this help
 
 # shellcheck source=deployment/scripts/lib.sh
@@ -24,13 +22,11 @@ source "$(dirname "$0")/lib.sh"
 node=""
 backup=""
 image=""
-round=1
 while (($#)); do
     case $1 in
         -n | --node) node=$(value "$@"); shift ;;
         -s | --stack) stack=$(value "$@"); shift ;;
         -i | --image) image=$(value "$@"); shift ;;
-        -r | --round) round=$(value "$@"); shift ;;
         -h | --help) help ;;
         -*) unknown "$1" ;;
         *)
@@ -58,7 +54,7 @@ tar -xzOf "$backup" ./state | docker run --rm --interactive --volume "$volume:/d
     set -e
     trap "rm -rf /data/backup /data/restored" EXIT
     cat >/data/backup
-    parley restore /data/backup --data-dir /data/restored --node "$0" --members node1,node2,node3 --round "$1"
+    parley restore /data/backup --data-dir /data/restored --node "$0" --members node1,node2,node3
     if [ -e /data/node ]; then mv /data/node "/data/node.before-$(date -u +%Y%m%d-%H%M%S)"; fi
-    mv /data/restored /data/node' "$node" "$round" || die "$node was left as it is"
+    mv /data/restored /data/node' "$node" || die "$node was left as it is"
 say "$node has the state of $backup, restored by $image. When all nodes have it: deploy.sh"

@@ -43,7 +43,7 @@ spec:
               exit 1
           fi
           echo "Restoring $BACKUP"
-          parley restore "$BACKUP" --data-dir /data/node --round {{ .Values.restore.round }}
+          parley restore "$BACKUP" --data-dir /data/node
           touch /data/restored
       volumeMounts:
         - {name: data, mountPath: /data}

@@ -36,7 +36,7 @@
 {{- end }}
 
 {{- if .Values.restore.claim }}
-  {{- /* Otherwise a member that loses its volume would return with its old identity and old data. */}}
+  {{- /* One node founds the cluster. The others, and any that loses its volume later, must start empty to join it. */}}
   {{- if ne $replicas 1 }}
     {{- fail "A restore needs replicas=1. Clear restore.claim when you add the other nodes." }}
   {{- else if and .Release.IsInstall (lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-1" $name)) }}

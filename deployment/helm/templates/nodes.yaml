@@ -30,7 +30,7 @@ spec:
         storageClassName: {{ quote . }}
         {{- end }}
 ---
-# Running nodes need not see a change, because the cluster stores its members' addresses.
+# The cluster stores its members' addresses, so only a node that lists nobody else must restart after a change.
 apiVersion: v1
 kind: ConfigMap
 metadata:
