@@ -50,7 +50,7 @@ package struct SingleNode {
 
     package init(_ configuration: NodeConfiguration, _ durable: DurableState) throws(Violation) {
         guard let node = try? Node(configuration, durable: durable, now: .zero) else {
-            throw Violation("recovery", "a node refuses a new directory")
+            throw Violation("directory", "a node refuses a new directory")
         }
         self.init(continuing: node, at: .zero)
         try adjustClock(by: 0)

@@ -56,4 +56,6 @@ public enum Fault: UInt8, CaseIterable, Sendable {
     // The packs of one node are damaged; a block is destroyed on all nodes
     case packDamaged
     case blockDestroyed
+    // The operator restores a backup on a node
+    case backupRestored
 }

@@ -102,7 +102,7 @@ struct AccessRecordFuzzer {
         configuration.access = setting ?? .open
         configuration.followsAccessRecord = setting == nil
         guard let node = try? Node(configuration, durable: hosts[host].disk, now: now) else {
-            throw Violation("recovery", "\(configuration.id) refuses its own directory")
+            throw Violation("directory", "\(configuration.id) refuses its own directory")
         }
         hosts[host].node = node
         for peer in hosts.indices where peer != host && hosts[peer].node != nil {

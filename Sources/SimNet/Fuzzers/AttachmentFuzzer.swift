@@ -213,7 +213,7 @@ struct AttachmentFuzzer {
             index = index.next
         }
         guard let node = try? Node(configuration, durable: durable, now: host.now) else {
-            throw Violation("recovery", "a node refuses a snapshot with images of rooms")
+            throw Violation("directory", "a node refuses a snapshot with images of rooms")
         }
         return SingleNode(continuing: node, at: host.now)
     }

@@ -128,12 +128,12 @@ package struct CommittedDurableChecker: Checker {
         }
     }
 
-    /// A majority must claim a newly committed index. Entry 1 is exempt, because each node writes
-    /// it itself.
+    /// A majority must claim a newly committed index. A cluster's first entry is exempt, because each
+    /// founder writes it itself.
     package mutating func checkCommit(
         _ id: NodeID, upTo index: LogIndex, by voters: [NodeID], _ committed: borrowing CommittedLog
     ) throws(Violation) {
-        guard index > LogIndex(1) else { return }
+        guard index > committed.base.index.next else { return }
         exercised += 1
         var holders = 0
         for voter in voters where records[voter].claims(index, committed) { holders += 1 }

@@ -69,9 +69,10 @@ public struct Checkers: Sendable {
     /// majority that does not serve.
     public static let names =
         Checkers().nonServiceCounts.map(\.name) + [
-            "recovery", "halt", "peer-fault", "contradiction", "addressing", "edge", "codec",
+            "directory", "halt", "peer-fault", "contradiction", "addressing", "edge", "codec",
             "convergence", World.liveness, "endless", World.backup, World.leftovers,
             World.diskSpace, World.blocks, World.erasure, World.retention, "redis-copy",
+            RecoveryChecker.name,
         ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
 
     func isMuted(_ name: String) -> Bool { muted.contains(name) }

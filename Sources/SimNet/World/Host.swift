@@ -55,6 +55,8 @@ package struct Host: Sendable {
     var backup: DiskBackup?
     /// The directory was emptied, and the cluster has not accepted the new one as a member yet.
     var isWiped = false
+    /// The operator has replaced the first directory during a recovery.
+    var isReplaced = false
     /// The node is configured with limits that are too low, such as `undersizedStateBytes`.
     var isUndersized = false
     /// The newest cluster version that the node's binary supports.

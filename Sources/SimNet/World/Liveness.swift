@@ -4,6 +4,7 @@ extension World {
     /// hosts.
     mutating func beginSettling() {
         phase = .settling
+        if let members = finishRecovery() { recovery?.finalMembers = members }
         chooseCore()
         rules.removeAll()
         candidates = nil
@@ -102,6 +103,7 @@ extension World {
     private var undamagedHosts: [Int] {
         hosts.indices.filter {
             !hosts[$0].isDamaged && !hosts[$0].isWiped && environment.hosts[$0].status != .lost
+                && recovery?.finalMembers?.contains($0) != false
         }
     }
 
@@ -196,6 +198,7 @@ extension World {
         do throws(Violation) {
             try checkImages(on: core)
             try checkers.checkAnswers(clients)
+            guard recovery?.hasLaterClusters != true else { return }
             try checkers.finished(loaded)
             try checkers.checkMemberships(clients, core.map { nodes[$0] })
             if options.leaves, remoteClusters == nil { beginLeaving() }
@@ -232,7 +235,10 @@ extension World {
         let waiting = clients.indices.filter { takesPart($0) && !clients[$0].isSatisfied }
         lines += waiting.map { "client \($0) waits for \(clients[$0].statusDescription)" }
         let text = lines.joined(separator: "; ")
-        return first.checker == World.liveness
-            ? .stuck(text) : .violated(Violation(first.checker, text))
+        guard first.checker == World.liveness else {
+            return .violated(Violation(first.checker, text))
+        }
+        let isRecovering = recovery?.finalMembers != nil && !checkers.isMuted(RecoveryChecker.name)
+        return isRecovering ? .violated(Violation(RecoveryChecker.name, text)) : .stuck(text)
     }
 }

@@ -6,6 +6,7 @@ extension World {
         case .backUp(let hosts):
             for host in hosts where environment.mayInject(host) { backUp(host) }
         case .restore(let hosts, let downtime): restore(hosts, downtime)
+        case .recovery(let step): perform(step)
         case .reseed(let future): reseed(future)
         case .drain, .failSync, .fillDisk, .misdirect, .rot, .jump, .wipe, .damagePacks:
             if let host = planned.action.hosts.first, environment.mayInject(host) {

@@ -45,6 +45,7 @@ extension Plan {
         let scripted =
             lags(options, seed: seed) + outage(options, seed: seed) + rollout(options)
             + replacement(options) + lastCopies(options, seed: seed) + slowLink(options)
+            + restores(options, seed: seed)
         plan.faults += scripted.filter { $0.at >= after }
         plan.sortByTime()
         return plan

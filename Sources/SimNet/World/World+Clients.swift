@@ -283,6 +283,7 @@ extension World {
                 remoteClusters?.observations.append((client, observation))
                 return
             }
+            guard recovery == nil || observeDuringRecovery(observation, of: client) else { return }
             do throws(Violation) {
                 try checkers.observed(
                     ClientID(client), observation, at: Instant(nanoseconds: now))

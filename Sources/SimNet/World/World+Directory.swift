@@ -21,7 +21,7 @@ extension World {
         if recovered.durable.mayLackTail, hosts[host].powerLossesAtCleanStart == powerLosses,
             !hosts[host].isDamaged, hosts[host].restoredFrom == nil
         {
-            fail("recovery", "\(id) doubts its log, although only its process has crashed")
+            fail("directory", "\(id) doubts its log, although only its process has crashed")
         }
         hosts[host].powerLossesAtCleanStart = recovered.durable.mayLackTail ? nil : powerLosses
         if probe == nil, recovered.boot > Boot(1), stepFailures.prng.chance(1, in: 2) {
@@ -72,7 +72,7 @@ extension World {
                 || found.end != durable.end
                 || !found.entries.suffix(durable.entries.count).elementsEqual(durable.entries)
         else { return }
-        fail("recovery", "\(hosts[host].id) would start although \(name) is \(damage)")
+        fail("directory", "\(hosts[host].id) would start although \(name) is \(damage)")
     }
 
     private mutating func damaged(
@@ -117,7 +117,7 @@ extension World {
         }
         guard isRead, found != nil else { return }
         fail(
-            "recovery",
+            "directory",
             "\(hosts[host].id) would start after a clean stop although \(file) is damaged")
     }
 

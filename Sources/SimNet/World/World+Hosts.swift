@@ -48,21 +48,13 @@ extension World: Driver {
             return
         }
         environment.hosts[host].deadline = nodes[host].deadline
-        checkers.committedDurable.willStart(hosts[host].id, isDamaged: hosts[host].isDamaged)
+        if !startsElsewhere(host, from: recovered.durable) { checkStart(host, recovered.durable) }
         // The node started, so at most the tail of the log was damaged, and recovery has truncated
         // it.
         hosts[host].isDamaged = hosts[host].isDamaged && nodes[host].core.raft.isInRepair
         hosts[host].isTailDamaged = hosts[host].isDamaged
         if nodes[host].core.raft.isInRepair {
             note { "\($0.hosts[host].id)'s log may lack what it acknowledged" }
-        }
-        do throws(Violation) {
-            checkers.started(hosts[host].id, from: recovered.durable)
-            checkers.rollback.started(
-                hosts[host].id, supporting: hosts[host].version, at: Instant(nanoseconds: now))
-            try checkers.restarted(hosts[host].id, nodes[host])
-        } catch {
-            fail(error)
         }
         push(.wallSecond, host: host, epoch: environment.hosts[host].processEpoch)
         environment.scheduleTick(host)
@@ -71,10 +63,24 @@ extension World: Driver {
         beginMeasuring(host, compactedThrough: recovered.compactedThrough)
     }
 
+    private mutating func checkStart(_ host: Int, _ durable: DurableState) {
+        let id = hosts[host].id
+        checkers.committedDurable.willStart(id, isDamaged: hosts[host].isDamaged)
+        checkers.started(id, from: durable)
+        checkers.rollback.started(
+            id, supporting: hosts[host].version, at: Instant(nanoseconds: now))
+        do throws(Violation) { try checkers.restarted(id, nodes[host]) } catch { fail(error) }
+    }
+
+    /// The members in a host's settings. After a restore, all nodes have their first names again.
+    private func configuredMembers(_ host: Int) -> [NodeID] {
+        hosts.indices.map { recovery == nil || $0 == host ? hosts[$0].id : NodeID(UInt32($0 + 1)) }
+    }
+
     private func configuration(_ host: Int, _ recovered: RecoveryResult) -> NodeConfiguration {
         let identity = recovered.identity
         var configuration = NodeConfiguration(
-            id: hosts[host].id, members: hosts.map(\.id), incarnation: identity.incarnation,
+            id: hosts[host].id, members: configuredMembers(host), incarnation: identity.incarnation,
             boot: identity.boot,
             seed: environment.streamSeed &* 31 &+ UInt64(host) &+ UInt64(identity.boot.rawValue)
                 &* 977
@@ -102,7 +108,7 @@ extension World: Driver {
             if case .corrupt(let file, let length, .shortened) = error,
                 environment.hosts[host].disk.read(file)?.count != length
             {
-                fail("recovery", "\(hosts[host].id) misjudges a length: \(error.description)")
+                fail("directory", "\(hosts[host].id) misjudges a length: \(error.description)")
             }
             refuse(host, error.description)
             return nil
@@ -118,7 +124,7 @@ extension World: Driver {
             statistics.count(mark: .recoveryRefused)
             return
         }
-        fail("recovery", "\(hosts[host].id) refuses a directory that no fault damaged: \(reason)")
+        fail("directory", "\(hosts[host].id) refuses a directory that no fault damaged: \(reason)")
     }
 
     private mutating func open(_ host: Int) throws(RecoveryError) -> RecoveryResult? {
@@ -136,7 +142,7 @@ extension World: Driver {
         }
         // Faults damage only content that recovery must verify.
         if let corrupted {
-            fail("recovery", "\(hosts[host].id) starts although \(corrupted) is damaged")
+            fail("directory", "\(hosts[host].id) starts although \(corrupted) is damaged")
         }
         return recovered
     }
@@ -178,7 +184,8 @@ extension World: Driver {
             dropClient(client, host, code: 0, within: .milliseconds(200))
             hosts[host].connected[client] = 0
         }
-        checkers.crashed(hosts[host].id)
+        if isInFirstCluster(host) { checkers.crashed(hosts[host].id) }
+        crashedElsewhere(host)
     }
 
     // MARK: Events

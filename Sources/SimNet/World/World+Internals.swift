@@ -16,6 +16,7 @@ extension World {
         let committed = checkers.lastCommitted
         let judged = committed > before ? hosts.indices : stepped..<stepped + 1
         for host in judged where environment.hosts[host].status == .up {
+            guard recovery == nil || isInFirstCluster(host) else { continue }
             let clock = environment.hosts[host].clock.monotonic(at: now)
             let reading = max(clock, environment.hosts[host].lastNow)
             let applied = nodes[host].core.state.applied.index

@@ -29,8 +29,11 @@ extension World {
         let committed = checkers.lastCommitted
         var violation: Violation?
         do throws(Violation) {
-            environment.hosts[host].deadline = try World.stepAndCheck(
-                &nodes[host], hosts[host].id, event, reading, now, &out, &checkers, connectionNames)
+            environment.hosts[host].deadline =
+                try recovery == nil
+                ? World.stepAndCheck(
+                    &nodes[host], hosts[host].id, event, reading, now, &out, &checkers,
+                    connectionNames) : stepDuringRecovery(host, event, reading, &out)
         } catch {
             violation = error
         }
@@ -110,7 +113,7 @@ extension World {
     /// Steps a node and runs the checkers on it; returns its deadline.
     ///
     /// Works on the node in place, because each access to an element of the array would copy it.
-    private static func stepAndCheck(
+    static func stepAndCheck(
         _ node: inout Node, _ id: NodeID, _ event: NodeEvent, _ reading: Instant, _ world: Int64,
         _ out: inout Outbox<NodeEffect>, _ checkers: inout Checkers, _ names: ConnectionIDMap
     ) throws(Violation) -> Instant? {
@@ -173,6 +176,7 @@ extension World {
                 "contradiction",
                 "\(hosts[host].id) says that \(leader) lacks the committed entry "
                     + "\(index.rawValue)")
+        case .secondCluster where recovery?.checker.mayWithdraw(host) == true: break
         case .outdatedCopy, .secondCluster:
             fail("halt", "\(hosts[host].id) withdraws without cause: \(note)")
         case .entriesLost(let last, let through):

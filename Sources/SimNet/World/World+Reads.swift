@@ -59,7 +59,7 @@ extension World {
             case .job(let job): enqueue(job, host)
             case .readEntries(let read?): begin(read, host) { .result(.entries($0.entries)) }
             case .readEntries(nil):
-                fail("recovery", "\(hosts[host].id) must apply entries that it has deleted")
+                fail("directory", "\(hosts[host].id) must apply entries that it has deleted")
             case .readBlocks(let read): finishRead(.blocks(read), host)
             case .deliver(let result):
                 hosts[host].storage.completed.append(.result(result))
@@ -91,7 +91,7 @@ extension World {
         {
             return true
         }
-        fail("recovery", "\(hosts[host].id) cannot find on disk what it must send to a follower")
+        fail("directory", "\(hosts[host].id) cannot find on disk what it must send to a follower")
         return true
     }
 
@@ -114,7 +114,7 @@ extension World {
             if stepFailures.prng.chance(1, in: 8) {
                 files.flippedBit = stepFailures.prng.int(in: 0..<1 << 24)
                 if let damaged = try? read.perform(on: files), damaged != content {
-                    fail("recovery", "\(hosts[host].id) would not notice damage in what it reads")
+                    fail("directory", "\(hosts[host].id) would not notice damage in what it reads")
                 }
             }
         } catch {
@@ -159,7 +159,8 @@ extension World {
         case .failure(let error):
             note { "\($0.hosts[host].id) stops: \(error)" }
             guard hosts[host].isDamaged else {
-                return fail("recovery", "\(hosts[host].id) cannot read an undamaged file: \(error)")
+                return fail(
+                    "directory", "\(hosts[host].id) cannot read an undamaged file: \(error)")
             }
             crashAndRestart(host, .nothing)
         }

@@ -69,8 +69,8 @@ extension World {
     var remainingWork: [RemainingWork] {
         let core = coreHosts
         let storage = core.flatMap { hosts[$0].storage.inspection.remainingWork }
-        let optional =
-            storage.filter { $0.checker != World.diskSpace } + checkers.remainingWork(of: coreIDs)
+        let owed = core.allSatisfy(isInFirstCluster) ? checkers.remainingWork(of: coreIDs) : []
+        let optional = storage.filter { $0.checker != World.diskSpace } + owed
         // Only equal states can be compared, so the rest is required even if its checker is muted.
         return storage.filter { $0.checker == World.diskSpace && !checkers.isMuted($0.checker) }
             + (clientWork + replicationWork(core) + removalWork(core) + imageWork(core))

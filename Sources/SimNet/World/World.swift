@@ -64,6 +64,8 @@ public struct World: Sendable {
     package var clientLinks: [ClientLink]
     let clientClock: ClientClock
     package var checkers: Checkers
+    /// Nil unless a second cluster may arise.
+    var recovery: Recovery?
     var messages = Pool<PeerMessage>(
         empty: .raft(RaftMessage(group: .main, term: .zero, body: .timeoutNow)))
     var requests = Pool<ClientRequest>(empty: .openSession)
@@ -279,6 +281,9 @@ public struct World: Sendable {
         }
         statistics.checkers.append(
             Statistics.Count(name: World.leftovers, count: UInt64(leftoverChecks)))
+        statistics.checkers.append(
+            Statistics.Count(
+                name: RecoveryChecker.name, count: UInt64(recovery?.checker.exercised ?? 0)))
         var result = RunResult(
             seed: seed, options: options, verdict: verdict ?? .held,
             simulated: Interval(nanoseconds: now), digest: digest.value, statistics: statistics)

@@ -127,7 +127,8 @@ extension Driver {
         case .partition, .oneWay, .cut, .clog, .resetLink, .heal:
             if environment.phase == .chaos { injectNetworkFault(planned, number) }
         case .rule, .candidates, .resetClient, .unreachable, .order, .drain, .transfer, .failSync,
-            .fillDisk, .misdirect, .rot, .jump, .backUp, .restore, .wipe, .reseed, .damagePacks:
+            .fillDisk, .misdirect, .rot, .jump, .backUp, .restore, .wipe, .reseed, .damagePacks,
+            .recovery:
             break
         }
     }

@@ -17,6 +17,7 @@ extension FaultAction {
         case .candidates(let only, _): only ?? []
         case .crash(let hosts, _, _), .backUp(let hosts), .restore(let hosts, _): hosts
         case .order(_, .go(let host)), .order(_, .remove(let host, _)): [host]
+        case .recovery(let step): step.hosts
         case .transfer(let target): target.map { [$0] } ?? []
         case .heal, .resetClient, .order, .reseed: []
         }

@@ -60,6 +60,7 @@ extension ScenarioScanner {
             return name == "restore"
                 ? .restore(hosts, downtime: try lasting()) : .backUp(hosts)
         case "wipe": return .wipe(try host(), downtime: try lasting())
+        case "operator": return .recovery(try recoveryStep())
         case "reseed":
             guard let future = UInt64(try word("a number")) else {
                 throw syntaxError("reseed needs a whole number")
@@ -70,7 +71,7 @@ extension ScenarioScanner {
                 "unknown action '\(name)': write partition, one-way, cut, clog, reset, heal,"
                     + " drop, delay, duplicate, candidates, unreachable, crash, restart, ambush,"
                     + " stumble, pause, slow, drain, transfer, stall, fail, fill, misdirect, rot,"
-                    + " damage, back-up, restore, jump, wipe, or client0 write r0 A")
+                    + " damage, back-up, restore, jump, wipe, operator, or client0 write r0 A")
         }
     }
 

@@ -214,6 +214,9 @@ public enum FaultAction: Equatable, Sendable {
     case restore([Int], downtime: Interval?)
     /// Empties the data directory and starts the node again.
     case wipe(Int, downtime: Interval?)
+    // Operators
+    /// The operator takes or restores a backup.
+    case recovery(RecoveryStep)
     // Branches
     /// From here on, all random streams have another seed.
     case reseed(UInt64)

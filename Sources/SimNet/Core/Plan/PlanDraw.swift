@@ -176,6 +176,8 @@ extension FaultOptions {
             let maxJump = Interval.seconds(prng.chance(1, in: 4) ? 100_000 : 100)
             return .jump(host, by: prng.roundedInterval(.zero, maxJump * 2) - maxJump)
         case .wiped: return .wipe(host, downtime: prng.downtime(self))
+        // A restore is a procedure of several steps, which the world draws.
+        case .backupRestored: return nil
         case .setBack: return .backUp([host])
         case .transfer: return .transfer(to: prng.chance(1, in: 2) ? host : nil)
         case .messageLost, .messageDuplicated, .messageReordered, .messageLate, .slowReader,

@@ -21,11 +21,11 @@ extension FaultAction: CustomStringConvertible {
     /// The name of a host in scenarios.
     package static func name(_ host: Int) -> String { "node\(host + 1)" }
 
-    private static func names(_ hosts: [Int]) -> String {
+    static func names(_ hosts: [Int]) -> String {
         hosts.map(name).joined(separator: " ")
     }
 
-    private static func suffix(_ lasting: Interval?, noticed: Bool = false) -> String {
+    static func suffix(_ lasting: Interval?, noticed: Bool = false) -> String {
         (noticed ? " noticed" : "") + (lasting.map { " for \($0.text)" } ?? "")
     }
 
@@ -62,6 +62,7 @@ extension FaultAction: CustomStringConvertible {
         case .unreachable(let host, let lasting):
             "unreachable \(FaultAction.name(host))" + FaultAction.suffix(lasting)
         case .order(let client, let order): "client\(client) \(FaultAction.text(order))"
+        case .recovery(let step): "operator \(step.text)"
         case .reseed(let future): "reseed \(future)"
         default: processText
         }

@@ -14,6 +14,9 @@ extension Plan {
                 let remaining = hosts.filter { $0 < nodes }
                 guard !remaining.isEmpty else { return nil }
                 planned.action = .crash(remaining, loss, downtime: downtime)
+            case .recovery(let step):
+                guard let remaining = step.limited(to: nodes) else { return nil }
+                planned.action = .recovery(remaining)
             default:
                 guard planned.action.hosts.allSatisfy({ $0 < nodes }) else { return nil }
             }

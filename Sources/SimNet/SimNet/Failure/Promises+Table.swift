@@ -22,6 +22,7 @@ extension Promises {
         counters: No increment of a counter is lost or applied twice.
         custody: No message is lost, redelivered after its acknowledgement, or held by two workers at once.
         deletion: Each request to delete a room gets exactly one final answer, and that answer is correct.
+        directory: A node starts from a healthy directory, refuses a damaged one, and reads back what it wrote.
         disk-space: A node whose data fits on its disk has space for its writes, and does not report a full disk.
         durable-first: A node votes, acknowledges and counts itself only for what its disk has confirmed (Raft, figure 2).
         edge: Runs single client connections against the edge, without a cluster behind it.
@@ -56,7 +57,7 @@ extension Promises {
         peer-fault: A node accepts the messages of a correct member, and rejects forged ones.
         presence: Only members and watchers of a room receive its messages, and an idle member is removed once and not too early.
         ready: A load balancer can rely on what the nodes say about their readiness:
-        recovery: A node starts from a healthy directory, refuses a damaged one, and reads back what it wrote.
+        recovery: Only an operator's complete restore or explicit command starts another cluster. No acknowledged write is lost otherwise, and fences and versions rise across restores and stay below 2^53.
         redis-copy: The copy in Redis catches up with the queues, whatever happens to Redis, and preserves the lists of other programs.
         restored: A state that is restored from a snapshot equals the original.
         retention: Only a limit in a member's settings deletes history. The log's initial limits never do, and neither does a missing setting.

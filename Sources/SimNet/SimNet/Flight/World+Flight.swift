@@ -30,6 +30,7 @@ extension World {
         }
         options.rolloutAt = .zero
         options.load.replacementAt = .zero
+        options[.backupRestored] = .zero
         options.segmentBytes = LogWriter.defaultSegmentLimit
         // The new clients do not know the older messages, so they use other rooms.
         options.load.rooms = "future"

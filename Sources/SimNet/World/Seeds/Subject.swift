@@ -14,7 +14,10 @@ package struct Subject: Sendable {
     package let facts: [String]
     let draws: Draws
 
-    private var isQuiet: Bool { mixes.contains(.calm) }
+    /// It always has one of its partners, and no second subject of faults.
+    private let isExclusive: Bool
+
+    private var standsAlone: Bool { isExclusive || mixes.contains(.calm) }
 
     package static let factsInOneOf = 20
 
@@ -25,7 +28,7 @@ package struct Subject: Sendable {
 
     init(
         _ name: String, _ summary: String, weight: Int, mixes: [Mix], partners: String = "",
-        reaches facts: String, draws: Draws
+        reaches facts: String, isExclusive: Bool = false, draws: Draws
     ) {
         self.name = name
         self.summary = summary
@@ -33,6 +36,7 @@ package struct Subject: Sendable {
         self.mixes = mixes
         self.partners = partners.split(separator: " ").map(String.init)
         self.facts = facts.split(whereSeparator: \.isWhitespace).map(String.init)
+        self.isExclusive = isExclusive
         self.draws = draws
     }
 
@@ -43,12 +47,12 @@ package struct Subject: Sendable {
         let fault = pick(from: possible, &prng)
         let candidates = clients.filter { $0.mixes.contains(mix) }
         let partners = fault.partners.compactMap { name in candidates.first { $0.name == name } }
-        let hasPartner = !partners.isEmpty && prng.chance(3, in: 4)
+        let hasPartner = !partners.isEmpty && (prng.chance(3, in: 4) || fault.isExclusive)
         let client = hasPartner ? prng.pick(partners) : pick(from: candidates, &prng)
         let second = pick(from: possible, &prng)
         let hasSecond =
             prng.chance(1, in: 4) && second.name != fault.name
-            && ![fault, second].contains(where: \.isQuiet)
+            && ![fault, second].contains(where: \.standsAlone)
         // The first subject draws last, so that its choices hold.
         return hasSecond ? [client, second, fault] : [client, fault]
     }

@@ -19,13 +19,13 @@ extension World {
                 machine: MachineBoot(environment.hosts[host].powerLosses + 1)
             ) { disk.read($0) }
         } catch {
-            return fail("recovery", "\(id) could not start after a power failure now: \(error)")
+            return fail("directory", "\(id) could not start after a power failure now: \(error)")
         }
         let snapshot = found?.durable.snapshot
         if case .saved(let saved, _) = job.completion,
             snapshot?.point.index ?? .zero < saved.point.index
         {
-            fail("recovery", "a power failure would undo the snapshot that \(id) has saved")
+            fail("directory", "a power failure would undo the snapshot that \(id) has saved")
         }
         guard !hosts[host].packs.isIncomplete, let packs = found?.writer.files.packs,
             let chunks = snapshot?.chunks,
