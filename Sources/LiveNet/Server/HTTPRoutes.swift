@@ -174,8 +174,7 @@ extension LiveNode {
             "This node is too far behind the leader to answer in time, or was a moment ago. Check its "
                 + "link to the leader, its disk and its CPU."
         case .noSession: "This node has no session with the leader yet."
-        case .checkingPeers:
-            "This restored node is checking that no peer belongs to a live cluster."
+        case .founding(let obstacle): text(of: obstacle)
         case .secondCluster(let peers):
             "This node was restored from a backup, but another cluster is live on "
                 + "\(peers.map(\.description).joined(separator: ", ")). To rejoin that cluster, start "
@@ -205,7 +204,7 @@ extension LiveNode {
         }
     }
 
-    private var replaceCommand: String { "parley cluster replace node\(settings.node.number)" }
+    var replaceCommand: String { "parley cluster replace node\(settings.node.number)" }
 
     private func cluster(_ request: HTTPRequest) -> HTTPResponse {
         let urls = AllowedOrigins.addresses(settings.publicURLs, requestHost: request.host)
@@ -220,7 +219,10 @@ extension LiveNode {
             return problem(
                 .conflict, "There is a cluster", "\(settings.node) already belongs to one.")
         }
-        guard !node.configuration.hasImages else {
+        if let obstacle = node.core.foundingObstacle, !node.core.peering.mayFoundOnRequest {
+            return problem(.conflict, "The restore is not complete", text(of: obstacle))
+        }
+        guard node.core.peering.restored != nil || !node.configuration.hasImages else {
             return problem(.conflict, "There are images", leftoverImagesMessage)
         }
         step(.found)

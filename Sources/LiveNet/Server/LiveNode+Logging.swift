@@ -32,6 +32,10 @@ extension LiveNode {
             writeStorageNote(note)
         case .imageDamaged, .imageFilesMissing, .imageRepaired, .imageUnrecoverable:
             writeImageNote(note)
+        case .founding(let obstacle):
+            let why = text(of: obstacle)
+            guard logLimiter.admit(why, loop.now) != nil else { break }
+            log.warning("not serving", ["why": .text(why)])
         case .secondCluster(let peer):
             log.error("not serving", ["why": .text(text(of: NotReady.secondCluster([peer])))])
         case .outdatedCopy:
@@ -286,6 +290,7 @@ extension LiveNode {
         case .tooNew:
             "its release is too new for a rolling update: stop all nodes, and update them together"
         case .removed: "it was removed from the cluster"
+        case .restored: "it was restored from a backup; to rejoin, it needs an empty data directory"
         }
     }
 }

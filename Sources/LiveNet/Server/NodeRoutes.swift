@@ -57,7 +57,7 @@ enum NodeRoutes {
         "cluster.create", .post, "/cluster/create", "Bootstrap a new cluster with only this node",
         responses: [
             .ok("it is created", created),
-            HTTPResponseSpec(409, "there is a cluster"),
+            HTTPResponseSpec(409, "there is a cluster, or a restore waits for its founders"),
         ])
 
     // MARK: Responses

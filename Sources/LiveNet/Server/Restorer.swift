@@ -15,23 +15,20 @@ public enum Restorer {
     }
 
     /// Writes the state into a directory that has at most the packs of its blocks. `images` holds the
-    /// IDs of the images whose files exist. `round` distinguishes clusters restored from the same
-    /// state.
+    /// IDs of the images whose files exist.
     public static func bootstrap(
         _ node: NodeID, of members: [NodeID], in path: String, with state: ReplicatedState,
-        images: Set<String>, round: UInt64 = 1
+        images: Set<String>
     ) throws(StorageError) {
         let loop = Loop()
         defer { loop.shutDown() }
-        let opened = try Storage.open(
-            loop: loop, path: path, node: node,
-            incarnation: state.newIncarnation(of: node, round: round))
+        let opened = try Storage.open(loop: loop, path: path, node: node)
         let storage = opened.storage
         guard opened.isNew else {
             storage.close()
             throw .notEmpty(path: path)
         }
-        let new = state.restoredAsNewCluster(by: members, images: images, round: round)
+        let new = state.restoredAsNewCluster(by: members, images: images)
         let token = PersistToken(boot: opened.identity.boot, sequence: 1)
         var failure: StorageFailure?
         storage.onFailure = {
@@ -51,10 +48,5 @@ public enum Restorer {
         loop.run()
         failure = storage.close() ?? failure
         if let failure { throw .failed(failure) }
-        // If the disk is lost and the same state is restored again, the new directory needs a
-        // higher boot than the lost one. Otherwise it could inherit that one's session, whose
-        // request numbers are already used.
-        let seconds = UInt64(max(0, WallTime.now.milliseconds / 1_000))
-        try Storage.changeIdentity(path: path, boot: Boot(seconds))
     }
 }

@@ -148,18 +148,14 @@ public final class Storage {
         }
     }
 
-    /// Changes the identity of the directory at `path`: its boot, or its node ID for a node that
-    /// has lost an earlier directory.
-    public static func changeIdentity(
-        path: String, node: NodeID? = nil, boot: Boot? = nil
-    ) throws(StorageError) {
+    /// Changes the node ID of the directory at `path`, for a node that has lost an earlier one.
+    public static func changeIdentity(path: String, node: NodeID) throws(StorageError) {
         let executor = try FileExecutor(path: path)
         defer { executor.close() }
         guard let bytes = executor.content(of: DataFile.identityName),
             let old = try? DirectoryIdentity(decoding: bytes)
         else { throw .unreadable(path: path, code: EIO) }
-        let new = DirectoryIdentity(
-            incarnation: old.incarnation, node: node ?? old.node, boot: boot ?? old.boot)
+        let new = DirectoryIdentity(incarnation: old.incarnation, node: node, boot: old.boot)
         try perform(new.saveOperations(), executor)
     }
 

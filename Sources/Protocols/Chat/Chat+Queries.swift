@@ -180,13 +180,15 @@ extension History {
         return page(of: sequences, among: sequences.count + (hasMore ? 1 : 0))
     }
 
-    /// The messages that a page of changes has at most. After a restore, the revisions of an
-    /// earlier epoch say nothing, so all changes follow them.
-    func changed(after revision: UInt64, limit: Int) -> (sequences: [UInt64], hasMore: Bool) {
+    /// The messages that a page of changes has at most. After a restore, the revisions of
+    /// another epoch say nothing, so all changes follow them.
+    package func changed(after revision: UInt64, limit: Int) -> (sequences: [UInt64], hasMore: Bool)
+    {
         let origin = History.origin(of: lastSequence)
         let limit = min(max(limit, 1), ChatQuery.maximumScatteredItems)
-        let found = sequences(
-            changedAfter: max(resolving(revision), origin) - origin, limit: limit + 1)
+        let known = resolving(revision)
+        let predatesRestore = origin > 0 && History.origin(of: known) != origin
+        let found = sequences(changedAfter: predatesRestore ? 0 : known - origin, limit: limit + 1)
         return (Array(found.prefix(limit)), found.count > limit)
     }
 

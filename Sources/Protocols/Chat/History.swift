@@ -1,6 +1,6 @@
 /// The messages of one room, numbered from 1 without gaps. The oldest are dropped block by block.
 ///
-/// A restore from a backup raises all numbers by one epoch. Clients may have seen messages that the
+/// A restore from a backup raises the epoch of all numbers. Clients may have seen messages that the
 /// backup lacks, and would otherwise confuse them with new messages that have the same numbers.
 ///
 /// A block is dropped if the remaining blocks still reach the count or byte limit, so a room keeps

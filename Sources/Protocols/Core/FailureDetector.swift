@@ -42,6 +42,8 @@ extension NodeCore {
         // A leader that hears from too few voters was paused or is partitioned itself.
         let silentVoters = state.members.count { suspects.contains($0.id) }
         guard silentVoters * 2 < state.members.count, !state.needsRaise else { return }
+        // A withdrawal may grant a lock to the next waiter.
+        guard !state.numbering.isPending else { return }
         for suspect in suspects {
             guard let session = state.nodeSession(of: suspect),
                 state.sessions.tickets.isWaiting(session)

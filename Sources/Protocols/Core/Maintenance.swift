@@ -1,7 +1,7 @@
 /// The timers and progress of a node's background work.
 package struct Maintenance: Equatable, Sendable {
-    /// The node should bootstrap a cluster by itself: its disk is empty and it has no configured
-    /// peers, or an operator requested it.
+    /// The node should bootstrap a cluster now: it has no configured peers, or an operator
+    /// requested it.
     package var mustBootstrap = false
     /// Set while the node is draining.
     package var drain: Drain?
@@ -92,13 +92,14 @@ extension NodeCore {
             {
                 return
             }
+            guard let time = state.numbering.isPending ? foundersTime : wallTime else { return }
             maintenance.sessionRequestedAt = now
             maintenance.firstSessionRequestedAt = maintenance.firstSessionRequestedAt ?? now
             let command = Command(
                 session: SessionID(0), sequence: 0, acknowledgedBelow: 0,
                 operation: .openNodeSession(
                     node: configuration.id, incarnation: configuration.incarnation,
-                    boot: configuration.boot, at: wallTime))
+                    boot: configuration.boot, at: time))
             stepRaft(.propose(.command, payload: command.encoded()))
             return
         }

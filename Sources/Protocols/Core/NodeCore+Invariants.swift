@@ -10,6 +10,7 @@ extension NodeCore {
             "buffered commands are proposed at once",
             proposals.count == 0 || proposals.since.map { wakeAt <= $0 } == true)
         check("nothing is served by old rules", session == nil || !state.needsRaise)
+        check("nothing is served by old numbers", session == nil || !state.numbering.isPending)
         storage.checkInvariants(&check)
         guard let drain = maintenance.drain else { return }
         check("a drain ends on time", wakeAt <= drain.until)

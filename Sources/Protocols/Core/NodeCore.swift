@@ -10,6 +10,7 @@ public struct NodeCore: Equatable, Sendable {
     /// Why the node halted; nil while it runs.
     public internal(set) var halted: HaltReason?
     package var peering: Peering
+    var founding = Founding()
     package var splitBrain = SplitBrainGuard()
     package var copyGuard: CopyGuard
     /// The membership against which the accepted peers were last validated.
@@ -83,7 +84,7 @@ public struct NodeCore: Equatable, Sendable {
         var prng = Prng(seed: configuration.seed)
         raft = Raft(
             id: configuration.id, boot: configuration.boot,
-            voters: (durable.snapshot == nil ? founders : state.members).map(\.id),
+            voters: (state.founders.isEmpty ? founders : state.members).map(\.id),
             learners: state.learners.map(\.id), durable: durable, configuration: configuration.raft,
             stampFloor: state.stamp,
             seed: prng.next(), now: now)
@@ -94,11 +95,13 @@ public struct NodeCore: Equatable, Sendable {
         raft.condition = storage.condition
         self.prng = prng
         appliedAt = now
-        peering = Peering(configuration, founders: founders)
+        peering = Peering(configuration, founders: founders, restored: RestoredState(state))
         copyGuard = CopyGuard(configuration, state)
         maintenance = Maintenance(now)
         if founders.isEmpty, configuration.members.count == 1 { maintenance.mustBootstrap = true }
-        if isRestoredAlone { splitBrain.beginCheck(of: peering.missing, at: now) }
+        if peering.restored != nil {
+            maintenance.mustBootstrap = founders.isEmpty && peering.foundingObstacle == nil
+        }
         if configuration.followsAccessRecord { setAccess(state.accessRecord.mode) }
     }
 
@@ -162,6 +165,11 @@ public struct NodeCore: Equatable, Sendable {
         }
     }
 
+    mutating func bootstrapRaft(voters: [NodeID], entry: Entry) {
+        raft.bootstrap(voters: voters, entry: entry, at: now, into: &raftOut)
+        performRaftEffects()
+    }
+
     private mutating func performRaftEffects() {
         merge(raftOut.marks)
         for position in raftOut.effects.indices {
@@ -202,11 +210,13 @@ public struct NodeCore: Equatable, Sendable {
     package mutating func onHello(_ hello: PeerHello, from peer: NodeID) {
         guard !copyGuard.isOutdated else { return }
         defer { if halted == nil { checkCluster(of: peer, hello) } }
+        recordClock(of: peer, hello)
         switch peering.handleHello(hello, from: peer, state, latestMembers: raft.latestMembers) {
         case .accepted:
             stepStorage(.peerUp(peer))
             stepRaft(.peerUp(peer))
-        case .waiting: emit(.note(.waitingForMembers(peering.missing)))
+        case .waiting:
+            if peering.foundingObstacle == nil { emit(.note(.waitingForMembers(peering.missing))) }
         case .refused(let refusal): emit(.note(.peerRefused(peer, refusal)))
         case .bootstrapped(let founders):
             mark(hello.founders.isEmpty ? .bootstrapped : .membershipAdopted)
@@ -226,27 +236,6 @@ public struct NodeCore: Equatable, Sendable {
         for (peer, hello) in peering.misidentifiedPeers(state, latestMembers: raft.latestMembers) {
             onHello(hello, from: peer)
         }
-    }
-
-    /// Bootstraps the cluster by writing its first entry, which is identical on all founders.
-    package mutating func bootstrap(_ founders: [Member]) {
-        maintenance.mustBootstrap = false
-        // A node that joins an existing cluster is not a founder.
-        if founders.contains(peering.localMember), let reason = configuration.bootstrapBlocker {
-            return halt(reason)
-        }
-        // The first entry is the same whichever binary writes it; a later entry raises the version.
-        let payload = MembershipPayload(
-            members: founders, clusterVersion: NodeConfiguration.foundingVersion)
-        let entry = Entry(
-            index: LogIndex(1), term: Term(1), stamp: .zero, kind: .membership,
-            payload: payload.encoded())
-        let accepted = peering.bootstrap(with: founders, state)
-        raft.bootstrap(voters: founders.map(\.id), entry: entry, at: now, into: &raftOut)
-        performRaftEffects()
-        emit(.note(.bootstrapped(ClusterID(founders: founders))))
-        for (peer, _) in peering.hellos { emit(.send(peer, .hello(peering.hello))) }
-        for peer in accepted { stepRaft(.peerUp(peer)) }
     }
 }
 

@@ -76,11 +76,13 @@ extension DurableState {
         return header?.state.members.map(\.id)
     }
 
-    /// The founders according to the snapshot or the log; empty for a new directory.
+    /// The founders according to the snapshot or the log; empty for a new or newly restored directory.
     func founders(_ state: ReplicatedState) throws(StartRefusal) -> [Member] {
-        guard snapshot == nil else { return state.founders }
+        guard snapshot == nil || state.numbering.isPending && state.founders.isEmpty else {
+            return state.founders
+        }
         guard let first = entries.first else { return [] }
-        guard first.index == LogIndex(1), first.kind == .membership,
+        guard first.index == state.applied.index.next, first.kind == .membership,
             let payload = try? MembershipPayload(decoding: first.payload)
         else { throw .membershipUnreadable }
         return payload.members

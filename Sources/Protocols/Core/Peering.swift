@@ -7,6 +7,10 @@
 /// already belongs to a cluster, the node either finds its own incarnation among the founders and
 /// continues with them, or is a newcomer. A node whose ID belongs to another incarnation is
 /// assigned a new ID (decision 0003).
+///
+/// A restored directory waits in the same way. It names its founders, which must have the same
+/// state, and all other configured members must be empty. It never becomes a newcomer, because that
+/// would discard its data.
 package struct Peering: Equatable, Sendable {
     /// The result of a hello.
     enum Verdict: Equatable, Sendable {
@@ -29,6 +33,8 @@ package struct Peering: Equatable, Sendable {
     let incarnation: Incarnation
     let configured: [NodeID]
     let versions: ClosedRange<UInt32>
+    /// Set if the node has started from the snapshot that a restore wrote.
+    package let restored: RestoredState?
     /// The first membership; empty before the cluster is bootstrapped.
     package private(set) var founders: [Member]
     /// The hellos of the connected peers.
@@ -41,22 +47,25 @@ package struct Peering: Equatable, Sendable {
     /// The peers whose messages are processed.
     package private(set) var accepted: [NodeID] = []
 
-    init(_ configuration: NodeConfiguration, founders: [Member]) {
+    init(_ configuration: NodeConfiguration, founders: [Member], restored: RestoredState? = nil) {
         id = configuration.id
         incarnation = configuration.incarnation
         configured = configuration.members
         versions = configuration.versions
+        self.restored = restored
         self.founders = founders
     }
 
     /// The identity of the cluster, once there is one.
     package var cluster: ClusterID? { founders.isEmpty ? nil : ClusterID(founders: founders) }
 
-    /// This node's first message on a link.
+    /// See `NodeCore.hello`.
     package var hello: PeerHello {
-        PeerHello(
+        var hello = PeerHello(
             incarnation: incarnation, oldestVersion: versions.lowerBound,
             newestVersion: versions.upperBound, configured: configured, founders: founders)
+        hello.restored = restored
+        return hello
     }
 
     /// The configured members that have not sent a hello yet.
@@ -121,6 +130,11 @@ package struct Peering: Equatable, Sendable {
             return isSecondCluster(hello.founders, state, latestMembers: latestMembers)
                 ? .wiped(cluster) : .refused(.foreignCluster(cluster))
         }
+        if hello.restored?.founders.contains(peer) == true,
+            !founders.contains(Member(id: peer, incarnation: hello.incarnation))
+        {
+            return .refused(.restored)
+        }
         guard matchesIncarnation(hello.incarnation, of: peer, state, latestMembers: latestMembers)
         else { return .needsNewID }
         if state.isRemoved(peer) { return .removed }
@@ -131,12 +145,12 @@ package struct Peering: Equatable, Sendable {
 
     /// True if this node is alone in its own cluster, while the peer's cluster has it under another
     /// incarnation. A node configured without peers bootstraps again when it loses its disk, and
-    /// two clusters would then serve clients. For a node restored from a backup (nonzero epoch),
-    /// see `SplitBrainGuard`.
+    /// two clusters would then serve clients. For a node restored from a backup, see
+    /// `SplitBrainGuard`.
     private func isSecondCluster(
         _ others: [Member], _ state: ReplicatedState, latestMembers: [Member]
     ) -> Bool {
-        state.epoch == 0 && founders == [localMember]
+        !state.numbering.isRestored && founders == [localMember]
             && (latestMembers.isEmpty ? state.members : latestMembers).allSatisfy {
                 $0 == localMember
             }
@@ -167,18 +181,73 @@ package struct Peering: Equatable, Sendable {
     }
 
     private mutating func handleHelloBeforeBootstrap(_ hello: PeerHello) -> Verdict {
+        if let restored { return handleHello(hello, restored) }
         if !hello.founders.isEmpty {
             // A founder with a new directory waits for a new ID.
             let founder = hello.founders.first { $0.id == id } ?? localMember
             return founder == localMember ? .bootstrapped(hello.founders) : .waiting
         }
         // If any peer already has a cluster, do not bootstrap: the others have lost their disks.
-        guard missing.isEmpty, hellos.allSatisfy({ $0.value.founders.isEmpty }) else {
+        guard missing.isEmpty, hellos.allSatisfy({ $0.value.isOfEmptyDirectory }) else {
             return .waiting
         }
         // The founders are all peers, as their hellos describe them, and this node.
         let others = hellos.map { Member(id: $0.key, incarnation: $0.value.incarnation) }
         return .bootstrapped((others + [localMember]).sorted())
+    }
+
+    private func handleHello(_ hello: PeerHello, _ restored: RestoredState) -> Verdict {
+        // A node that is not named has joined the cluster later, and has received its first snapshot.
+        let isOwnCluster =
+            restored.founders.contains(id)
+            ? hello.founders.contains(localMember) : hello.founders.map(\.id) == restored.founders
+        if isOwnCluster, !hello.founders.isEmpty { return .bootstrapped(hello.founders) }
+        return foundingObstacle == nil ? .bootstrapped(presentFounders) : .waiting
+    }
+
+    /// What a restore among the nodes waits for, before this node has a cluster.
+    var foundingObstacle: FoundingObstacle? {
+        func peers(where test: (NodeID, PeerHello) -> Bool) -> [NodeID]? {
+            let found = hellos.filter { peer, hello in
+                configured.contains { $0.number == peer.number } && test(peer, hello)
+            }
+            return found.isEmpty ? nil : found.map(\.key)
+        }
+        guard let restored else {
+            return peers { $1.founders.isEmpty && $1.restored != nil }.map { .restoredPeers($0) }
+        }
+        if let members = peers(where: { $1.isOfCluster(sender: $0) }) {
+            return .existingCluster(members)
+        }
+        for (peer, hello) in hellos {
+            guard let theirs = hello.restored, theirs != restored, configured.contains(peer) else {
+                continue
+            }
+            return .otherState(peer, theirs: theirs, own: restored)
+        }
+        if let empty = peers(where: { restored.founders.contains($0) && $1.restored == nil }) {
+            return .emptyFounders(empty)
+        }
+        guard restored.founders.contains(id) else { return .silentFounders(restored.founders) }
+        let silent = restored.founders.filter { $0 != id && hellos[$0]?.founders != [] }
+        if !silent.isEmpty { return .silentFounders(silent) }
+        return missing.isEmpty ? nil : .silentPeers(missing)
+    }
+
+    /// An operator can vouch for silent peers, and for nothing else.
+    package var mayFoundOnRequest: Bool {
+        guard founders.isEmpty else { return false }
+        return switch foundingObstacle {
+        case nil, .silentPeers?: true
+        default: false
+        }
+    }
+
+    /// This node and, if it is restored, the other founders that its directory names.
+    package var presentFounders: [Member] {
+        let others = hellos.filter { restored?.founders.contains($0.key) == true }
+            .map { Member(id: $0.key, incarnation: $0.value.incarnation) }
+        return (others + [localMember]).sorted()
     }
 
     package var localMember: Member { Member(id: id, incarnation: incarnation) }
@@ -203,6 +272,14 @@ package struct Peering: Equatable, Sendable {
                 digest.combine(hello.incarnation.rawValue)
             }
         }
+    }
+}
+
+extension PeerHello {
+    fileprivate var isOfEmptyDirectory: Bool { founders.isEmpty && restored == nil }
+
+    fileprivate func isOfCluster(sender: NodeID) -> Bool {
+        !founders.isEmpty || restored?.founders.contains(sender) == false
     }
 }
 

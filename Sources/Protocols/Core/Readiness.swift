@@ -14,8 +14,8 @@ public enum NotReady: Equatable, Sendable {
     case fetchingBlocks
     /// Its next entry needs a damaged block that no connected member has.
     case entryStalled
-    /// It was restored as a cluster of its own, and has not heard from all configured peers yet.
-    case checkingPeers
+    /// A cluster is to begin from restored directories, and cannot yet.
+    case founding(FoundingObstacle)
     /// It was restored as a cluster of its own, but these peers belong to another live cluster.
     case secondCluster([NodeID])
     /// Another process has used a copy of its data directory, so it may have forgotten votes and
@@ -39,7 +39,7 @@ public enum NotReady: Equatable, Sendable {
     public var lasts: Bool {
         switch self {
         case .waitingForMembers, .diskStalled, .contradicted, .waitingForRepair, .notAdded,
-            .fetchingBlocks, .entryStalled, .checkingPeers, .secondCluster, .outdatedCopy,
+            .fetchingBlocks, .entryStalled, .founding, .secondCluster, .outdatedCopy,
             .retiring:
             true
         case .draining, .noLeader, .noSession, .diskFull, .behind: false

@@ -134,5 +134,5 @@ extension AgentContext {
     var imageStallTimeout: Interval { configuration.limits.imageStallTimeout }
     var imageBatch: Int { configuration.limits.imageBatch }
     /// The last applied entry, on the scale of lease numbers.
-    var appliedPosition: UInt64 { state.epoch << 40 + state.applied.index.rawValue }
+    var appliedPosition: UInt64 { state.position }
 }

@@ -122,39 +122,6 @@ public struct Backup: Equatable, Sendable {
 }
 
 extension ReplicatedState {
-    /// This state as the initial state of a new cluster with these members. All its counters are
-    /// above any that the old cluster issued after the backup. Only images whose files exist are
-    /// kept. `round` distinguishes several clusters that start from the same state.
-    public func restoredAsNewCluster(
-        by members: [NodeID], images: Set<String>, round: UInt64 = 1
-    ) -> ReplicatedState {
-        var state = self
-        state.epoch += round
-        // The new cluster has no members that run an older release.
-        state.clusterVersion = state.newestVersion
-        state.founders = members.sorted().map {
-            Member(id: $0, incarnation: newIncarnation(of: $0, round: round))
-        }
-        state.members = state.founders
-        state.learners = []
-        state.sessions.resetIncarnations()
-        state.services.change(Members.self) { $0 = $0.restored }
-        state.services.change(Images.self) { $0.keep(images, at: members) }
-        state.services.chat.shiftSequences(by: round << 40)
-        return state
-    }
-
-    /// The incarnation of a node in the restored cluster. It is deterministic, so each member knows
-    /// those of the others. It includes the program version, because different versions produce
-    /// different states and must refuse each other.
-    public func newIncarnation(of id: NodeID, round: UInt64 = 1) -> Incarnation {
-        var digest = Digest(rollingDigest)
-        digest.combine(epoch + round)
-        digest.combine(UInt64(newestVersion))
-        digest.combine(UInt64(id.rawValue))
-        return Incarnation(digest.value | 1)
-    }
-
     public var completeImages: [(id: String, name: String, length: UInt64)] {
         images.table.values.filter { images[$0.key.text]?.isComplete == true }
             .map { ($0.key.text, $0.value.name, $0.value.length) }

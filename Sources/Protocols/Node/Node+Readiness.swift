@@ -4,6 +4,7 @@ extension Node {
     public var notReady: NotReady? {
         if core.maintenance.drain.isSome { return .draining }
         if let obstacle = core.obstacle { return obstacle }
+        if let obstacle = core.foundingObstacle { return .founding(obstacle) }
         if !missingMembers.isEmpty { return .waitingForMembers(missingMembers) }
         if core.maintenance.isDiskStalled { return .diskStalled }
         if raft.isContradicted { return .contradicted }

@@ -73,7 +73,7 @@ public struct Node: Machine {
         switch event {
         case .tick: onTick()
         case .peerUp(let peer):
-            if !core.copyGuard.isOutdated { core.emit(.send(peer, .hello(core.peering.hello))) }
+            if !core.copyGuard.isOutdated { core.emit(.send(peer, .hello(core.hello))) }
             agents.images.onLinkChanged(peer)
         case .peerDown(let peer):
             core.peering.forget(peer)
@@ -96,7 +96,7 @@ public struct Node: Machine {
             core.stepStorage(.snapshotChunk(peer, message))
         case .peer(let peer, .assignID(let id)):
             // The node may have adopted the peer's cluster before the new ID arrived.
-            let isBlank = core.peering.founders.isEmpty
+            let isBlank = core.peering.founders.isEmpty && core.peering.restored == nil
             if !core.raft.isMember, isBlank || core.peering.accepts(peer) {
                 core.halt(.renamed(id))
             }
@@ -129,7 +129,7 @@ public struct Node: Machine {
         case .wallClock(let reading): onWallClock(reading)
         case .drain: onDrain()
         case .transfer(let target): core.stepRaft(.transfer(target))
-        case .found: core.maintenance.mustBootstrap = core.peering.founders.isEmpty
+        case .found: core.maintenance.mustBootstrap = core.peering.mayFoundOnRequest
         case .verifyBlocks: core.stepStorage(.verifyBlocks)
         case .giveUpBlocks(let names): core.stepStorage(.giveUpBlocks(names))
         // Agents handle all other events.
@@ -140,7 +140,7 @@ public struct Node: Machine {
     /// Applies committed entries, then does the work that this has unblocked.
     private mutating func afterEvent(since before: RaftStatus) {
         guard core.halted == nil else { return }
-        if core.maintenance.mustBootstrap { core.bootstrap([core.peering.localMember]) }
+        if core.maintenance.mustBootstrap { core.bootstrap(core.peering.presentFounders) }
         handleReplacedState()
         applyCommitted()
         guard core.halted == nil else { return }

@@ -221,7 +221,7 @@ public struct Raft: Machine {
     }
 
     /// Initializes a new node with the voters and the first entry, which is identical on every
-    /// node.
+    /// node. It follows the snapshot, if the group begins with one.
     ///
     /// The entry is committed immediately. No message that depends on it is sent until it is
     /// durable.
@@ -231,7 +231,8 @@ public struct Raft: Machine {
         var step = Step(now: now)
         swap(&step.out, &out)
         defer { swap(&step.out, &out) }
-        precondition(log.last == .zero && quorum.voters.isEmpty, "\(id) is already bootstrapped")
+        precondition(
+            log.last == log.start && quorum.voters.isEmpty, "\(id) is already bootstrapped")
         memberships = [LoggedMembership(index: entry.index, voters: voters, learners: [])]
         activateMembership()
         if voters == [id] { repair = nil }

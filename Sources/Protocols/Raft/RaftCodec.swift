@@ -35,6 +35,7 @@ package enum PeerMessageKind: UInt8 {
     case deliveries
     case clusterStatus
     case retirementReport
+    case restoredHello = 60
 }
 
 extension RaftMessage: Writable {
@@ -93,7 +94,7 @@ extension RaftMessage: Writable {
     ) throws(DecodeError) -> RaftMessage.Body {
         switch kind {
         case .hello, .images, .assignID, .removed, .signal, .diskBudget, .deliveries, .blockRequest,
-            .repairRequest, .repairReply, .blocks,
+            .repairRequest, .repairReply, .blocks, .restoredHello,
             .snapshotRequest, .applied, .blocksUnavailable, .clusterStatus, .retirementReport:
             throw .malformed
         case .preVoteRequest: return .preVoteRequest(try reader.read())

@@ -4,8 +4,7 @@ public struct AppliedEntry: Sendable {
     public let index: LogIndex
     /// The entry's cluster time.
     public let stamp: ClusterTime
-    /// How many times the cluster has been recreated from a backup.
-    public let epoch: UInt64
+    package var numbering: Numbering
     /// The cluster version. The result of an entry may only change with this version: all nodes
     /// must reach the same state during a rolling upgrade and when they replay the log.
     public let version: UInt32
@@ -49,12 +48,12 @@ public struct AppliedEntry: Sendable {
     package var isRevoked: (@Sendable (_ issuer: String, _ user: String?, WallTime?) -> Bool)?
 
     package init(
-        index: LogIndex, stamp: ClusterTime, epoch: UInt64, version: UInt32, members: [Member] = [],
-        ticket: Ticket, caller: String? = nil, limits: StateLimits
+        index: LogIndex, stamp: ClusterTime, numbering: Numbering = Numbering(), version: UInt32,
+        members: [Member] = [], ticket: Ticket, caller: String? = nil, limits: StateLimits
     ) {
         self.index = index
         self.stamp = stamp
-        self.epoch = epoch
+        self.numbering = numbering
         self.version = version
         self.members = members
         self.ticket = ticket
@@ -69,9 +68,9 @@ public struct AppliedEntry: Sendable {
 
     /// The next value of a counter, such as a version.
     ///
-    /// A new epoch starts far above any value of an earlier one, so a value issued after the backup
-    /// was taken is never mistaken for a current one.
-    public func nextNumber(after last: UInt64) -> UInt64 { max(last + 1, epoch << 40 + 1) }
+    /// A restored cluster starts above the values of its predecessors, so a value issued after the
+    /// backup was taken is never mistaken for a current one.
+    public func nextNumber(after last: UInt64) -> UInt64 { max(last, numbering.floor) + 1 }
 
     /// Advances a counter and returns its new value.
     public func increment(_ last: inout UInt64) -> UInt64 {
@@ -81,9 +80,9 @@ public struct AppliedEntry: Sendable {
 
     /// A fencing token, greater than those of all earlier entries. It distinguishes the current
     /// holder of a lock from previous ones.
-    public var fence: UInt64 { epoch << 40 + index.rawValue }
+    public var fence: UInt64 { numbering.position(at: index) }
 
-    /// The ID of the session that this entry opens. It includes the epoch, because a client may
+    /// The ID of the session that this entry opens. It is the fence, because a client may
     /// still use a session that was opened after the backup from which the cluster was restored.
     package var newSession: SessionID {
         SessionID(replays(.sessionIDsWithoutEpoch) ? index.rawValue : fence)

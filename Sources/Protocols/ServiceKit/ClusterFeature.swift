@@ -24,6 +24,8 @@ public struct ClusterFeature: Sendable {
     public static let widerErasures = Self(version: 29)
     /// The state records that the cluster is closed; see `AccessRecord`.
     public static let accessRecord = Self(version: 29)
+    /// A restored state waits for its founders, whose clocks then give its `Numbering`.
+    public static let clockNumbering = Self(version: 29)
 }
 
 extension UInt32 {

@@ -38,14 +38,10 @@ package struct SingleNode {
     {
         let id = NodeID(1)
         var configuration = NodeConfiguration(
-            id: id, members: [id], incarnation: backup.newIncarnation(of: id), boot: Boot(1 << 30),
-            seed: seed)
+            id: id, members: [id], incarnation: Incarnation(2), boot: Boot(1), seed: seed)
         configuration.limits = limits
         let state = backup.restoredAsNewCluster(by: [id], images: [])
-        let snapshot = Snapshot(point: state.applied, chunks: state.snapshotChunks())
-        try self.init(
-            configuration,
-            DurableState(hardState: HardState(term: state.applied.term), snapshot: snapshot))
+        try self.init(configuration, DurableState(restored: state))
     }
 
     package init(_ configuration: NodeConfiguration, _ durable: DurableState) throws(Violation) {

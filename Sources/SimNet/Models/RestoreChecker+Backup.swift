@@ -5,6 +5,10 @@ extension RestoreChecker {
     package func checkRefounding(_ id: NodeID, _ state: ReplicatedState) throws(Violation) {
         guard let session = state.sessions.table.first?.key else { return }
         var new = state.restoredAsNewCluster(by: state.members.map(\.id), images: [])
+        new.continueNumbers(at: WallTime(milliseconds: Numbering.plausibleTimes.lowerBound))
+        let step = max(1, new.epoch - state.epoch) << 40
+        // The old cluster cannot have issued this many since the backup.
+        let firstNumber = state.position + 1 << 40
         func compare<S: Service>(_ service: S.Type) throws(Violation) {
             let difference = StructuralDiff.difference(
                 state.services.state(of: service) as Any, new.services.state(of: service) as Any)
@@ -22,10 +26,10 @@ extension RestoreChecker {
         for (room, old) in state.rooms.table where old.host == nil {
             let last = new.rooms.table[room]?.history.lastSequence ?? 0
             try Self.require(
-                last == 0 && old.history.lastSequence == 0 || last >= Self.firstNewNumber,
+                last == 0 && old.history.lastSequence == 0 || last >= step,
                 "a restored cluster numbers the messages of room \(room) from \(last)")
             try Self.require(
-                new.rooms.table[room].map { Self.isRenumbered($0, from: old) } == true,
+                new.rooms.table[room].map { Self.isRenumbered($0, from: old, by: step) } == true,
                 "a restored cluster has other messages, changes or users in room \(room)")
         }
         let name = "begins anew"
@@ -43,8 +47,7 @@ extension RestoreChecker {
         for (index, request) in requests.enumerated() {
             let outcome = new.outcome(of: request, session, UInt64(1 << 50 + index))
             try Self.require(
-                outcome.flatMap { request.number(in: $0) }.map { $0 >= Self.firstNewNumber }
-                    ?? false,
+                outcome.flatMap { request.number(in: $0) }.map { $0 >= firstNumber } ?? false,
                 "a cluster restored from the state of \(id) answers \(request) with "
                     + "\(outcome.map { "\($0)" } ?? "nothing"), which the old cluster may have issued"
             )
@@ -52,11 +55,11 @@ extension RestoreChecker {
     }
 
     /// True if the rooms differ only in the epoch of their sequence numbers.
-    private static func isRenumbered(_ new: Room, from old: Room) -> Bool {
+    private static func isRenumbered(_ new: Room, from old: Room, by step: UInt64) -> Bool {
         func shifted(_ messages: [ChatMessage]) -> [ChatMessage] {
             messages.map { message in
                 var message = message
-                message.sequence += firstNewNumber
+                message.sequence += step
                 return message
             }
         }
@@ -69,12 +72,10 @@ extension RestoreChecker {
             && new.history.messages(changedAfter: 0, limit: 50)
                 == shifted(old.history.messages(changedAfter: 0, limit: 50))
             && old.readPositions.allSatisfy { user, number in
-                new.readSequence(of: user.text) == firstNewNumber + number
+                new.readSequence(of: user.text) == History.origin(of: new.history.lastSequence)
+                    + number
             }
     }
-
-    /// The lowest number that a cluster issues after its first restore from a backup.
-    private static let firstNewNumber: UInt64 = 1 << 40
 }
 
 extension ReplicatedState {

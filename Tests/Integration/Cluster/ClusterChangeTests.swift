@@ -162,7 +162,7 @@ extension Live {
                 "room_id": room, "username": "back", "since": 20, "epoch": 0,
             ]
             let joined = try returning.request("join_room", before, for: "join_room_success")
-            #expect(joined.number("history_from") == 1 && joined.number("epoch") == 1)
+            #expect(joined.number("history_from") == 1 && joined.number("epoch") > 0)
             returning.close()
             #expect(try parley("cache get color", at: [node]) == "blue\n")
             let list = try parley("images list", at: [node])

@@ -68,7 +68,7 @@ struct IdempotencyKeysTests {
     func slotsDuringUpdate() {
         var services = Services.empty
         var old = AppliedEntry(
-            index: LogIndex(1), stamp: .zero, epoch: 0, version: 10, ticket: .noCommand,
+            index: LogIndex(1), stamp: .zero, version: 10, ticket: .noCommand,
             limits: StateLimits())
         for number in [10, 9] {
             #expect(version(services.apply(batch("x", "parley-slot/s/\(number)"), &old)) == 1)

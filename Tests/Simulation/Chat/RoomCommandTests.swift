@@ -173,11 +173,17 @@ struct RoomCommandTests {
         let history = try #require(room.state.room(room.room)).history
         #expect(history.firstSequence > 1)
         #expect(history.messages(changedAfter: 0, limit: 99) == history.last(99))
-        let restored = room.state.restoredAsNewCluster(by: [NodeID(1)], images: [])
+        let restored = room.state.refounded()
+        let origin = History.sequence(of: 0, in: restored.epoch)
         let shifted = try #require(restored.room(room.room))
         let changed = shifted.history.messages(changedAfter: 39, limit: 9)
-        #expect(changed.map(\.sequence) == [1 << 40 + 40] && changed[0].content == "edited 40")
-        #expect(shifted.readSequence(of: "ann") == 1 << 40 + 38)
+        #expect(changed.map(\.sequence) == [origin + 40] && changed[0].content == "edited 40")
+        #expect(shifted.readSequence(of: "ann") == origin + 38)
+        // An earlier restore of the same backup may have had a higher epoch.
+        for epoch in [0, restored.epoch + 1] {
+            let revision = History.sequence(of: 40, in: epoch)
+            #expect(shifted.history.changed(after: revision, limit: 1).sequences.count == 1)
+        }
     }
 
     @Test("a read position moves only forward, and not past the last message")

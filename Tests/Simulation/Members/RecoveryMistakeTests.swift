@@ -24,20 +24,22 @@ struct RecoveryMistakeTests {
         (hello.oldestVersion, hello.newestVersion) = (2, NodeConfiguration.oldestVersion - 1)
         net.isolate(1)
         net.restore(net[1].state)
+        net.step(1, .found)
         net.step(1, .peer(node(2), .hello(hello)))
         net.run(4_000, by: 20)
         #expect(net[1].notReady == .secondCluster([node(2)]))
     }
 
     @Test(
-        "a node that is restored beside its live cluster never serves, even if the others fall silent"
+        "a node that was told to found alone stops at a live cluster, even if that falls silent again"
     )
     func restoredBesideCluster() {
         var net = NodeNet.ready()
         net.isolate(1)
         net.restore(net[1].state)
+        net.step(1, .found)
         net.run(2_000, by: 20)
-        #expect(error(at: 1, &net) == .unavailable)
+        #expect(error(at: 1, &net) == nil)
         net.heal()
         net.connect(1, 2)
         net.run(2_000, by: 20)
@@ -50,13 +52,14 @@ struct RecoveryMistakeTests {
     }
 
     @Test(
-        "a restored node serves beside silent peers, and beside one without a quorum, until that has one"
+        "a node that was told to found alone serves beside a peer without a quorum, until that has one"
     )
     func restoredBesideRemains() {
         var net = NodeNet.ready()
         for id in UInt32(1)...3 { net.isolate(id) }
         net.step(2, .peerDown(node(3)))
         net.restore(net[1].state)
+        net.step(1, .found)
         net.run(4_000, by: 20)
         #expect(error(at: 1, &net) == nil)
         net.heal()
@@ -74,7 +77,7 @@ struct RecoveryMistakeTests {
     func emptiedPeers() {
         var net = NodeNet.ready()
         net.restore(net[1].state)
-        #expect(net[1].notReady == .secondCluster([node(2), node(3)]))
+        #expect(net[1].notReady == .founding(.existingCluster([node(2), node(3)])))
         net.cuts = [(2, 3), (3, 2)]
         for id in UInt32(2)...3 { net.restart(id, incarnation: 900 + UInt64(id), isBlank: true) }
         net.run(2_000, by: 20)

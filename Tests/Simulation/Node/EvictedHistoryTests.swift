@@ -69,13 +69,10 @@ struct EvictedHistoryTests {
         let (old, id) = (replica.driver.state, NodeID(1))
         let state = old.restoredAsNewCluster(by: [id], images: [])
         var configuration = NodeConfiguration(
-            id: id, members: [id], incarnation: old.newIncarnation(of: id), boot: Boot(1), seed: 1)
+            id: id, members: [id], incarnation: Incarnation(1), boot: Boot(1), seed: 1)
         configuration.limits.logTailBytes = 1 << 20
         configuration.limits.erasureDelay = .seconds(60)
-        let durable = DurableState(
-            hardState: HardState(term: state.applied.term),
-            snapshot: Snapshot(point: state.applied, chunks: state.snapshotChunks()))
-        var started = try Node(configuration, durable: durable, now: .zero)
+        var started = try Node(configuration, durable: DurableState(restored: state), now: .zero)
         let erasure = started.state.rooms.lastErasure
         try #require(erasure > LogIndex.zero)
         let index = isCompacted ? erasure : erasure.previous

@@ -375,16 +375,17 @@ struct NodeChatTests {
         }
         #expect(reply.historyComplete)
         _ = net.send(1, back, sendMessage(room, "ann", "new"))
-        let base: UInt64 = 1 << 40
+        let base = History.sequence(of: 0, in: net[1].state.epoch)
+        #expect(base > 0)
         #expect(net.sequences(1, back) == (1...3).map { base + $0 })
         // A client that is unaware of epochs refers to the current one.
         let guide = net.connectClient(1)
         let two = History.sequence(of: 2, in: History.currentEpoch)
         _ = net.send(1, guide, .joinRoom(room: room, user: "bob", since: two))
-        #expect(net.sequences(1, guide) == [1 << 40 + 3])
+        #expect(net.sequences(1, guide) == [base + 3])
         // Retries of old messages are still recognized.
         _ = net.send(1, back, sendMessage(room, "ann", "two", key: "two"))
-        #expect(net[1].state.lastSequence(in: room) == 1 << 40 + 3)
+        #expect(net[1].state.lastSequence(in: room) == base + 3)
     }
 
     /// A node whose client stays in a room while the node misses messages and then gets a snapshot.

@@ -23,6 +23,14 @@ struct PeerCodecTests {
             Member(id: node(2), incarnation: Incarnation(0)),
         ])
 
+    static var restoredHello: PeerHello {
+        var hello = Self.hello
+        hello.restored = RestoredState(
+            ReplicatedState().restoredAsNewCluster(by: [node(1), node(2)], images: []))
+        hello.clock = restoreTime
+        return hello
+    }
+
     static let bodies: [RaftMessage.Body] = [
         preVoteRequest(point(300, 200)), voteRequest(point(1, 1), transfer: true),
         voteRequest(.zero), .preVoteResponse(granted: true), .preVoteResponse(granted: false),
@@ -60,7 +68,7 @@ struct PeerCodecTests {
         } + [
             .hello(hello), .storage(.blockRequest([block.name])), .storage(.blocks([block])),
             .storage(.blocksUnavailable([block.name])), .storage(.snapshotRequest(after: index(7))),
-            .storage(.applied(index(9))),
+            .storage(.applied(index(9))), .hello(restoredHello),
             .hello(
                 PeerHello(
                     incarnation: Incarnation(1), oldestVersion: 1, newestVersion: 1,

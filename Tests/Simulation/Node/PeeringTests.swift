@@ -199,7 +199,7 @@ struct PeeringTests {
                 == .refused(.foreignCluster(known)))
         // Nor if it was restored from a backup.
         var restored = state
-        restored.epoch = 1
+        restored.numbering = Numbering(epoch: 1)
         #expect(
             second.handleHello(cluster.hello, from: node(2), restored)
                 == .refused(.foreignCluster(known)))

@@ -147,7 +147,7 @@ struct ReplicatedStateTests {
         let node = lost.openNode()
         lost.apply(.clusterVersion, ClusterVersionPayload(clusterVersion: 7).encoded())
         var restored = lost
-        restored.state = lost.state.restoredAsNewCluster(by: [NodeID(1)], images: [])
+        restored.state = lost.state.refounded()
         guard case .sessionOpened(let old)? = lost.outcome(node, 1, .openClientSession),
             case .sessionOpened(let new)? = restored.outcome(node, 1, .openClientSession)
         else {
@@ -156,24 +156,6 @@ struct ReplicatedStateTests {
         }
         #expect(old < new && new <= restored.state.lastSession)
         #expect(restored.outcome(old, 1, .keepAlive) == .refused(.sessionExpired))
-    }
-
-    @Test("each restore of a backup founds a cluster of its own")
-    func restoredTwice() {
-        let ids = [NodeID(1), NodeID(2)]
-        let founders = [1, 2].flatMap {
-            ReplicatedState().restoredAsNewCluster(by: ids, images: [], round: $0).founders
-        }
-        #expect(founders.map(\.id) == ids + ids && Set(founders.map(\.incarnation)).count == 4)
-    }
-
-    @Test("two program versions restore a backup under different incarnations")
-    func restoredByTwo() {
-        let newest = NodeConfiguration.newestVersion
-        let directories = [newest - 1, newest].map {
-            ReplicatedState(newestVersion: $0).newIncarnation(of: NodeID(1))
-        }
-        #expect(directories[0] != directories[1])
     }
 
     @Test("the first membership defines the founders, and the cluster version only rises")

@@ -102,7 +102,10 @@ struct NodeNet {
 
     subscript(id: UInt32) -> Node { nodes[Int(id) - 1] }
 
-    var wall: WallTime { WallTime(milliseconds: NodeNet.wallStart + now.nanoseconds / 1_000_000) }
+    /// The wall-clock time at `Instant.zero`, for nodes that restart.
+    var wallOffset = NodeNet.wallStart
+
+    var wall: WallTime { WallTime(milliseconds: wallOffset + now.nanoseconds / 1_000_000) }
 
     var leaders: [UInt32] {
         nodes.filter { $0.halted == nil && $0.raft.role == .leader }.map(
@@ -288,13 +291,13 @@ struct NodeNet {
         deliver()
     }
 
-    /// Restores a single-node cluster from a backup of its state.
-    mutating func restore(_ old: ReplicatedState) {
-        let new = old.restoredAsNewCluster(by: [nodeIDs[0]], images: [])
-        disks[0] = DurableState(
-            hardState: HardState(term: new.applied.term),
-            snapshot: Snapshot(point: new.applied, chunks: new.snapshotChunks()))
-        restart(1, incarnation: old.newIncarnation(of: nodeIDs[0]).rawValue)
+    /// Restarts a node with a restored directory, which is for these founders or else for it alone.
+    mutating func restore(_ old: ReplicatedState, on id: UInt32 = 1, founders: [UInt32]? = nil) {
+        let slot = Int(id) - 1
+        let new = old.restoredAsNewCluster(by: (founders ?? [id]).map { node($0) }, images: [])
+        disks[slot] = DurableState(restored: new)
+        wallOffset = max(wallOffset, restoreTime.milliseconds)
+        restart(id, incarnation: boots[slot] * 1_000 + UInt64(id))
     }
 
     // MARK: Clients

@@ -74,8 +74,8 @@ func applied(
     version: UInt32 = NodeConfiguration.newestVersion
 ) -> AppliedEntry {
     AppliedEntry(
-        index: LogIndex(index), stamp: .zero + .seconds(seconds), epoch: epoch,
-        version: version,
+        index: LogIndex(index), stamp: .zero + .seconds(seconds),
+        numbering: Numbering(epoch: epoch), version: version,
         ticket: Ticket(session: SessionID(1), sequence: index), limits: StateLimits())
 }
 
@@ -412,4 +412,16 @@ func tightLimits() -> StateLimits {
     limits.outcomesPerSession = 12
     limits.clientSessions = 3
     return limits
+}
+
+/// A time from which a restored cluster can take its numbers.
+let restoreTime = WallTime(milliseconds: 1_800_000_000_000)
+
+extension ReplicatedState {
+    /// The state of a cluster that node 1 has founded from a backup of this one.
+    func refounded(at time: WallTime = restoreTime) -> ReplicatedState {
+        var state = restoredAsNewCluster(by: [NodeID(1)], images: [])
+        state.continueNumbers(at: time)
+        return state
+    }
 }

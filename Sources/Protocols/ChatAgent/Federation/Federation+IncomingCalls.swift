@@ -56,14 +56,14 @@ extension Federation {
     }
 
     private func heartbeat(_ context: CallContext, _ node: AgentContext) -> FederationAnswer {
-        // Adding the epoch makes the visit number change after a restore too, so that the other
+        // Adding the floor makes the visit number change after a restore too, so that the other
         // cluster rejoins its users.
         let visit = context.caller.flatMap { node.state.clusters.table[$0]?.visit.rawValue }
         return .heartbeat(
             HeartbeatAnswer(
                 name: node.configuration.federation.name, at: node.wallTime,
                 understandsContext: true,
-                visit: visit.map { $0 + node.state.epoch << 40 }))
+                visit: visit.map { $0 + node.state.numbering.floor }))
     }
 
     /// Sends an immediate heartbeat to a cluster that calls while it is marked as away.

@@ -2,7 +2,7 @@
 extension ReplicatedState {
     /// What a client presents with its next calls. Every later entry has a higher position, also
     /// in a cluster that is restored from a backup.
-    package var position: UInt64 { epoch << 40 + applied.index.rawValue }
+    package var position: UInt64 { numbering.position(at: applied.index) }
 
     /// Executes the command unless its call has been executed or overtaken, or may have been.
     @inline(never)

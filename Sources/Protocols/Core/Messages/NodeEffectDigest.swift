@@ -115,6 +115,7 @@ extension Note: Writable {
         case .coordinatorPicked(let member): writer.write(kind: 20, member)
         case .membersChanged(let members, let learners): writer.write(kind: 21, members, learners)
         case .asksToJoin(let member): writer.write(kind: 22, member)
+        case .founding(let obstacle): writer.write(kind: 110, obstacle)
         case .secondCluster(let peer): writer.write(kind: 51, peer)
         case .outdatedCopy: writer.write(kind: 52)
         case .workerBlocked(let queue, let limit): writer.write(kind: 53, queue, limit.rawValue)
@@ -144,6 +145,7 @@ extension PeerRefusal: Writable {
         case .tooOld: writer.write(kind: 2)
         case .tooNew: writer.write(kind: 5)
         case .removed: writer.write(kind: 6)
+        case .restored: writer.write(kind: 7)
         }
     }
 }

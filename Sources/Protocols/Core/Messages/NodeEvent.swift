@@ -161,6 +161,8 @@ public enum HaltReason: Equatable, Sendable {
 public enum Note: Equatable, Sendable {
     /// Bootstrapping waits for these members, which have not been reached yet.
     case waitingForMembers([NodeID])
+    /// See `NotReady.founding`.
+    case founding(FoundingObstacle)
     /// The first membership is written.
     case bootstrapped(ClusterID)
     /// The node's role or its known leader changed.
@@ -251,6 +253,8 @@ public enum PeerRefusal: Equatable, Sendable {
     case tooOld
     /// Its program serves only at cluster versions that this node lacks.
     case tooNew
+    /// Its directory was restored, but it is no founder of this cluster.
+    case restored
 }
 
 /// The first message on every link. It describes the sender and its view of the cluster.
@@ -265,6 +269,11 @@ public struct PeerHello: Equatable, Sendable {
     public var configured: [NodeID]
     /// The first membership, ascending by id; empty before the cluster is bootstrapped.
     public var founders: [Member]
+    /// Set by a restored node until its cluster has numbers. Release 1.3.0 cannot read such a hello,
+    /// and so neither founds with the sender nor admits it.
+    public var restored: RestoredState?
+    /// The sender's wall clock. It is sent only with `restored`.
+    public var clock = WallTime(milliseconds: 0)
 
     public init(
         incarnation: Incarnation, oldestVersion: UInt32, newestVersion: UInt32,

@@ -18,7 +18,11 @@ extension PeerMessage {
     package func write(to writer: inout ByteWriter) {
         writer.write(byte: PeerMessage.version)
         switch self {
-        case .hello(let hello): writer.write(kind: Kind.hello.rawValue, hello)
+        case .hello(let hello):
+            guard let restored = hello.restored else {
+                return writer.write(kind: Kind.hello.rawValue, hello)
+            }
+            writer.write(kind: Kind.restoredHello.rawValue, hello, restored, hello.clock)
         case .raft(let message): message.write(to: &writer)
         case .images(let message): writer.write(kind: Kind.images.rawValue, message)
         case .assignID(let id): writer.write(kind: Kind.assignID.rawValue, id)
@@ -58,6 +62,11 @@ extension PeerMessage {
         else { throw .malformed }
         switch kind {
         case .hello: self = .hello(try reader.read())
+        case .restoredHello:
+            var hello: PeerHello = try reader.read()
+            hello.restored = try RestoredState(from: &reader)
+            hello.clock = try reader.read()
+            self = .hello(hello)
         case .images: self = .images(try reader.read())
         case .assignID: self = .assignID(try reader.read())
         case .clusterStatus: self = .clusterStatus(isLive: try reader.read())
@@ -79,6 +88,7 @@ extension PeerMessage {
     }
 }
 
+/// The fields that every hello has.
 extension PeerHello: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: incarnation, oldestVersion, newestVersion, configured, founders)

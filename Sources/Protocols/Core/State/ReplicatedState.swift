@@ -46,9 +46,7 @@ public struct ReplicatedState: Equatable, Sendable {
     public package(set) var members: [Member] = []
     /// The members that receive the log but do not vote.
     public package(set) var learners: [Member] = []
-    /// How many times the cluster has been recreated from a backup. Counters of one epoch are above
-    /// those of all earlier epochs.
-    public package(set) var epoch: UInt64 = 0
+    public package(set) var numbering = Numbering()
     public package(set) var sessions = Sessions()
     public package(set) var services: ServiceTable
     /// A digest of all entries' effects, on which replicas must agree.
@@ -81,6 +79,9 @@ public struct ReplicatedState: Equatable, Sendable {
         self.checkpointEntries = checkpointEntries
         self.newestVersion = newestVersion
     }
+
+    /// See `Numbering.epoch`.
+    public var epoch: UInt64 { numbering.epoch }
 
     /// An upper bound on the session IDs issued so far, except those of other clusters' users.
     var lastSession: SessionID { SessionID(position) }
@@ -118,7 +119,7 @@ public struct ReplicatedState: Equatable, Sendable {
         stamp = max(stamp, logged.stamp)
         applied = SnapshotPoint(index: logged.index, term: logged.term)
         var entry = AppliedEntry(
-            index: logged.index, stamp: stamp, epoch: epoch, version: effectiveVersion,
+            index: logged.index, stamp: stamp, numbering: numbering, version: effectiveVersion,
             members: members, ticket: .noCommand, limits: limits)
         entry.isMetered = isMetered
         entry.reportsAllRoomChanges = services.followsRooms
@@ -149,7 +150,8 @@ public struct ReplicatedState: Equatable, Sendable {
     private mutating func applyMembership(_ payload: [UInt8], _ entry: inout AppliedEntry) {
         guard let membership = try? MembershipPayload(decoding: payload) else { return }
         if !entry.replays(.immediateRemovals) {
-            let voters = members
+            // A restored state only names its founders.
+            let voters = founders.isEmpty ? [] : members
             let learners = learners
             services.change(Members.self) {
                 $0.follow(membership, after: voters, learners: learners)
@@ -395,6 +397,10 @@ public struct ReplicatedState: Equatable, Sendable {
         _ node: NodeID, incarnation: Incarnation, boot: Boot, at: WallTime,
         _ entry: inout AppliedEntry
     ) {
+        if numbering.isPending {
+            continueNumbers(at: at)
+            entry.numbering = numbering
+        }
         let opening = sessions.openNode(
             node, incarnation: incarnation, boot: boot, members: members + learners,
             id: entry.newSession, at: stamp)

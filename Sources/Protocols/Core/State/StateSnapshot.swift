@@ -153,7 +153,7 @@ extension ReplicatedState {
             if snapshotListsMembers {
                 stream.write(fields: members, learners)
             }
-            stream.write(epoch)
+            stream.write(fields: numbering)
             stream.write(fixed64: rollingDigest)
             stream.write(count: checkpoints.count)
             for checkpoint in checkpoints {
@@ -179,7 +179,10 @@ extension ReplicatedState {
             members = try reader.stream.ascending(limit: MembershipPayload.memberLimit)
             learners = try reader.stream.ascending(limit: MembershipPayload.memberLimit)
         }
-        epoch = try reader.stream.number()
+        numbering = try reader.stream.read()
+        guard numbering.isPlain || clusterVersion.supports(.clockNumbering) else {
+            throw .malformed
+        }
         rollingDigest = try reader.stream.fixed64()
         for _ in 0..<(try reader.stream.count(limit: ReplicatedState.checkpointLimit)) {
             let index = LogIndex(try reader.stream.number())

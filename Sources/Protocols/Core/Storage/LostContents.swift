@@ -33,7 +33,7 @@ extension ReplicatedState {
     /// Gives up a block outside the log, for the state of a new cluster.
     package mutating func giveUp(_ loss: BlockLoss) {
         var entry = AppliedEntry(
-            index: applied.index, stamp: stamp, epoch: epoch, version: effectiveVersion,
+            index: applied.index, stamp: stamp, numbering: numbering, version: effectiveVersion,
             members: members, ticket: .noCommand, limits: limits)
         services.giveUp(loss, &entry)
         settle(&entry)

@@ -19,10 +19,11 @@ extension NodeCore {
             var chunks = snapshot.chunks
             let decoder = try StateDecoder(
                 taking: &chunks, at: snapshot.point, state.services, configuration)
+            // The snapshot that a restored cluster began with lacks the founders' incarnations.
+            let members = decoder.state.founders.isEmpty ? peering.founders : decoder.state.members
             // The node may become leader before the state is restored.
             raft.restored(
-                stamp: decoder.state.stamp, members: decoder.state.members,
-                learners: decoder.state.learners)
+                stamp: decoder.state.stamp, members: members, learners: decoder.state.learners)
             restoration = Box(
                 Restoration(point: snapshot.point, size: snapshot.size, decoder: decoder))
         } catch {

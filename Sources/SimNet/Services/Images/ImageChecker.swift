@@ -27,7 +27,7 @@ package struct ImageChecker: ServiceChecker {
                 guard case .service(let message) = command.operation else { continue }
                 switch message.command(to: Images.self) {
                 case .appoint?:
-                    let new = node.state.epoch << 40 + entry.index.rawValue
+                    let new = node.state.numbering.position(at: entry.index)
                     // An appointment that was refused because its session had expired is not in the
                     // state.
                     let isNew = appointments.insert([command.session.rawValue, command.sequence])

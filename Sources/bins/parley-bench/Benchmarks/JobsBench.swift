@@ -110,7 +110,7 @@ enum JobsBench {
         mutating func apply(_ command: QueueCommand) -> Reply<QueueAnswer>? {
             index += 1
             var entry = AppliedEntry(
-                index: LogIndex(index), stamp: .zero + .microseconds(Int64(index)), epoch: 0,
+                index: LogIndex(index), stamp: .zero + .microseconds(Int64(index)),
                 version: NodeConfiguration.newestVersion,
                 ticket: Ticket(session: SessionID(1), sequence: index), limits: StateLimits())
             return try? queues.apply(command, to: "jobs", &entry)

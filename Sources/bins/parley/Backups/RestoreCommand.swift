@@ -8,16 +8,16 @@ import Glibc
 /// `parley restore`.
 enum RestoreCommand {
     static let usage = """
-        usage: parley restore FILE --data-dir DIR [--node node1] [--members NAMES] [--round N]
+        usage: parley restore FILE --data-dir DIR [--node node1] [--members NAMES]
                               [--images-from DIR] [--images DIR] [--forget-images] [--before-entry N]
                               [--accept-loss]
                parley restore FILE --check
 
-        Creates a data directory from which a node starts a new cluster with the backup's state.
-        The node starts alone: start the others with empty directories and add them (parley cluster
-        add node2). Alternatively, restore the same FILE on every machine and list all nodes with
-        --members. Use one version of parley for this: nodes restored by different versions reject
-        each other. FILE may be - for standard input.
+        Creates a data directory from which a node founds a new cluster with the backup's state.
+        Restore the same FILE on every machine, with one version of parley, and list all nodes with
+        --members. Or restore on one, start the others with empty directories, and add them (parley
+        cluster add node2). The cluster begins once all PEERS have answered. If some are gone for
+        good, run parley cluster create. FILE may be - for standard input.
         If nothing else is left of a cluster, FILE may also be a member's data directory. Writes
         that were acknowledged without that member are then lost, and uncommitted ones may appear.
 
@@ -33,8 +33,6 @@ enum RestoreCommand {
           --before-entry N   if FILE is a data directory: discard entry N and all later ones, and list
                              their requests. Use this if the nodes crash or hang at that entry. Stop all
                              nodes first, and choose one whose last log line names N
-          --round N          1 plus the number of restores since this backup was made (default 1). Use
-                             the same N on all machines; it keeps numbers that clients saw from being reused
         """
 
     private struct Options {
@@ -48,7 +46,6 @@ enum RestoreCommand {
         var node = NodeID(1)
         var namesNode = false
         var members: [NodeID] = []
-        var round = 1
         var firstDiscarded: UInt64?
 
         init(_ arguments: inout Arguments) throws {
@@ -67,7 +64,6 @@ enum RestoreCommand {
                     for name in try arguments.list(of: argument) {
                         members.append(try id(name, argument))
                     }
-                case "--round": round = try arguments.number(of: argument, in: 1...1_000)
                 case "--before-entry":
                     firstDiscarded = UInt64(try arguments.number(of: argument, in: 2...Int.max))
                 default:
@@ -128,9 +124,9 @@ enum RestoreCommand {
         for line in content.report { Output.line(line) }
         if members == [node] {
             Output.line(
-                "It starts alone: start the others with empty directories and add them. Or restore on all "
-                    + "machines with --members node1,node2,node3; otherwise each one forms its own cluster."
-            )
+                "It waits until its PEERS run with empty directories; then add them. If they are gone "
+                    + "for good, run parley cluster create. To restore on all machines, use --members "
+                    + "node1,node2,node3.")
         }
         return 0
     }
@@ -147,7 +143,7 @@ enum RestoreCommand {
             try target.packs.close()
             try Restorer.bootstrap(
                 options.node, of: options.members, in: directory, with: content.state,
-                images: content.images, round: UInt64(options.round))
+                images: content.images)
             try target.finish()
             return content
         } catch {
