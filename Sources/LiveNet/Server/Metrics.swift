@@ -54,6 +54,10 @@ extension LiveNode {
             Metric("log_written_bytes_total", storage.bytesWritten, "Bytes written to the log."),
             Metric("log_memory_bytes", node.raft.log.residentBytes, "Entries held in memory."),
             Metric("disk_free_bytes", diskFreeBytes, "Free space for the data directory."),
+            Metric("image_disk_free_bytes", images.measure()?.free ?? 0, "Free space for images."),
+            Metric(
+                "image_disk_writable", node.imageDiskReport.trouble == nil ? 1 : 0,
+                "0 while the node cannot write images."),
             Metric("state_bytes", node.state.byteCount, "An estimate of the state in memory."),
             Metric(
                 "state_limit_bytes", settings.limits.stateBytes,

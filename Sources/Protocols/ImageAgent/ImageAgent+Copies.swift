@@ -277,6 +277,7 @@ extension ImageAgent {
 
     /// Periodically retries stalled work, and looks for damage.
     public mutating func runPeriodicWork(_ node: inout AgentContext) {
+        watchDisk(&node)
         guard node.isVoter, node.session != nil else { return }
         appointFirstCoordinator(&node)
         submitGatheredHolds(&node)

@@ -118,6 +118,7 @@ public struct ImageAgent: Equatable, Sendable {
         case probe(String)
         case naming(String)
         case listing
+        case diskTest
         case nothing
     }
 
@@ -184,6 +185,7 @@ public struct ImageAgent: Equatable, Sendable {
     var scan = ImageScan()
     var survey = ImageSurvey()
     var damage = ImageDamage()
+    var disk = ImageDiskHealth()
     /// For each image in `copies` that waits for a safe piece, the range of that piece.
     var repairs = Repairs<TextKey, Range<UInt64>>()
 
@@ -303,6 +305,7 @@ public struct ImageAgent: Equatable, Sendable {
         case .stored(let id, let lease, let through, let isBehind):
             return onStored(id, lease, by: peer, through, isBehind, &node)
         case .fetch: return
+        case .cannotStore: return disk.recordReport(of: peer, at: node.now)
         case .fetched(let id, let offset, []):
             onNotFetched(id, offset, from: peer, isLacking: false, &node)
         case .fetched(let id, let offset, let bytes):
@@ -362,6 +365,7 @@ public struct ImageAgent: Equatable, Sendable {
         switch fileOperations.removeValue(forKey: number) {
         case .copy(let id, let lease, let range, let writer)?:
             pendingWriteBytes -= range.count
+            if result == .failed { disk.recordFailure(of: range.count, at: node.now) }
             onWritten(id, lease, range, for: writer, result, &node)
         case .client(let reader, let start)?:
             if let bytes = verifiedBytes(result, of: reader.id, at: start, &node) {
@@ -386,6 +390,7 @@ public struct ImageAgent: Equatable, Sendable {
         case .probe(let id)?: onProbed(id, result, &node)
         case .naming(let id)?: if result == .failed { survey.addUnnamed(id) }
         case .listing?: onListed(result, &node)
+        case .diskTest?: disk.recordTest(hasSucceeded: result == .done, at: node.now)
         case .nothing?, nil: break
         }
         continueRepairs(&node)

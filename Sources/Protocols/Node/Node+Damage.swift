@@ -5,6 +5,8 @@ extension Node {
         core.inspect { agents.images.report(limit: limit, $0) }
     }
 
+    package var imageDiskReport: ImageDiskReport { core.inspect { agents.images.diskReport($0) } }
+
     package func isDamaged(image id: String) -> Bool { agents.images.isDamaged(id) }
 
     /// Hides the name of a private room that is not in the caller's lists.

@@ -16,6 +16,8 @@ public struct ClusterFeature: Sendable {
     public static let mirroredChanges = Self(version: 29)
     /// A large upload gets its space as its bytes arrive. Before, it reserves its declared length.
     public static let gradualReservations = Self(version: 29)
+    /// A member whose disk takes no images tells the others.
+    public static let imageDiskReports = Self(version: 29)
     /// A new room is personal until others use it, and a deletion can depend on that.
     public static let personalRooms = Self(version: 29)
     /// A mute or ban without an end is added to the user's others. Before, it replaces them.

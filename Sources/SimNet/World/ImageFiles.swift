@@ -27,6 +27,8 @@ struct ImageFiles: Sendable {
     var fullUntil: Int64 = 0
     /// How many bytes all files may have together.
     var capacity = Int.max
+    /// A write of the running process has failed, and no test write has succeeded since.
+    var hasFailed = false
     /// The images of which a read has failed although the file may be intact.
     var misread: Set<String> = []
     /// The images on disks that this host has lost.
@@ -67,6 +69,7 @@ struct ImageFiles: Sendable {
             guard case .bytes(let bytes, let hash) = whole else { return .failed }
             return .bytes(
                 Array(bytes.dropFirst(Int(part.lowerBound - start)).prefix(part.count)), hash: hash)
+        case .testWrite(let count): return lacksSpace(for: count, at: now) ? .failed : .done
         case .digest(let bytes): return .bytes([], hash: imageHash(of: bytes))
         case .probe(let id, let length):
             let isPresent = files[TextKey(id)].map { $0.count >= length } ?? false
@@ -90,9 +93,11 @@ struct ImageFiles: Sendable {
     func isFull(for step: ImageFileStep, at now: Int64) -> Bool {
         guard case .write(let id, let offset, let bytes, _, _) = step else { return false }
         let growth = Int(offset) + bytes.count - (files[TextKey(id)]?.count ?? 0)
-        guard growth > 0 else { return false }
-        return now < fullUntil
-            || capacity < .max && files.reduce(growth) { $0 + $1.value.count } > capacity
+        return growth > 0 && lacksSpace(for: growth, at: now)
+    }
+
+    private func lacksSpace(for bytes: Int, at now: Int64) -> Bool {
+        now < fullUntil || capacity < .max && files.reduce(bytes) { $0 + $1.value.count } > capacity
     }
 
     /// Performs some or all of a write, without its sync. Other operations have no effect.
@@ -158,6 +163,7 @@ struct ImageFiles: Sendable {
         if let step = operations.first?.step { interrupt(step, at: now, from: &prng) }
         operations.removeAll()
         digests.removeAll()
+        hasFailed = false
         guard loss.isPowerLoss, !isShared else { return }
         for key in exchange(&dirty, with: []) where files.contains(key) {
             files[key] = synced[key] ?? []

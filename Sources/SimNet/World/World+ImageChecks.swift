@@ -65,7 +65,7 @@ extension World {
                 name != image.name || !has(image.length, of: id, host)
             else { return }
             failImages("\(hosts[host].id) names \(id) '\(name)', which is wrong or too early")
-        case .read, .readPart, .list, .hash, .probe, .digest: break
+        case .read, .readPart, .list, .hash, .probe, .digest, .testWrite: break
         }
     }
 

@@ -46,7 +46,9 @@ extension World {
         checkFile(after: step, host)
         beginImageOperation(host)
         let revealed = damagedImage(revealedBy: step, host)
+        recordDiskHealth(step, result, host)
         self.step(host, .imageFile(number, result))
+        checkDiskIsReported(host)
         if let revealed { checkIsReported(revealed, host) }
     }
 
@@ -137,7 +139,7 @@ extension ImageFileStep {
         case .read(let id, let offset, let count), .hash(let id, let offset, let count):
             (id, offset..<offset + count)
         case .readPart(let id, _, let piece, let start): (id, start..<start + piece.length)
-        case .write, .assignName, .remove, .list, .probe, .digest: nil
+        case .write, .assignName, .remove, .list, .probe, .digest, .testWrite: nil
         }
     }
 
@@ -146,7 +148,7 @@ extension ImageFileStep {
         case .write: .imageWrite
         case .read, .readPart, .hash: .imageRead
         case .assignName: .imageName
-        case .remove, .list, .probe, .digest: nil
+        case .remove, .list, .probe, .digest, .testWrite: nil
         }
     }
 }

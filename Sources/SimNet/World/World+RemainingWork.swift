@@ -155,7 +155,8 @@ extension World {
         let isElecting =
             members.count == hosts.count
             && nodes[0].core.state.images.coordinator?.node != nodes[0].members.max()
-        return (unfinishedImageWork(on: members) + missing).flatMap { work($0, 1) }
+        return (unfinishedImageWork(on: members) + missing + imageDiskFindings(on: members))
+            .flatMap { work($0, 1) }
             + work("elections of the image coordinator", isElecting ? 1 : 0)
     }
 }

@@ -29,8 +29,6 @@ final class ImageDirectory {
     private let writer = DirectWriter()
     private let verifier = PieceVerifier()
 
-    /// Many small images would otherwise leave no inode for the next log segment.
-    private static let reservedInodes = 256
     private static let maxUnsyncedFiles = 16
 
     /// Opens the directory, creating it if necessary.
@@ -69,6 +67,8 @@ final class ImageDirectory {
             ) {
                 read(image: id, start + UInt64($0.lowerBound), UInt64($0.count))
             }
+        case .testWrite(let count):
+            return hasFreeSpace && Self.canWrite(count, in: path) ? .done : .failed
         case .digest: preconditionFailure("a digest needs no file")
         case .hash(let id, let offset, let count):
             return read(file(of: id), offset, count).map { .bytes([], hash: sha256($0)) } ?? .failed
@@ -152,14 +152,11 @@ final class ImageDirectory {
         }
     }
 
-    /// Images must leave space for the log, which may be on the same disk. Admission control does not
-    /// cover the copies that a node fetches.
+    var volume: ImageVolume? { ImageVolume(of: descriptor) }
+
+    /// Admission control does not cover the copies that a node fetches.
     private var hasFreeSpace: Bool {
-        var disk = statvfs()
-        guard fstatvfs(descriptor, &disk) == 0 else { return true }
-        let margin = DiskUsage.imageMargin(capacity: Int(clamping: disk.f_blocks * disk.f_frsize))
-        let lacksInodes = disk.f_favail < min(Self.reservedInodes, Int(clamping: disk.f_files / 4))
-        guard disk.f_bavail * disk.f_frsize < margin || lacksInodes else { return true }
+        guard volume?.isFull == true else { return true }
         errno = ENOSPC
         return false
     }

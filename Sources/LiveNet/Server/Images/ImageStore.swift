@@ -22,6 +22,9 @@ final class ImageStore: @unchecked Sendable {
     /// The `errno` of a failed write, until the loop's thread has reported it.
     private var failure: Int32?
     private var isStopping = false
+    /// The last measurement, and whether the loop has asked for another. Guarded by the monitor.
+    private var volume: ImageVolume?
+    private var needsMeasurement = false
     private let loop: Loop
     private var waker: Waker!
     private let directory: ImageDirectory
@@ -74,6 +77,15 @@ final class ImageStore: @unchecked Sendable {
         monitor.signal()
     }
 
+    /// Returns the last measurement of the file system. The thread takes the next one, because that may hang.
+    func measure() -> ImageVolume? {
+        defer { monitor.signal() }
+        return monitor.locked {
+            needsMeasurement = true
+            return volume
+        }
+    }
+
     /// Lets the thread finish its queue, then joins it.
     func stop() {
         hasher.stop()
@@ -91,18 +103,25 @@ final class ImageStore: @unchecked Sendable {
     // MARK: On the thread
 
     private func run() {
+        updateVolume()
         directory.findFiles()
         while let steps = next() {
             for (number, step) in steps { performNow(number, step) }
             sync()
+            if monitor.locked({ exchange(&needsMeasurement, with: false) }) { updateVolume() }
         }
         directory.close()
+    }
+
+    private func updateVolume() {
+        let measured = directory.volume
+        monitor.locked { volume = measured }
     }
 
     /// Waits for steps and returns all that are queued; `nil` when the thread should exit.
     private func next() -> [(UInt64, ImageFileStep)]? {
         monitor.locked {
-            while steps.isEmpty {
+            while steps.isEmpty, !needsMeasurement {
                 if isStopping { return nil }
                 monitor.wait()
             }

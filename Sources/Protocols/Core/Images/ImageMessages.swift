@@ -13,6 +13,8 @@ public enum ImageMessage: Wire {
     case fetched(id: String, offset: UInt64, bytes: [UInt8])
     /// The requested piece is missing or damaged in the sender's file.
     case lacking(id: String, offset: UInt64)
+    /// The sender's disk takes no pieces. It repeats this for as long as that lasts.
+    case cannotStore
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -23,6 +25,7 @@ public enum ImageMessage: Wire {
         case .fetch(let id, let offset, let count): writer.write(kind: 3, id, offset, count)
         case .fetched(let id, let offset, let bytes): writer.write(kind: 4, id, offset, bytes)
         case .lacking(let id, let offset): writer.write(kind: 5, id, offset)
+        case .cannotStore: writer.write(byte: 6)
         }
     }
 
@@ -34,6 +37,7 @@ public enum ImageMessage: Wire {
         case 3: self = try reader.read(Self.fetch)
         case 4: self = try reader.read(Self.fetched)
         case 5: self = try reader.read(Self.lacking)
+        case 6: self = .cannotStore
         default: throw .malformed
         }
     }
@@ -188,6 +192,8 @@ public enum ImageFileStep: Writable {
     indirect case readPart(id: String, Range<UInt64>, of: ImagePiece, start: UInt64)
     /// Compute the hash of these bytes. This does not wait for the operations on files.
     case digest([UInt8])
+    /// Check that a new file of this many bytes can be made durable. No file remains.
+    case testWrite(count: Int)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -204,6 +210,7 @@ public enum ImageFileStep: Writable {
             writer.write(kind: 7, id, part.lowerBound, part.upperBound)
             writer.write(fields: piece, start)
         case .digest(let bytes): writer.write(kind: 8, bytes)
+        case .testWrite(let count): writer.write(kind: 9, count)
         }
     }
 }

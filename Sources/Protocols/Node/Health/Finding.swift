@@ -15,6 +15,8 @@ package struct Finding: Equatable, Sendable {
         case poolNearlyExhausted = "pool_nearly_exhausted"
         case stateLarge = "state_large"
         case diskFull = "disk_full"
+        case imageDiskFull = "image_disk_full"
+        case imageDiskFailing = "image_disk_failing"
         case diskSlow = "disk_slow"
         case requestsRefused = "requests_refused"
         case clientsRefused = "clients_refused"

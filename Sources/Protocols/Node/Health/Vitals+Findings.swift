@@ -1,12 +1,12 @@
 // The condition, the severity and the words of each finding.
 extension Vitals {
     /// How long a refusal stays a finding.
-    private static let refusalLife = Interval.seconds(300)
+    static let refusalLife = Interval.seconds(300)
 
     func findings(_ trends: Trends, at now: Instant) -> [Finding] {
         [
             memberFindings(trends), spaceFindings, hostFindings(trends, at: now), blockFindings,
-            imageFindings, jobFindings,
+            imageDiskFindings, imageFindings, jobFindings,
         ].flatMap(\.self)
     }
 

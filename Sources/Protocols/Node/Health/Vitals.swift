@@ -20,6 +20,9 @@ package struct Vitals: Sendable {
     package var stalledEntry: LogIndex?
     /// The images that the log does not list for this node.
     package var missingImages = 0
+    package var imageDisk = ImageDiskReport()
+    /// The images have nearly all the room that the members' data disks leave them.
+    package var isImageRoomUsedUp = false
 
     // MARK: From the driver
 
@@ -34,6 +37,9 @@ package struct Vitals: Sendable {
     package var refusals: [(limit: Limit, total: Int, age: Interval, queue: String?)] = []
     package var skippingSources: [(key: SourceKey, reason: String, skipped: Int)] = []
     package var isRedisUnreachable = false
+    /// The last measurement of the images' file system, and whether the data directory is on it.
+    package var imageVolume: ImageVolume?
+    package var imagesShareDataDisk = false
 
     package init(of node: NodeID) { self.node = node }
 }
@@ -61,6 +67,10 @@ extension Node {
         let images = imageReport(limit: 0)
         vitals.images = (images.damagedCount, images.unavailableCount, images.unrecoverableCount)
         vitals.missingImages = missingImages.first { $0.id == configuration.id }?.count ?? 0
+        vitals.imageDisk = imageDiskReport
+        if case let room = core.storage.imageQuota(configured: 0), room > 0 {
+            vitals.isImageRoomUsedUp = state.images.space.reserved + max(room / 100, 1 << 20) > room
+        }
         return vitals
     }
 

@@ -120,6 +120,7 @@ package enum Trace {
         case .probe(let id, _): "probe \(id)"
         case .readPart(let id, let part, _, _):
             "read \(part.count) bytes of \(id) at \(part.lowerBound)"
+        case .testWrite(let count): "test a write of \(count) bytes"
         case .digest(let bytes): "hash \(bytes.count) received bytes"
         }
     }
