@@ -104,7 +104,8 @@ public struct Conversation: Equatable, Sendable {
             let isExpected = pendingAction.take().isSome || action != .backup
             if isExpected, !edge.isFinished { run(action, codec) }
         case .unread(let bytes): onUnread(bytes, codec)
-        case .verified(let matches): perform(transfer?.value.verified(matches) ?? [], codec)
+        case .verified(let matches):
+            perform(transfer?.value.verified(matches, at: now) ?? [], codec)
         case .repaired(let block): perform(transfer?.value.repaired(block) ?? [], codec)
         case .close(let reason): close(reason, codec)
         case .resume: resume(codec)
@@ -317,7 +318,7 @@ public struct Conversation: Equatable, Sendable {
             out.emit(.access(caller))
         }
         setJob(action.job)
-        run(action, codec)
+        run(action, fields: request.fields, codec)
         // Without this media type, the request was not streamed and has no further bytes.
         if case .createImage = action, request.method == .post,
             request.fields.mediaType != "application/offset+octet-stream"
@@ -332,7 +333,9 @@ public struct Conversation: Equatable, Sendable {
         out.emit(.job(job))
     }
 
-    private mutating func run(_ action: HTTPAction, _ codec: any ConversationCodec) {
+    private mutating func run(
+        _ action: HTTPAction, fields: HTTPFields = HTTPFields(), _ codec: any ConversationCodec
+    ) {
         if action.startsChange, codec.isAbandoned(at: now) { return refuse(.abandoned, codec) }
         switch action {
         case .queryNode(let query):
@@ -351,8 +354,12 @@ public struct Conversation: Equatable, Sendable {
             transfer = Box(ImageTransfer(upload: id, hasChecksum: hasChecksum))
             sendRequest(request.nodeRequest, for: action)
         case .upload(let id, let offset, let hasChecksum):
-            transfer = Box(ImageTransfer(upload: id, hasChecksum: hasChecksum))
-            sendRequest(.images(.append(id: id, at: offset, hasChecksum: hasChecksum)), for: nil)
+            let start = ImageTransfer.Start(offset: offset, time: now)
+            transfer = Box(ImageTransfer(upload: id, hasChecksum: hasChecksum, start: start))
+            let length = fields["content-length"].flatMap { UInt64($0) }
+            sendRequest(
+                .images(.append(id: id, at: offset, hasChecksum: hasChecksum, length: length)),
+                for: nil)
         // Only a complete image can be downloaded.
         case .download(let id, _, _, _, _):
             sendRequest(.service(.images(.state, id), request: nil), for: action)
@@ -477,11 +484,11 @@ public struct Conversation: Equatable, Sendable {
             case .piece(let bytes): out.emit(.piece(bytes))
             case .verify: out.emit(.verify)
             case .repair(let name): out.emit(.repair(name))
-            case .stored(let offset, let isComplete): respondStored(offset, isComplete, codec)
+            case .stored(let progress): respondStored(progress, codec)
             case .respond(let response): respond(response, codec)
-            case .refuse(let problem, let offset):
+            case .refuse(let problem, let progress):
                 var response = codec.response(problem)
-                if let offset { response.fields.append("Upload-Offset", "\(offset)") }
+                progress?.add(to: &response.fields, codec)
                 // Close, so that late replies about this upload are not mistaken for replies about
                 // the next one.
                 response.closes = problem.status == ImageTransfer.checksumMismatch
@@ -493,20 +500,15 @@ public struct Conversation: Equatable, Sendable {
         }
     }
 
-    /// Reports that the bytes up to `offset` are safe.
-    private mutating func respondStored(
-        _ offset: UInt64, _ isComplete: Bool, _ codec: any ConversationCodec
-    ) {
+    private mutating func respondStored(_ progress: UploadProgress, _ codec: any ConversationCodec)
+    {
         let creation = transfer?.value.creation?.response
         var response = HTTPResponse(HTTPStatus(creation == nil ? 204 : 201))
         if let path = creation?.fields["location"] { response.fields.append("Location", path) }
         if let owner = creation?.fields["parley-owner"] {
             response.fields.append("Parley-Owner", owner)
         }
-        response.fields.append("Upload-Offset", "\(offset)")
-        if !isComplete {
-            response.fields.append("Upload-Expires", codec.date(in: Images.uploadExpiry))
-        }
+        progress.add(to: &response.fields, codec)
         transfer = nil
         respond(response, codec)
     }
@@ -525,7 +527,12 @@ public struct Conversation: Equatable, Sendable {
                 commonFields.append(name, value)
             }
         }
-        if isPrivate { commonFields.append("Cache-Control", "private") }
+        // Caches may keep a 404 (RFC 9110, 15.1), but an unfinished upload becomes an image.
+        if subject == .images || subject == .upload, response.status == .notFound {
+            commonFields.append("Cache-Control", "no-store")
+        } else if isPrivate {
+            commonFields.append("Cache-Control", "private")
+        }
         // Use 423 for temporary failures: after any other status, tus-js-client starts a new
         // upload.
         let isTemporary = response.status.code >= 500 || response.status.code == 429

@@ -13,11 +13,11 @@ struct ImageTransfer: Equatable, Sendable {
         /// Compare the pieces with the client's checksum, then call `verified`.
         case verify
         /// The pieces up to this offset are safe: answer the request.
-        case stored(UInt64, isComplete: Bool)
+        case stored(UploadProgress)
         /// Answer the request.
         case respond(HTTPResponse)
-        /// Refuse the request. `offset` is where the upload must resume, if that is the reason.
-        case refuse(HTTPProblem, offset: UInt64?)
+        /// Refuse the request, and say where the upload can resume if that is known.
+        case refuse(HTTPProblem, UploadProgress?)
         /// Get a good copy of a backup's block, then call `repaired`.
         case repair(BlockName)
         /// Send more of the response body.
@@ -31,6 +31,11 @@ struct ImageTransfer: Equatable, Sendable {
         let length: UInt64
         /// The request has an idempotency key.
         let hasKey: Bool
+    }
+
+    struct Start: Equatable, Sendable {
+        let offset: UInt64
+        let time: Instant
     }
 
     private enum Work: Equatable, Sendable {
@@ -57,6 +62,10 @@ struct ImageTransfer: Equatable, Sendable {
     /// An earlier attempt with the same idempotency key has created it.
     private var isRepetition = false
     private var hasReceivedBytes = false
+    /// Where and when a `PATCH` has begun.
+    private var start: Start?
+    /// The length of an image that was complete before this request, whose body must therefore be empty.
+    private var completeLength: UInt64?
 
     /// The status of the only refusal that does not come from the node.
     static let checksumMismatch = HTTPStatus(460)
@@ -72,8 +81,9 @@ struct ImageTransfer: Equatable, Sendable {
     /// The next part follows when the client has read the last one.
     var awaitsReading: Bool { isSending && !isReadPending }
 
-    init(upload id: String, hasChecksum: Bool) {
+    init(upload id: String, hasChecksum: Bool, start: Start? = nil) {
         self.id = id
+        self.start = start
         self.hasChecksum = hasChecksum
         task = .upload
     }
@@ -126,6 +136,10 @@ struct ImageTransfer: Equatable, Sendable {
     }
 
     private mutating func advance() -> [Step] {
+        if let length = completeLength, !isFinished {
+            guard !hasReceivedBytes else { return refuseExcess(.renewed(length, isComplete: true)) }
+            return isBodyComplete ? finish(.renewed(length, isComplete: true)) : []
+        }
         guard pieceSize > 0, !isFinished else { return [] }
         var steps: [Step] = []
         if bytes.count >= pieceSize || isBodyComplete && !bytes.isEmpty {
@@ -147,12 +161,16 @@ struct ImageTransfer: Equatable, Sendable {
     }
 
     /// Continues after the checksum was compared.
-    func verified(_ matches: Bool) -> [Step] {
+    func verified(_ matches: Bool, at now: Instant) -> [Step] {
         guard !matches else { return [.sendRequest(.finish)] }
         let problem = HTTPProblem(
             Self.checksumMismatch, "Checksum mismatch",
             "The body does not match Upload-Checksum and was discarded.")
-        return [.sendRequest(.discard), .refuse(problem, offset: nil)]
+        // Only the lease has renewed the upload.
+        let progress = start.map {
+            UploadProgress(offset: $0.offset, left: Images.uploadExpiry - (now - $0.time))
+        }
+        return [.sendRequest(.discard), .refuse(problem, progress)]
     }
 
     /// The buffered bytes of a client that has disconnected. Storing them saves it from sending
@@ -205,21 +223,22 @@ struct ImageTransfer: Equatable, Sendable {
         case (.upload, .readyForPiece(let maxBytes)):
             pieceSize = maxBytes
             return advance()
+        // The node has asked for no piece.
+        case (.upload, .safe(let offset, isComplete: true)) where !isFinished:
+            completeLength = offset
+            return advance()
         case (.upload, .safe(let offset, let isComplete)):
-            isFinished = true
-            return [.stored(offset, isComplete: isComplete)]
-        case (.upload, .failed(let error)) where mustStoreBody: return end(refusal(ofPost: error))
+            return finish(.renewed(offset, isComplete: isComplete))
+        case (.upload, .failed(let error, let progress)): return fail(error, progress)
         // The upload was created, so the response tells the client where to resume.
-        case (.upload, .wrongOffset(let offset)) where creation != nil:
-            isFinished = true
-            return [.stored(offset, isComplete: offset == creation?.length)]
-        case (.upload, .failed) where creation != nil,
-            (.upload, .notFound) where creation != nil && !mustStoreBody:
-            isFinished = true
-            return [.stored(0, isComplete: false)]
-        case (.upload, .wrongOffset(let offset)):
-            let detail = "The upload continues at byte \(offset)."
-            return end(HTTPProblem(.conflict, "Wrong offset", detail), offset: offset)
+        case (.upload, .wrongOffset(let offset, let isComplete)) where creation != nil:
+            return finish(.renewed(offset, isComplete: isComplete))
+        case (.upload, .notFound) where creation != nil && !mustStoreBody:
+            return finish(.renewed(0, isComplete: false))
+        case (.upload, .wrongOffset(let offset, let isComplete)):
+            return end(
+                HTTPProblem(.conflict, "Wrong offset", "The upload continues at byte \(offset)."),
+                .renewed(offset, isComplete: isComplete))
         case (.download(let start, let end, let head), .bytes(let bytes)):
             task = .download(from: start + UInt64(bytes.count), to: end, head: nil)
             guard var head else { return [.send(bytes)] }
@@ -229,9 +248,24 @@ struct ImageTransfer: Equatable, Sendable {
         case (.download(_, _, head: nil), _): return [.abort]
         case (_, .notFound):
             return end(HTTPProblem(.notFound, "No such image", "There is no image \(id)."))
-        case (_, .failed(let error)): return end(HTTPProblem(error))
+        case (_, .failed(let error, _)): return end(HTTPProblem(error))
         default: return end(HTTPProblem(.outcomeUnknown))
         }
+    }
+
+    private mutating func fail(_ error: RequestError, _ progress: UploadProgress?) -> [Step] {
+        if error == .invalidRequest, let progress { return refuseExcess(progress) }
+        guard let creation else { return end(HTTPProblem(error), progress) }
+        // Only the node knows how far an earlier attempt has come.
+        if mustStoreBody || isRepetition && progress == nil { return end(refusal(ofPost: error)) }
+        // The upload was created, so the response tells the client where to resume.
+        return finish(progress ?? .renewed(0, isComplete: creation.length == 0))
+    }
+
+    private mutating func refuseExcess(_ progress: UploadProgress) -> [Step] {
+        var problem = HTTPProblem(.invalidRequest)
+        problem.detail = "The body has more bytes than Upload-Length leaves room for."
+        return end(problem, creation == nil ? progress : nil)
     }
 
     /// Another attempt with the same key may store other bytes. So the client must not get the
@@ -259,9 +293,21 @@ struct ImageTransfer: Equatable, Sendable {
         return problem
     }
 
-    private mutating func end(_ problem: HTTPProblem, offset: UInt64? = nil) -> [Step] {
+    private mutating func finish(_ progress: UploadProgress) -> [Step] {
+        isFinished = true
+        return [.stored(progress)]
+    }
+
+    private mutating func end(_ problem: HTTPProblem, _ progress: UploadProgress? = nil) -> [Step] {
         isFinished = true
         bytes = []
-        return [.refuse(problem, offset: offset)]
+        return [.refuse(problem, progress)]
+    }
+}
+
+extension UploadProgress {
+    /// Right after a lease or a piece, either of which renews an upload.
+    fileprivate static func renewed(_ offset: UInt64, isComplete: Bool) -> Self {
+        Self(offset: offset, left: isComplete ? nil : Images.uploadExpiry)
     }
 }

@@ -123,3 +123,11 @@ extension ImageView {
         }
     }
 }
+
+extension UploadProgress {
+    /// tus requires `Upload-Expires` in every response to a `PATCH` of an unfinished upload.
+    func add(to fields: inout HTTPFields, _ codec: any ConversationCodec) {
+        fields.append("Upload-Offset", "\(offset)")
+        if let left { fields.append("Upload-Expires", codec.date(in: left)) }
+    }
+}

@@ -4,12 +4,13 @@ extension ImageAgent {
         _ request: ImageRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) {
         switch request {
-        case .append(let id, let offset, let hasChecksum, let isRepetition):
+        case .append(let id, let offset, let hasChecksum, let isRepetition, let length):
             let kind: Upload.Kind = isRepetition ? .repetition : .append
             guard var upload = newUpload(id, kind, at: offset, hasChecksum, connection, &node)
             else {
                 return
             }
+            upload.announcedLength = length
             upload.request = submit(
                 .take, id, for: .lease(connection), by: node.caller(of: connection), &node)
             uploads[connection] = upload
@@ -114,11 +115,15 @@ extension ImageAgent {
                 return end(connection, .wrongOffset(lease.start), &node)
             }
             uploads.update(connection) { $0.lease = lease }
+            guard upload.announcedLength ?? 0 <= lease.length - lease.start else {
+                return end(connection, .failed(.invalidRequest), &node)
+            }
             requestPiece(connection, &node)
             advanceUpload(connection, &node)
-        case .state(let view)? where view.offset == upload.offset:
-            end(connection, .safe(view.offset, isComplete: true), &node)
-        case .state(let view)?: end(connection, .wrongOffset(view.offset), &node)
+        case .state(let view)? where view.offset != upload.offset:
+            end(connection, .wrongOffset(view.offset, isComplete: true), &node)
+        // The edge refuses any bytes that follow.
+        case .state(let view)?: end(connection, .safe(view.offset, isComplete: true), &node)
         case .absent?: end(connection, .notFound, &node)
         default: end(connection, .failed(.unavailable), &node)
         }

@@ -40,6 +40,8 @@ public struct ImageAgent: Equatable, Sendable {
         var request: UInt64?
         /// The offset from which pieces are stored. A repetition compares those before it.
         var offset: UInt64
+        /// The number of bytes that the client has announced, if any.
+        var announcedLength: UInt64?
         /// No piece is added until the client has sent all of them and the checksum matches.
         let hasChecksum: Bool
         /// The client's identity, if access is `closed`.
@@ -410,7 +412,13 @@ public struct ImageAgent: Equatable, Sendable {
 
     /// Removes the upload and sends the client its final reply.
     mutating func end(_ connection: ConnectionID, _ last: ImageReply, _ node: inout AgentContext) {
-        guard uploads.removeValue(forKey: connection) != nil else { return }
-        reply(last, to: connection, &node)
+        guard let upload = uploads.removeValue(forKey: connection) else { return }
+        // Without a lease, the local state may be outdated. A client with other bytes must not resume.
+        guard case .failed(let error, nil) = last, upload.lease != nil,
+            error != .forbidden, error != .invalidContent,
+            let image = node.state.images[upload.id]
+        else { return reply(last, to: connection, &node) }
+        let left = image.expiresAt.map { max($0 - node.clusterTime, .zero) }
+        reply(.failed(error, .init(offset: image.offset, left: left)), to: connection, &node)
     }
 }

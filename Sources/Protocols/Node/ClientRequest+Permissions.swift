@@ -33,7 +33,7 @@ extension ClientRequest {
             return requirements
         }
         var permissions = ImagePermissions(access, state, isCaughtUp: isCaughtUp)
-        if case .images(.append(let id, _, _, _)) = self {
+        if case .images(.append(let id, _, _, _, _)) = self {
             return Requirements(permissions: [permissions.permission(toAppendTo: id)])
         }
         for (index, message) in info.messages.enumerated() where message.service == Images.number {
@@ -58,7 +58,7 @@ extension ClientRequest {
             return Requirements(
                 permissions: info.permissions + [ClientRequest.session(of: message.service)])
         case .service, .watch: return Requirements(permissions: info.permissions)
-        case .images(.append(let id, _, _, _)):
+        case .images(.append(let id, _, _, _, _)):
             return Requirements(permissions: [Permission(Images.scope, id, isWrite: true)])
         case .images: return Requirements()
         case .chat: preconditionFailure("the permissions of a chat request depend on its caller")

@@ -193,7 +193,7 @@ package enum PermissionModel {
             // Sessions of other services exist only for tests.
             let kind = message.service == Registers.number ? "register" : "*"
             needs.alternatives.append([Right(kind, nil)])
-        case .images(.append(let id, _, _, _)):
+        case .images(.append(let id, _, _, _, _)):
             let own = ownership(of: node.state.images[id], by: caller)
             needs.alternatives = [[Right("image", id)] + (own.map { [$0] } ?? [])]
         case .images: break

@@ -132,7 +132,8 @@ extension ImageClient {
             return Probe(
                 .append(id: image.id, at: offset, hasChecksum: false),
                 offset == image.length
-                    ? .safe(offset, isComplete: true) : .wrongOffset(image.length))
+                    ? .safe(offset, isComplete: true) : .wrongOffset(image.length, isComplete: true)
+            )
         case (3, _):
             let commands: [ImageCommand] = [
                 .take, .hold(NodeID(1), through: 1), .lose(NodeID(1), from: 0), .appoint(NodeID(1)),
@@ -168,14 +169,14 @@ extension ImageClient {
     }
 
     private func isGivenUp(_ message: ServerMessage, _ probe: Probe) -> Bool {
-        guard case .images(.append(let id, _, _, _)) = probe.request else { return false }
+        guard case .images(.append(let id, _, _, _, _)) = probe.request else { return false }
         return message == .images(.notFound) && lostImages.contains(id)
     }
 
     mutating func onAnswer(_ message: ServerMessage, to probe: Probe) {
         let error: RequestError? =
             switch message {
-            case .images(.failed(let error)), .serviceFailed(_, _, let error): error
+            case .images(.failed(let error, _)), .serviceFailed(_, _, let error): error
             default: nil
             }
         let isExpected =

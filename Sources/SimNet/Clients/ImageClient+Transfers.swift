@@ -119,14 +119,24 @@ extension ImageClient {
             }
             if !append.range.isEmpty { confirm(offset, of: current) }
             onOffset(offset)
-        case .wrongOffset(let offset):
-            if offset == append.range.lowerBound { reportUnexpected(reply) }
+        case .wrongOffset(let offset, let isComplete):
+            if offset == append.range.lowerBound || isComplete != (offset == current.length) {
+                reportUnexpected(reply)
+            }
             onOffset(offset)
         case .notFound:
             // A second append may be on its way, and its reply must not reach the next task.
             if case .invalid = append.ending { dialer.disconnect(now, &prng, into: &out) }
             onImageGone()
-        case .failed(let error): onFailure(error, of: append)
+        case .failed(let error, let progress):
+            // The node had the append's lease, so it knows at least of the bytes before it.
+            if let progress, !current.isShared,
+                !(append.range.lowerBound...current.length).contains(progress.offset)
+                    || (progress.left == nil) != (progress.offset == current.length)
+            {
+                reportUnexpected(reply)
+            }
+            onFailure(error, of: append)
         case .bytes: reportUnexpected(reply)
         }
     }
@@ -175,7 +185,7 @@ extension ImageClient {
             guard end == rest else { return proceed(to: .reading(end..<range.upperBound)) }
             hasVerifiedFinalImage = current.id == finalImage
             finishTask(keeps: true)
-        case .notFound, .failed(.unavailable):
+        case .notFound, .failed(.unavailable, _):
             // A node may not know the image yet, but over HTTP it asks the leader first.
             if reply == .notFound, settings.speaksHTTP, !current.isShared, !isLost {
                 reportUnexpected(reply)

@@ -141,7 +141,7 @@ struct AttachmentFuzzer {
         let node = host.node
         var needs = PermissionModel.needs(of: request, by: token.caller, node)
         // This is checked later than the other rights, when the upload lease is granted.
-        if case .images(.append(let id, _, _, _)) = request,
+        if case .images(.append(let id, _, _, _, _)) = request,
             let room = node.state.images[id]?.room
         {
             let user = node.state.images[id]?.namedUser.flatMap {

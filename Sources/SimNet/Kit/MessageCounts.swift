@@ -46,7 +46,7 @@ package struct MessageCounts: Sendable {
             if let error { count(error) }
         case .images(let reply):
             count(.imageReply, ImageReplyKind(reply).rawValue)
-            if case .failed(let error) = reply { count(error) }
+            if case .failed(let error, _) = reply { count(error) }
         }
     }
 

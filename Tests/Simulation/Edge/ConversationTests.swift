@@ -287,13 +287,17 @@ struct ConversationTests {
     func checksum() {
         var driver = Driver()
         let fields = "Content-Length: 4\r\n"
+        let append = ImageRequest.append(id: "i", at: 0, hasChecksum: true, length: 4)
         #expect(
             driver.receiveRequest("PATCH /image", fields)
-                == [.connected, .sendRequest(.images(.append(id: "i", at: 0, hasChecksum: true)))])
+                == [.connected, .sendRequest(.images(append))])
         #expect(driver.step(.edge(.received([1, 2, 3, 4]))) == [])
         #expect(driver.step(.answer(.images(.readyForPiece(3)))) == [.piece([1, 2, 3])])
         #expect(driver.step(.answer(.images(.readyForPiece(3)))) == [.piece([4]), .verify])
-        let about: HTTPFields = ["Date": "today", "Tus-Resumable": "1.0.0"]
+        let about: HTTPFields = [
+            "Upload-Offset": "0", "Upload-Expires": "today", "Date": "today",
+            "Tus-Resumable": "1.0.0",
+        ]
         let refusal = HTTPResponse(HTTPStatus(460), fields: about)
         #expect(
             driver.step(.verified(false))

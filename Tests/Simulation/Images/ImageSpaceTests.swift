@@ -77,8 +77,8 @@ struct ImageSpaceTests {
         for id in ["a", "b"] { #expect(net.error(of: make(id, 6_000), client) == nil) }
         #expect(append([6_000], to: "a", client, &net) == safe(6_000, isComplete: true))
         let refusal = append([4_000, 1], to: "b", hasChecksum: hasChecksum, client, &net)
-        #expect(refusal == .reply(.images(.failed(.stateFull))))
         let offset = net[1].state.images.offset(of: "b")
+        #expect(refusal?.stoppedUpload == StoppedUpload(error: .stateFull, offset: offset))
         #expect(offset == (hasChecksum ? 0 : 4_000))
         #expect(net.error(of: .image("a", .remove), client) == nil)
         #expect(

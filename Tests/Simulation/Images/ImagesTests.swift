@@ -275,10 +275,9 @@ struct ImagesTests {
         net.step(1, .request(client, .images(.append(id: "b", at: 0, hasChecksum: false))))
         net.run(100)
         #expect(net[1].state.images["a"]?.isComplete == true)
-        #expect(
-            net.received(1, client).suffix(2) == [
-                .reply(.images(.failed(.invalidRequest))), .reply(.images(.readyForPiece(1 << 20))),
-            ])
+        let replies = net.received(1, client).suffix(2)
+        #expect(replies.first?.stoppedUpload == StoppedUpload(error: .invalidRequest, offset: 0))
+        #expect(replies.last == .reply(.images(.readyForPiece(1 << 20))))
         _ = net.send(1, client, piece(0..<100))
         #expect(
             net.send(1, client, .images(.finish)) == [.reply(.images(.safe(100, isComplete: true)))]

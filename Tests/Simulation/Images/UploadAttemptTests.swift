@@ -100,8 +100,12 @@ struct UploadAttemptTests {
         let requests: [ImageRequest] = hasWinner ? [piece(bytes), .finish] : [.discard]
         send(requests, to: 2, on: winner, &net)
         net.run(hasWinner ? 100 : 2_000)
-        let expected: ImageReply = hasWinner ? .safe(100, isComplete: true) : .failed(.unavailable)
-        #expect(net.received(1, client).last == reply(expected))
+        let last = net.received(1, client).last
+        if hasWinner {
+            #expect(last == reply(.safe(100, isComplete: true)))
+        } else {
+            #expect(last?.stoppedUpload == StoppedUpload(error: .unavailable, offset: 0))
+        }
     }
 
     @Test("a POST with a key and bytes gets no path unless they are stored")
@@ -117,13 +121,15 @@ struct UploadAttemptTests {
                 by: ServiceMessage(Images.self, "first", answer: .made, toQuery: false))
             let steps = transfer.handle(.failed(error))
             if case .refuse(let problem, _)? = steps.first { return Int(problem.status.code) }
-            return steps == [.stored(0, isComplete: false)] ? 201 : nil
+            return steps == [.stored(.init(offset: 0, left: Images.uploadExpiry))] ? 201 : nil
         }
         let errors: [RequestError] = [.invalidContent, .unavailable, .stateFull]
         #expect(errors.map { status($0, of: "first") } == [422, 504, 504])
         #expect(errors.map { status($0, of: "second") } == [422, 504, 507])
         #expect(status(.unavailable, hasKey: false, of: "first") == 201)
-        #expect(status(.unavailable, body: [], of: "second") == 201)
+        #expect(status(.unavailable, body: [], of: "first") == 201)
+        // The first attempt may have stored bytes.
+        #expect(status(.unavailable, body: [], of: "second") == 504)
     }
 
     // MARK: Late pieces

@@ -66,6 +66,7 @@ struct PlantedTests {
             1350...1354,
             1360...1362,
             1450...1451,
+            1460...1462,
         ].flatMap { (range: ClosedRange<Int>) in range }
         let numbers = try Self.fileNames().compactMap { name in Int(name.prefix { $0 != "-" }) }
         #expect(numbers.sorted() == required)

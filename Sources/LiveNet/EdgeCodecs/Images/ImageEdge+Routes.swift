@@ -86,8 +86,8 @@ extension ImageEdge {
         responses: [
             HTTPResponseSpec(204, "the bytes are stored", headers: progress),
             HTTPResponseSpec(404, "there is no such upload"),
-            HTTPResponseSpec(409, "the upload is at another offset", headers: stored), otherVersion,
-            mismatch,
+            HTTPResponseSpec(409, "the upload is at another offset", headers: progress),
+            otherVersion, mismatch,
         ])
 
     /// The action for a request that uploads or downloads image bytes; nil for any other request.
@@ -203,11 +203,10 @@ extension ImageEdge {
     private static let otherVersion = HTTPResponseSpec(412, "`Tus-Resumable` names another version")
     private static let mismatch = HTTPResponseSpec(
         460, "the checksum does not match; nothing is stored")
-    private static let stored: Schema.Properties = [
-        "Upload-Offset": .integer("The number of bytes that are stored.")
+    private static let progress: Schema.Properties = [
+        "Upload-Offset": .integer("The number of bytes that are stored."),
+        "Upload-Expires": .string("When the upload is deleted unless it continues."),
     ]
-    private static let progress =
-        stored + ["Upload-Expires": .string("When the upload is deleted unless it continues.")]
     private static let file =
         CommonFields.entityTag + ["Content-Disposition": .string("The name of the file.")]
     private static let identity = Shape<(id: String, name: String, length: UInt64)> {

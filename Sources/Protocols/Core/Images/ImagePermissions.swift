@@ -190,7 +190,7 @@ package struct ImagePermissions {
         case .service(let sent, _):
             guard let message = sent.imageRequest else { return nil }
             return obstacle(toImage: message.key, new: message.command(to: Images.self)?.newImage)
-        case .images(.append(let id, _, _, _)), .images(.appendFirst(let id, _, _)):
+        case .images(.append(let id, _, _, _, _)), .images(.appendFirst(let id, _, _)):
             return obstacle(toImage: id, new: nil)
         default: return nil
         }

@@ -201,7 +201,7 @@ extension ServerMessage {
     /// The error that this message reports, if any.
     package var reportedError: RequestError? {
         switch self {
-        case .serviceFailed(_, _, let error), .failed(let error), .images(.failed(let error)),
+        case .serviceFailed(_, _, let error), .failed(let error), .images(.failed(let error, _)),
             .chat(.createFailed(let error, _)), .chat(.joinFailed(_, let error, _)),
             .chat(.leaveFailed(_, let error)), .chat(.messageFailed(_, _, let error, _)),
             .chat(.deletionFailed(_, _, let error, _)), .chat(.requestFailed(_, let error)):

@@ -7,6 +7,7 @@ extension ConversationFuzzer {
         let body: [UInt8]
         let hasChecksum: Bool
         let creates: Bool
+        var offset: UInt64 = 0
         var received = 0
         var handedOver = 0
         /// The size of the piece that the node has asked for; 0 if it has not asked.
@@ -43,7 +44,9 @@ extension ConversationFuzzer {
         var upload = Upload(
             body: prng.letters(length), hasChecksum: prng.oneIn(3), creates: prng.oneIn(3))
         upload.received = length > 40 ? prng.near(65_535) : prng.int(in: 0..<length + 1)
+        if !upload.creates { upload.offset = prng.below(50) }
         try start(upload)
+        if !isOver, prng.oneIn(12) { return try findComplete(upload) }
         while !isOver, !upload.isFinished {
             try checkFlow(
                 isPaused: upload.buffered >= 64 << 10, pending: upload.buffered...upload.buffered)
@@ -67,9 +70,10 @@ extension ConversationFuzzer {
     private mutating func start(_ upload: Upload) throws(Violation) {
         let new = NewImage(length: 99, name: "", metadata: "", at: WallTime(milliseconds: 0))
         let creation = ClientRequest.service(.image("a", .make(new)), request: nil)
-        let offset = upload.creates ? 0 : prng.below(50)
+        let offset = upload.offset
+        let length = upload.creates ? nil : UInt64(upload.body.count)
         let append = ClientRequest.images(
-            .append(id: "a", at: offset, hasChecksum: upload.hasChecksum))
+            .append(id: "a", at: offset, hasChecksum: upload.hasChecksum, length: length))
         let request = ServiceRequest(
             .image("a", .make(new)), service: Images.number, nodeRequest: creation)
         isSendingBody = upload.received < upload.body.count
@@ -95,6 +99,21 @@ extension ConversationFuzzer {
         if !isOver { try step(.edge(.endOfStream), disconnection()) }
     }
 
+    /// The image has all its bytes already, so the response depends on whether the body is empty.
+    private mutating func findComplete(_ upload: Upload) throws(Violation) {
+        var last = ConversationEvent.answer(.images(.safe(77, isComplete: true)))
+        guard !upload.body.isEmpty else {
+            return try step(last, then: stored(77, isComplete: true, upload))
+        }
+        if upload.received == 0 {
+            try step(exchange(&last, with: .edge(.received([upload.body[0]]))), [])
+            isSendingBody = upload.body.count > 1
+        }
+        let fields = upload.creates ? [] : ["Upload-Offset: 77"]
+        try step(last, then: Response(status: 400, fields: fields))
+        try checkUploadIsOver()
+    }
+
     /// Late replies about an upload have no effect once it is answered.
     private mutating func checkUploadIsOver() throws(Violation) {
         guard !isOver || conversation.status.isLingering else { return }
@@ -112,9 +131,11 @@ extension ConversationFuzzer {
     private mutating func finish(_ upload: Upload) throws(Violation) {
         if upload.hasChecksum {
             guard prng.oneIn(2) else {
+                // Some of the day has passed since the request began.
+                let fields = ["Upload-Offset: \(upload.offset)", "Upload-Expires: in 23 h"]
                 return try step(
                     .verified(false), nodeRequest(.images(.discard)),
-                    then: Response(status: 460, closes: true))
+                    then: Response(status: 460, fields: upload.creates ? [] : fields, closes: true))
             }
             try step(.verified(true), nodeRequest(.images(.finish)))
         }
@@ -137,17 +158,21 @@ extension ConversationFuzzer {
                 (keeps ? upload.piece() : []) + disconnection(aborts: isClosed))
         }
         let (error, status) = prng.oneOf(Self.statuses)
-        let (reply, response): (ImageReply, Response) = prng.oneOf([
-            (.wrongOffset(7), Response(status: 409, fields: ["Upload-Offset: 7"])),
+        let stopped = ImageReply.failed(error, UploadProgress(offset: 7, left: .seconds(86_400)))
+        let progress = ["Upload-Offset: 7", "Upload-Expires: in 24 h"]
+        var (reply, response): (ImageReply, Response) = prng.oneOf([
+            (.wrongOffset(7), Response(status: 409, fields: progress)),
+            (stopped, Response(status: status, fields: progress)),
             (.notFound, Response(status: 404)), (.failed(error), Response(status: status)),
             (.bytes([]), Response(status: 504)),
         ])
-        // The creator of an upload must learn its address in any case.
-        let isCreated = upload.creates && reply != .bytes([])
-        try step(
-            .answer(.images(reply)),
-            then: isCreated
-                ? stored(reply == .wrongOffset(7) ? 7 : 0, isComplete: false, upload) : response)
+        // The creator of an upload must learn its address, unless it has sent too many bytes.
+        if upload.creates, reply == stopped, error == .invalidRequest {
+            response.fields = []
+        } else if upload.creates, reply != .bytes([]) {
+            response = stored(response.fields.isEmpty ? 0 : 7, isComplete: false, upload)
+        }
+        try step(.answer(.images(reply)), then: response)
         try checkUploadIsOver()
     }
 

@@ -164,7 +164,11 @@ struct ConversationFuzzer {
 
     private func output(_ response: Response) -> Output {
         var fields = response.fields + commonFields
-        if isPrivate { fields.append("Cache-Control: private") }
+        if response.status == 404, [.images, .upload].contains(codec.subject) {
+            fields.append("Cache-Control: no-store")
+        } else if isPrivate {
+            fields.append("Cache-Control: private")
+        }
         if response.closes || isSendingBody { fields.append("Connection: close") }
         if response.isProblem { return .problem(response.status, fields: fields.sorted()) }
         if response.status != 204, response.status != 304 {

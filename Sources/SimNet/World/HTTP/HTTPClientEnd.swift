@@ -71,7 +71,7 @@ struct HTTPClientEnd: Sendable {
         _ step: ImageRequest, _ request: ClientRequest
     ) -> (bytes: [UInt8], replies: [ServerMessage])? {
         switch step {
-        case .append(let id, let offset, let isChecked, _):
+        case .append(let id, let offset, let isChecked, _, _):
             begin(request)
             isUploading = true
             var fields: HTTPFields = [
@@ -182,20 +182,21 @@ struct HTTPClientEnd: Sendable {
         _ response: HTTPResponse, to step: ImageRequest, _ codecs: HTTPCodecs
     ) throws(UnexpectedResponse) -> ImageReply {
         let offset = response.fields["upload-offset"].flatMap { UInt64($0) }
+        let isComplete = response.fields["upload-expires"] == nil
+        let progress = offset.map { UploadProgress(offset: $0, left: isComplete ? nil : .zero) }
         switch (response.status.code, offset) {
-        case (204, let offset?):
-            return .safe(offset, isComplete: response.fields["upload-expires"] == nil)
-        case (409, let offset?): return .wrongOffset(offset)
+        case (204, let offset?): return .safe(offset, isComplete: isComplete)
+        case (409, let offset?): return .wrongOffset(offset, isComplete: isComplete)
         case (404, _): return .notFound
         case (200, _), (206, _): return .bytes(response.body)
         case (416, _): return .failed(.invalidRequest)
         // The checksum did not match, and the node discarded the bytes.
-        case (460, _): return .failed(.invalidContent)
+        case (460, _): return .failed(.invalidContent, progress)
         default:
             guard let error = codecs.error(response) else {
                 throw UnexpectedResponse(text: "\(step) gets \(response.status.code)")
             }
-            return .failed(error)
+            return .failed(error, progress)
         }
     }
 }
