@@ -33,6 +33,24 @@ tests:
             exp_annotations: {summary: "A node has found member_unreachable node3. Run parley doctor."}
       - {eval_time: 11m, alertname: ParleyCritical}
 
+  - name: a full image disk raises a ticket, pages once uploads fail, and then clears
+    interval: 1m
+    input_series:
+      - {series: 'parley_finding{instance="a", name="image_disk_full", severity="warning", subject="node1"}', values: "1x11 stale"}
+      - {series: 'parley_finding{instance="a", name="image_disk_full", severity="critical", subject="node1"}', values: "_x12 1x2 stale"}
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: ParleyWarning
+        exp_alerts:
+          - exp_labels: {severity: ticket, name: image_disk_full, subject: node1}
+            exp_annotations: {summary: "A node has found image_disk_full node1. Run parley doctor."}
+      - eval_time: 14m
+        alertname: ParleyCritical
+        exp_alerts:
+          - exp_labels: {severity: page, name: image_disk_full, subject: node1}
+            exp_annotations: {summary: "Users are affected: image_disk_full node1. Run parley doctor."}
+      - {eval_time: 16m, alertname: ParleyCritical}
+
   - name: two of three nodes do not serve, one of them for it is gone
     interval: 15s
     input_series:

@@ -1,13 +1,15 @@
 """The files of deployment/nginx, with TLS, between a library and the nodes."""
 
+import contextlib
 import http.client
 import re
+import ssl
 import subprocess
 from pathlib import Path
 
 import pytest
 
-from cluster import ROOT, Cluster
+from cluster import ROOT, Cluster, until
 from installing import run
 from parley import Parley, Unavailable
 from ports import free_ports
@@ -34,6 +36,27 @@ def write_settings(directory: Path, cluster: Cluster, plain: int, encrypted: int
     )
 
 
+def assert_long_metadata_passes(cluster: Cluster, port: int, ca: Path) -> None:
+    fields = {
+        "Authorization": f"Bearer {cluster.access}",
+        "Tus-Resumable": "1.0.0",
+        "Upload-Length": "10",
+        "Upload-Metadata": "caption " + "eHh4" * 1_022,
+    }
+    context = ssl.create_default_context(cafile=ca)
+
+    def send(method: str, path: str, status: int) -> http.client.HTTPResponse | None:
+        client = http.client.HTTPSConnection("127.0.0.1", port, timeout=30, context=context)
+        with contextlib.closing(client):
+            client.request(method, path, headers=fields)
+            response = client.getresponse()
+            return response if response.status == status else None
+
+    place = until(lambda: send("POST", "/images", 201), "a new upload").headers["Location"]
+    progress = until(lambda: send("HEAD", place, 200), "its offset")
+    assert progress.headers["Upload-Metadata"] == fields["Upload-Metadata"]
+
+
 @pytest.mark.skipif(not NGINX.exists(), reason="nginx is not installed")
 def test_clients_can_connect_only_with_tls(closed_cluster: Cluster, tmp_path: Path) -> None:
     plain, encrypted = free_ports(2)
@@ -49,6 +72,7 @@ def test_clients_can_connect_only_with_tls(closed_cluster: Cluster, tmp_path: Pa
         try:
             with parley.lock("report"):
                 assert parley.download(parley.upload(b"a picture")) == b"a picture"
+            assert_long_metadata_passes(closed_cluster, encrypted, ca)
             closed_cluster.kill(closed_cluster.leader())
             assert parley.room("tea", user="test", create=True).send("hello") == 1
 

@@ -233,6 +233,7 @@ def test_a_node_that_cannot_write_images_reports_those_that_it_lacks(own_cluster
     assert_finding(nodes, "damaged_images", "warning", node=2)
     assert begin(nodes, nodes.access, name="b.png")[0] == 201
     assert_finding(nodes, "missing_images", "notice", node=2)
+    assert "refuses writes" in assert_finding(nodes, "image_disk_failing", "warning", node=2)
 
 
 @contextlib.contextmanager

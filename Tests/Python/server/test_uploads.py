@@ -75,6 +75,43 @@ def test_a_repeated_post_reports_how_far_the_first_one_came(nodes: Cluster) -> N
     assert (empty["Location"], empty["Upload-Offset"]) == (place, "3")
 
 
+def patch(cluster: Cluster, place: str, offset: int, body: bytes, **fields: str) -> list[Any]:
+    """Returns the status, the offset, and whether the upload expires."""
+    fields |= {"Upload_Offset": str(offset), "Content_Type": BYTES}
+    status, headers, _ = send(cluster, "", "PATCH", place, body, 1, **fields)
+    return [status, headers["Upload-Offset"], "Upload-Expires" in headers]
+
+
+def chunked(body: bytes) -> bytes:
+    return b"%x\r\n%s\r\n0\r\n\r\n" % (len(body), body)
+
+
+def test_a_refusal_says_where_the_upload_stands(nodes: Cluster) -> None:
+    _, place, _ = post(nodes, b"abc", "refusals", length=5)
+    assert patch(nodes, place, 0, b"abc") == [409, "3", True]
+    assert patch(nodes, place, 3, b"def") == [400, "3", True]
+    assert patch(nodes, place, 3, chunked(b"def"), Transfer_Encoding="chunked") == [400, "3", True]
+    checksum = "sha1 " + base64.b64encode(bytes(20)).decode()
+    assert patch(nodes, place, 3, b"de", Upload_Checksum=checksum) == [460, "3", True]
+
+
+def test_bytes_beyond_the_length_are_refused(nodes: Cluster) -> None:
+    _, place, _ = post(nodes, b"abc", "beyond")
+    assert patch(nodes, place, 3, b"d") == [400, "3", False]
+    assert patch(nodes, place, 3, chunked(b"d"), Transfer_Encoding="chunked") == [400, "3", False]
+    assert patch(nodes, place, 3, b"") == [204, "3", False]
+    assert patch(nodes, place, 0, b"abc") == [409, "3", False]
+    fields = {"Content_Type": BYTES, "Transfer_Encoding": "chunked", "Upload_Length": "0"}
+    assert send(nodes, "", "POST", "/images", chunked(b"abc"), 1, **fields)[0] == 400
+
+
+def test_the_404_of_an_unfinished_upload_is_not_cached(nodes: Cluster) -> None:
+    _, place, _ = post(nodes, b"abc", "uncached", length=5)
+    for method, path in [("GET", place), ("HEAD", "/images/unknown")]:
+        status, fields, _ = send(nodes, "", method, path)
+        assert (status, fields.get_all("Cache-Control")) == (404, ["no-store"])
+
+
 def test_an_acknowledged_post_survives_the_death_of_all_nodes(tmp_path: Path) -> None:
     with Cluster(tmp_path) as cluster:
         body = os.urandom(1_500_000)
