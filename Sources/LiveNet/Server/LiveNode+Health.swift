@@ -52,7 +52,7 @@ extension LiveNode {
             ($0.key, $0.reason ?? "", $0.skipped)
         }
         vitals.isRedisUnreachable = redis?.copy.isConnected == false
-        vitals.imageVolume = images.measure()
+        vitals.imageDiskUsage = images.measure()
         vitals.imagesShareDataDisk = images.sharesDataDisk
         return vitals
     }

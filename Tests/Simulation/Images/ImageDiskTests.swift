@@ -82,7 +82,7 @@ struct ImageDiskTests {
     func nearlyFull() {
         var vitals = Vitals(of: NodeID(1))
         for (free, freeInodes, warns) in [(160, 160, false), (150, 900, true), (900, 150, true)] {
-            vitals.imageVolume = ImageVolume(
+            vitals.imageDiskUsage = ImageDiskUsage(
                 capacity: 1_000, free: free, inodes: 10_000, freeInodes: 10 * freeInodes)
             #expect(findings(vitals) == (warns ? ["image_disk_full warning"] : []))
         }

@@ -15,7 +15,7 @@ extension ImageDirectory {
     }
 }
 
-extension ImageVolume {
+extension ImageDiskUsage {
     /// Measures the file system of an open file.
     init?(of descriptor: Int32) {
         var disk = statvfs()

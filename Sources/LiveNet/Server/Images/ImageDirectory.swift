@@ -152,11 +152,11 @@ final class ImageDirectory {
         }
     }
 
-    var volume: ImageVolume? { ImageVolume(of: descriptor) }
+    var usage: ImageDiskUsage? { ImageDiskUsage(of: descriptor) }
 
     /// Admission control does not cover the copies that a node fetches.
     private var hasFreeSpace: Bool {
-        guard volume?.isFull == true else { return true }
+        guard usage?.isFull == true else { return true }
         errno = ENOSPC
         return false
     }

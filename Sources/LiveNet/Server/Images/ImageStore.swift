@@ -23,7 +23,7 @@ final class ImageStore: @unchecked Sendable {
     private var failure: Int32?
     private var isStopping = false
     /// The last measurement, and whether the loop has asked for another. Guarded by the monitor.
-    private var volume: ImageVolume?
+    private var usage: ImageDiskUsage?
     private var needsMeasurement = false
     private let loop: Loop
     private var waker: Waker!
@@ -78,11 +78,11 @@ final class ImageStore: @unchecked Sendable {
     }
 
     /// Returns the last measurement of the file system. The thread takes the next one, because that may hang.
-    func measure() -> ImageVolume? {
+    func measure() -> ImageDiskUsage? {
         defer { monitor.signal() }
         return monitor.locked {
             needsMeasurement = true
-            return volume
+            return usage
         }
     }
 
@@ -103,19 +103,19 @@ final class ImageStore: @unchecked Sendable {
     // MARK: On the thread
 
     private func run() {
-        updateVolume()
+        updateUsage()
         directory.findFiles()
         while let steps = next() {
             for (number, step) in steps { performNow(number, step) }
             sync()
-            if monitor.locked({ exchange(&needsMeasurement, with: false) }) { updateVolume() }
+            if monitor.locked({ exchange(&needsMeasurement, with: false) }) { updateUsage() }
         }
         directory.close()
     }
 
-    private func updateVolume() {
-        let measured = directory.volume
-        monitor.locked { volume = measured }
+    private func updateUsage() {
+        let measured = directory.usage
+        monitor.locked { usage = measured }
     }
 
     /// Waits for steps and returns all that are queued; `nil` when the thread should exit.

@@ -16,16 +16,16 @@ extension Vitals {
         }
         let space = "Free space on the disk of SHARED_DIR, enlarge it, or delete images."
         let check = "Check the disk or the mount of SHARED_DIR."
-        let percent = imageVolume?.percentUsed ?? 0
+        let percent = imageDiskUsage?.percentUsed ?? 0
         switch imageDisk.trouble {
         case .hung?: return finding(.imageDiskFailing, "does not respond", remedy: check)
-        case .failing? where imageVolume?.isFull != true:
+        case .failing? where imageDiskUsage?.isFull != true:
             return finding(
                 .imageDiskFailing, "refuses writes", remedy: check + " The node's log says why.")
         case .failing?: return finding(.imageDiskFull, "is full", remedy: space)
         // The pool `disk` warns of that one.
         case nil where imagesShareDataDisk: return nil
-        case nil where imageVolume?.isFull == true:
+        case nil where imageDiskUsage?.isFull == true:
             return finding(.imageDiskFull, "is full", remedy: space)
         case nil where percent >= Self.nearlyFullPercent:
             return finding(.imageDiskFull, "is \(percent) % full", remedy: space)

@@ -38,7 +38,7 @@ package struct Vitals: Sendable {
     package var skippingSources: [(key: SourceKey, reason: String, skipped: Int)] = []
     package var isRedisUnreachable = false
     /// The last measurement of the images' file system, and whether the data directory is on it.
-    package var imageVolume: ImageVolume?
+    package var imageDiskUsage: ImageDiskUsage?
     package var imagesShareDataDisk = false
 
     package init(of node: NodeID) { self.node = node }

@@ -1,5 +1,5 @@
 /// A measurement of the file system that holds a node's images.
-package struct ImageVolume: Equatable, Sendable {
+package struct ImageDiskUsage: Equatable, Sendable {
     /// In bytes.
     package let capacity: Int
     package let free: Int
