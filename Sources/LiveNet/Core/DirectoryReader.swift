@@ -18,10 +18,16 @@ package struct DirectoryReader: FileSource {
         return (Int(status.st_size), Int(status.st_blocks) * 512)
     }
 
+    package func sync(_ name: String) -> Bool { syncFile(name, in: path) }
+
     package func read(_ name: String, _ range: Range<Int>) -> [UInt8]? {
+        read(name, range, .cached)
+    }
+
+    package func read(_ name: String, _ range: Range<Int>, _ mode: ReadMode) -> [UInt8]? {
         let file = open("\(path)/\(name)", O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }
         defer { close(file) }
-        return readAll(range.count, from: file, at: range.lowerBound)
+        return readAll(range.count, from: file, at: range.lowerBound, mode)
     }
 }

@@ -13,6 +13,7 @@ package final class FileExecutor {
     package let path: String
     private let directory: Int32
     private let lock: Int32
+    private let readMode: ReadMode
     private var isClosed = false
     private var open: [(name: String, descriptor: Int32, mode: Int32)] = []
     /// Large deleted files whose space is not freed yet, each with its remaining length.
@@ -31,7 +32,7 @@ package final class FileExecutor {
     /// lifetime of the executor.
     ///
     /// - Parameter isReadOnly: True if nothing will be written, which allows a read-only file
-    ///   system.
+    ///   system. The directory is then being checked or restored, so `content` reads the medium.
     package init(path: String, isReadOnly: Bool = false) throws(StorageError) {
         try Self.makeDirectories(path)
         let directory = Glibc.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -61,6 +62,7 @@ package final class FileExecutor {
         self.path = path
         self.directory = directory
         self.lock = lock
+        readMode = isReadOnly ? .medium : .cached
         // The process ID is only informational, so write errors such as a full disk are ignored.
         ftruncate(lock, 0)
         let text = Array("\(getpid())\n".utf8)
@@ -264,7 +266,7 @@ package final class FileExecutor {
         defer { Glibc.close(file) }
         var status = stat()
         guard fstat(file, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return nil }
-        return readAll(Int(status.st_size), from: file, at: 0)
+        return readAll(Int(status.st_size), from: file, at: 0, readMode)
     }
 
     /// - Parameter mode: `O_APPEND` or 0; nil if either will do. A file that is open in the other

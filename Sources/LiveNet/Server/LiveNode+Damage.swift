@@ -12,7 +12,7 @@ enum BlockRoutes {
         "The damaged blocks of history and jobs, and images, on this node",
         body: .ignored, responses: [.ok("what the node has found so far", report)])
     static let verify = HTTPRoute(
-        "block.verify", .post, "/blocks/verify", "Verify all blocks and images of this node now",
+        "block.verify", .post, "/blocks/verify", "Verify all stored data of this node now",
         responses: [accepted])
     static let giveUp = HTTPRoute(
         "block.give_up", .post, "/blocks/give-up",
@@ -44,13 +44,27 @@ enum BlockRoutes {
 
     fileprivate static let report = Shape<(live: LiveNode, core: NodeCore, access: Access?)> {
         $0.member("node", "The name of this node.") { $0.live.settings.node }
+        $0.member("boot", "How often it has started. A restart ends a verification.") {
+            $0.core.configuration.boot.rawValue
+        }
+        $0.member("votes", "False for a learner, which neither fetches nor verifies images.") {
+            $0.core.raft.isVoter
+        }
+        $0.member("incomplete", "True while it lacks blocks of its snapshot.") {
+            $0.core.storage.condition.isIncomplete
+        }
+        $0.member("damaged_files", "Its damaged log segments, snapshot, index or identity file.") {
+            $0.core.storage.damagedFiles
+        }
         $0.member("stored", "The number of blocks in its packs.") { $0.live.storage.blockCount }
         $0.member("verified", "How many of them a verification in progress has read.") {
             live, core, _ in
-            core.storage.scrub.verifiedCount.map { min($0, live.storage.blockCount) }
+            let count = core.storage.scrub.verifiedCount
+            return (count ?? core.storage.verifiedFileCount.map { _ in Int.max })
+                .map { min($0, live.storage.blockCount) }
         }
-        $0.member("damaged", "How many it knows to be damaged.") {
-            $0.core.storage.damagedBlockCount
+        $0.member("damaged", "How many it knows to be damaged, until their repair is durable.") {
+            $0.core.storage.damagedBlockCount + $0.core.storage.unsavedRepairCount
         }
         $0.member("unrecoverable", "How many of those are damaged on all members.") {
             $0.core.unrecoverableBlockCount
@@ -73,6 +87,10 @@ enum BlockRoutes {
         }
         $0.member("verified_images", "How many of them a verification in progress has read.") {
             $0.report.verifiedCount
+        }
+        $0.member("missing_images", "How many it lacked at its last verification, and still does.")
+        {
+            $0.report.missingCount
         }
         $0.member("damaged_images", "How many of their files it knows to be damaged or gone.") {
             $0.report.damagedCount

@@ -28,7 +28,8 @@ extension LiveNode {
             writeClusterNote(note)
         case .awaitingSnapshot, .entryStalled, .fetchingBlocks, .blocksFetched,
             .entriesLost, .snapshotTaken, .snapshotInstalled, .repaired, .diskStalled,
-            .diskRecovered, .blockDamaged, .blockUnrecoverable, .blockRepaired:
+            .diskRecovered, .blockDamaged, .blockUnrecoverable, .blockRepaired, .fileDamaged,
+            .filesRepaired:
             writeStorageNote(note)
         case .imageDamaged, .imageFilesMissing, .imageRepaired, .imageUnrecoverable:
             writeImageNote(note)
@@ -201,6 +202,11 @@ extension LiveNode {
             logRateLimited(
                 .error, "a block is damaged on all members: see parley blocks list",
                 ["block": "\(name)"], count: "blocks")
+        case .fileDamaged(let name):
+            log.error(
+                "a file is damaged: replacing it; do not restart this node until then, and check the disk",
+                ["file": .text(name), "data_dir": .text(settings.dataDirectory)])
+        case .filesRepaired: log.info("damaged files replaced")
         case .blockRepaired(let name):
             logRateLimited(.info, "block repaired", ["block": "\(name)"], count: "blocks")
         case .diskStalled where isWaitingForSpace:

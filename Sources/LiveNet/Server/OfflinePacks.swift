@@ -5,6 +5,7 @@ import Protocols
 public final class OfflinePacks: BlockStore {
     package let keepsAllBlocks = true
     private let executor: FileExecutor
+    private let readMode: ReadMode
     private var index = PackIndex()
     private var unwritten: [DataBlock] = []
     private var unwrittenBytes = 0
@@ -13,6 +14,7 @@ public final class OfflinePacks: BlockStore {
     public init(path: String, isReadOnly: Bool = false) throws(StorageError) {
         let executor = try FileExecutor(path: path, isReadOnly: isReadOnly)
         self.executor = executor
+        readMode = isReadOnly ? .medium : .cached
         let names = try executor.names()
         guard isReadOnly || names.allSatisfy({ DataFile(name: $0) == .other }) else {
             throw .notEmpty(path: path)
@@ -26,8 +28,10 @@ public final class OfflinePacks: BlockStore {
 
     /// Nil if the block is missing or damaged.
     public func read(_ name: BlockName) -> DataBlock? {
-        unwritten.first { $0.name == name }
-            ?? index.read([name]).perform(on: DirectoryReader(path: executor.path)).blocks.first
+        if let block = unwritten.first(where: { $0.name == name }) { return block }
+        var read = index.read([name])
+        read.mode = readMode
+        return read.perform(on: DirectoryReader(path: executor.path)).blocks.first
     }
 
     /// The next start frees the block, unless a snapshot has used it by then.

@@ -11,6 +11,8 @@ package struct ImageReport: Equatable, Sendable {
     package var verifiedCount: Int?
     /// Each count includes the next one.
     package var damagedCount = 0, unavailableCount = 0, unrecoverableCount = 0
+    /// The other images that the node lacked at its last verification, and has not fetched since.
+    package var missingCount = 0
     /// About how many pieces of the other damaged images are still to be repaired.
     package var pendingPieceCount = 0
     /// The unrecoverable ones come first.
@@ -176,6 +178,7 @@ extension ImageAgent {
     /// Takes time linear in `limit`, however many images are damaged.
     package func report(limit: Int, _ node: AgentContext) -> ImageReport {
         var report = ImageReport(sharers: survey.sharers(in: node.state))
+        report.missingCount = missingCount(node)
         guard node.isVoter else { return report }
         if scrub.verifiedCount != nil, node.state.images.count > 0 {
             report.verifiedCount = scrub.verifiedCount == 0 ? 0 : scan.imageCount

@@ -10,6 +10,16 @@ extension ImageAgent {
         continueScrub(&node)
     }
 
+    /// See `ImageReport.missingCount`. A node that does not vote verifies nothing, so it asks the log.
+    func missingCount(_ node: AgentContext) -> Int {
+        node.isVoter
+            ? damage.lackingCount - damage.count
+            : node.state.images.missingCount(at: node.configuration.id)
+    }
+
+    /// True if the node knows that it has no good copy of the image.
+    package func lacks(_ id: String) -> Bool { damage.lacks(TextKey(id)) }
+
     /// Until it has a session, the node may not know which images were removed.
     mutating func continueScrub(_ node: inout AgentContext) {
         guard node.session != nil,
@@ -26,10 +36,7 @@ extension ImageAgent {
         let (pieces, lacking) = scan.beginBatch(
             in: node.state.images, maxBytes: maxBytes, maxCount: node.imageBatch
         ) { key, image in copies[key]?.synced ?? image.holders[own] ?? 0 }
-        for key in lacking where scrub.verifiedCount != nil && node.state.images[key.text] != nil {
-            damage.addUnfetched(key)
-            if mayCopyMore(node) { reconcile(at: key, &node) }
-        }
+        for key in lacking { onLacking(key, &node) }
         for piece in pieces {
             performFileStep(
                 .hash(id: piece.id, offset: piece.start, count: piece.length),
@@ -41,11 +48,21 @@ extension ImageAgent {
     mutating func onScrubbed(
         _ id: String, _ start: UInt64, _ result: ImageFileResult, _ node: inout AgentContext
     ) {
-        if verifiedBytes(result, of: id, at: start, &node) != nil, start == 0 {
+        if verifiedBytes(result, of: id, at: start, &node) == nil {
+            // The node may have dropped its copy while the piece was being read.
+            if !damage.contains(TextKey(id)) { onLacking(TextKey(id), &node) }
+        } else if start == 0 {
             restoreName(of: id, &node)
         }
         scan.onRead()
         finishBatch(&node)
+    }
+
+    /// A copy that the node lacks is not an intact one.
+    private mutating func onLacking(_ key: TextKey, _ node: inout AgentContext) {
+        guard scrub.verifiedCount != nil, node.state.images[key.text] != nil else { return }
+        damage.addUnfetched(key)
+        if mayCopyMore(node) { reconcile(at: key, &node) }
     }
 
     /// A verification continues in the next tick, so that no step takes long.

@@ -126,6 +126,8 @@ public enum Mark: UInt8, CaseIterable, Sendable {
     case blockLoaded
     case blockFetched
     case blockRepaired
+    /// A new snapshot has replaced a damaged snapshot, log segment or index.
+    case filesRepaired
     case payloadsSealed
     case answerAwaitedBlocks
     case payloadsEvicted

@@ -5,6 +5,7 @@ public struct BlockRead: Sendable {
         public fileprivate(set) var blocks: [DataBlock] = []
         fileprivate(set) var failures: [Source] = []
         fileprivate(set) var sizes: [PackSurvey.Size] = []
+        fileprivate var fileScan: FileScan?
         fileprivate let read: BlockRead
 
         /// The blocks that are unreadable, or fail their checksum.
@@ -22,6 +23,8 @@ public struct BlockRead: Sendable {
         case read(for: NodeID?)
         case scan(isLast: Bool)
         case survey(suspect: UInt32?, maySave: Bool)
+        /// Reads no blocks, but the other files.
+        indirect case files(FileScan, bytes: Int)
     }
 
     let sources: [Source]
@@ -30,12 +33,28 @@ public struct BlockRead: Sendable {
     var checked: [Source] = []
     /// The packs to measure.
     var sizes: [PackSurvey.Size] = []
+    package var mode = ReadMode.cached
 
     public func perform(on files: some FileSource) -> Content {
         var content = Content(read: self)
+        if case .files(let scan, let bytes) = purpose {
+            content.fileScan = scan
+            content.fileScan?.advance(by: bytes, on: files)
+        }
+        var synced: [UInt32] = []
+        func block(_ source: Source, _ mode: ReadMode) -> DataBlock? {
+            let file = DataFile.packName(source.location.pack)
+            if mode == .medium, !synced.contains(source.location.pack) {
+                guard files.sync(file) else { return nil }
+                synced.append(source.location.pack)
+            }
+            let bytes = files.read(file, source.range, mode)
+            // A block may be given up for a failed read, so a bad page in the cache must not decide.
+            return bytes.flatMap { DataBlock(source.name, verifying: $0) }
+                ?? (mode == .cached ? block(source, .medium) : nil)
+        }
         for (position, source) in (sources + checked).enumerated() {
-            let bytes = files.read(DataFile.packName(source.location.pack), source.range)
-            if let block = bytes.flatMap({ DataBlock(source.name, verifying: $0) }) {
+            if let block = block(source, mode) {
                 if position < sources.count { content.blocks.append(block) }
             } else {
                 content.failures.append(source)
@@ -83,7 +102,7 @@ extension LogWriter {
         lastScanned = names.last == locations.lastKey ? nil : names.last
         return BlockRead(
             sources: [], purpose: .scan(isLast: lastScanned == nil),
-            checked: names.compactMap(files.packs.source))
+            checked: names.compactMap(files.packs.source), mode: .medium)
     }
 
     /// The work that follows a read of blocks. A block that was freed meanwhile is not damaged, and
@@ -100,6 +119,7 @@ extension LogWriter {
             return [.deliver(.blocks(.scanned(damaged: damaged, isLast: isLast)))]
         case .survey(let suspect, let maySave):
             return finishSurvey(content, suspect: suspect, maySave: maySave)
+        case .files(let planned, _): return [finishFileScan(content.fileScan ?? planned)]
         }
     }
 }

@@ -1,17 +1,3 @@
-/// Reads parts of the files in a data directory.
-public protocol FileSource: Sendable {
-    /// The length of a file; nil if it cannot be read.
-    func length(of name: String) -> Int?
-    /// Exactly these bytes of a file; nil if they cannot be read.
-    func read(_ name: String, _ range: Range<Int>) -> [UInt8]?
-    /// The space that a file takes, which is less than its length if it has holes; nil if unknown.
-    func allocatedBytes(of name: String) -> Int?
-}
-
-extension FileSource {
-    public func allocatedBytes(of name: String) -> Int? { nil }
-}
-
 /// Where the entries and the chunks of snapshots are in the files of a data directory.
 ///
 /// It exists only in memory: recovery builds it, and `LogWriter` keeps it up to date. Entries are

@@ -26,9 +26,10 @@ public struct LogPosition: Hashable, Comparable, Sendable {
 /// A new segment is created only after the previous one is synced, and its header and directory
 /// entry are synced before its first batch. So damage in any segment but the last is corruption.
 public struct LogWriter: Equatable, Sendable {
-    public let incarnation: Incarnation
+    let identity: DirectoryIdentity
+    public var incarnation: Incarnation { identity.incarnation }
     /// The current boot.
-    public let boot: Boot
+    public var boot: Boot { identity.boot }
     /// The size in bytes at which a segment accepts no more batches.
     public let segmentLimit: Int
     /// The position of the next batch, unless that batch starts a new segment.
@@ -43,6 +44,11 @@ public struct LogWriter: Equatable, Sendable {
     public internal(set) var files: FileIndex
     /// The last block of the last scan; nil before the first block.
     var lastScanned: BlockName?
+    /// Nil between two passes.
+    var fileScan: FileScan?
+    /// The end of the last completed sync. Unlike `durable`, it is never in a segment that has yet to
+    /// be created.
+    private(set) var lastSync: LogPosition
     var pins = BackupPins()
 
     /// A segment's number and the highest index ever written to it.
@@ -56,7 +62,7 @@ public struct LogWriter: Equatable, Sendable {
     /// The size of the records, in bytes, above which a batch is split.
     package var batchLimit = 64 << 20
 
-    private var segments: [Segment]
+    private(set) var segments: [Segment]
     private var name: String
     private var segmentSeed: UInt32
     private var offset: Int
@@ -96,8 +102,8 @@ public struct LogWriter: Equatable, Sendable {
         let length = mark.position.offset
         machine = mark.machine
         mayLackTail = mark.mayLackTail
-        incarnation = identity.incarnation
-        boot = identity.boot
+        self.identity = identity
+        lastSync = mark.position
         self.segmentLimit = max(segmentLimit, SegmentHeader.size)
         self.segments = segments
         let number = segments[segments.count - 1].number
@@ -169,6 +175,7 @@ public struct LogWriter: Equatable, Sendable {
     /// Records the completion of a sync that started when `end` was `position`.
     public mutating func synced(through position: LogPosition) {
         precondition(position <= end, "what was not written cannot be synced")
+        lastSync = max(lastSync, position)
         guard position.segment == segment, position.offset > syncedOffset else { return }
         syncedOffset = position.offset
         if syncedOffset == offset { guardedOffset = recordedOffset }

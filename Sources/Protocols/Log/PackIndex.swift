@@ -28,7 +28,7 @@ public struct PackIndex: Equatable, Sendable {
     /// The index of the newest snapshot, which may not be durable yet.
     var snapshot = LogIndex.zero
     /// How often the index has been saved in this boot.
-    private var saves = 0
+    private(set) var saves = 0
     /// A block has been repaired or moved since then.
     package private(set) var hasUnsavedCopies = false
     /// The size at which a pack accepts no more blocks.

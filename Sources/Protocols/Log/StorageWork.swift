@@ -90,6 +90,7 @@ extension LogWriter {
             return .job(StorageJob(.write, [], then: .result(.blocks(result))))
         case .read(let names, let peer): return .readBlocks(files.packs.read(names, for: peer))
         case .scan(let bytes): return .readBlocks(planScan(bytes: bytes))
+        case .scanFiles(let bytes): return planFileScan(bytes: bytes)
         case .survey(let room):
             // A backup would keep the old copies, so a move would only take more space.
             let read = files.packs.planSurvey(room: room, mayMove: pins.uses.isEmpty)

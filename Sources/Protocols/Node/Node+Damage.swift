@@ -8,6 +8,8 @@ extension Node {
     package var imageDiskReport: ImageDiskReport { core.inspect { agents.images.diskReport($0) } }
 
     package func isDamaged(image id: String) -> Bool { agents.images.isDamaged(id) }
+    package func lacks(image id: String) -> Bool { agents.images.lacks(id) }
+    package var isVerifyingImages: Bool { agents.images.scrub.verifiedCount != nil }
 
     /// Hides the name of a private room that is not in the caller's lists.
     package func contents(of loss: BlockLoss, for access: Access?) -> LostContents {

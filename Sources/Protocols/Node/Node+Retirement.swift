@@ -29,17 +29,19 @@ extension Node {
         for leaver in leavers { sendReport(on: leaver) }
     }
 
-    /// Nil unless blocks or images are being verified.
+    /// Nil unless blocks, images or other files are being verified.
     private var verifiedCount: Int? {
-        let blocks = core.storage.scrub.verifiedCount
-        let pieces = agents.images.scrub.verifiedCount
-        return blocks == nil && pieces == nil ? nil : (blocks ?? 0) + (pieces ?? 0)
+        let counts = [
+            core.storage.scrub.verifiedCount, core.storage.verifiedFileCount,
+            agents.images.scrub.verifiedCount,
+        ].compactMap { $0 }
+        return counts.isEmpty ? nil : counts.reduce(0, +)
     }
 
     private mutating func sendReport(on leaver: NodeID) {
         guard let leader = core.raft.leader else { return }
         let awaited =
-            core.storage.blockCount(awaitedFrom: leaver)
+            core.storage.blockCount(awaitedFrom: leaver) + core.storage.damagedFiles.count
             + core.withContext { agents.images.pieceCount(awaitedFrom: leaver, $0) }
         let isVerified = core.maintenance.retirements.isVerified
         let report = RetirementReport(

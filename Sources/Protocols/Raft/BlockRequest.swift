@@ -9,9 +9,11 @@ public enum BlockRequest: Equatable, Sendable {
     case use([BlockName], at: LogIndex, ticket: UInt64)
     /// Read these blocks, then deliver `read`. For a peer, read only `maxPeerBytes` of them.
     case read([BlockName], for: NodeID?)
-    /// Verify about this many bytes after those of the last scan, then deliver `scanned`.
-    /// With 0, the next scan begins with the first block.
+    /// Verify about this many bytes on the medium, after those of the last scan. Then deliver
+    /// `scanned`. With 0, the next scan begins with the first block.
     case scan(bytes: Int)
+    /// The same for the other files that a start reads. Deliver `filesScanned`.
+    case scanFiles(bytes: Int)
     /// Compare the sizes of the next packs with their index, and reclaim dead space by writing at
     /// most `room` bytes. Then deliver `surveyed`. Surveys also make repairs survive a restart.
     case survey(room: Int)
@@ -36,6 +38,8 @@ public enum BlockResult: Equatable, Sendable {
     case read([DataBlock], damaged: [BlockName], for: NodeID?)
     /// `isLast` is true if the next scan begins with the first block again.
     case scanned(damaged: [BlockName], isLast: Bool)
+    /// `damaged` is empty until the last step, and then has the files of the whole pass.
+    indirect case filesScanned(damaged: [String], bytes: Int, isLast: Bool)
     /// `damaged` has the blocks of missing and truncated packs. `deadBytes` is the space in all packs
     /// that belongs to no block.
     case surveyed(damaged: [BlockName], deadBytes: Int)
@@ -52,6 +56,7 @@ extension BlockRequest: Writable {
         case .scan(let bytes): writer.write(kind: 4, bytes)
         case .survey(let room): writer.write(kind: 8, room)
         case .free(let index): writer.write(kind: 9, index)
+        case .scanFiles(let bytes): writer.write(kind: 10, bytes)
         }
     }
 }
@@ -64,6 +69,8 @@ extension BlockResult: Wire {
         case .read(let blocks, let damaged, let peer): writer.write(kind: 3, blocks, damaged, peer)
         case .scanned(let damaged, let isLast): writer.write(kind: 4, damaged, isLast)
         case .surveyed(let damaged, let deadBytes): writer.write(kind: 8, damaged, deadBytes)
+        case .filesScanned(let damaged, let bytes, let isLast):
+            writer.write(kind: 10, damaged, bytes, isLast)
         }
     }
 
@@ -74,6 +81,7 @@ extension BlockResult: Wire {
         case 3: self = try reader.read(Self.read)
         case 4: self = try reader.read(Self.scanned)
         case 8: self = try reader.read(Self.surveyed)
+        case 10: self = try reader.read(Self.filesScanned)
         default: throw .malformed
         }
     }

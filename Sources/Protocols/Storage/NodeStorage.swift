@@ -50,6 +50,7 @@ public struct NodeStorage: Equatable, Sendable {
     var damage = BlockDamage()
     var entryStall: Stall?
     package internal(set) var scrub: Scrub
+    var fileDamage = FileDamage()
     private var survey = BlockSurvey()
     private let layout = PassedByAddress()
 
@@ -164,6 +165,8 @@ public struct NodeStorage: Equatable, Sendable {
         case .read(let found, let damaged, let peer?):
             onRead(found, damaged: damaged, for: peer, &state)
         case .scanned(let damaged, let isLast): onScanned(damaged: damaged, isLast: isLast, state)
+        case .filesScanned(let damaged, let bytes, let isLast):
+            onFilesScanned(damaged: damaged, bytes: bytes, isLast: isLast)
         case .surveyed(let damaged, let bytes):
             survey.finish(deadBytes: bytes, at: now)
             reportDamage(damaged, state)
@@ -176,7 +179,9 @@ public struct NodeStorage: Equatable, Sendable {
             willWrite(part, state)
         }
         emit(.disk(request))
-        if case .compact(_, let kept) = request { onCompaction(keeping: kept) }
+        guard case .compact(_, let kept) = request else { return }
+        onCompaction(keeping: kept)
+        if !damagedFiles.isEmpty { verifyFiles() }
     }
 
     private mutating func onMessage(

@@ -106,5 +106,7 @@ extension NodeStorage {
         case blockDamaged(BlockName)
         case blockRepaired(BlockName)
         case blockUnrecoverable(BlockName)
+        case fileDamaged(String)
+        case filesRepaired
     }
 }

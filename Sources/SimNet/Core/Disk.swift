@@ -5,6 +5,8 @@
 /// is random. A process crash loses nothing that reached the kernel. A power loss drops, tears or
 /// reorders unsynced sectors, and reverts unsynced directory changes.
 ///
+/// With `hidesDamage`, flipped bits do not show in `readCached` until the power fails.
+///
 /// Files take whole pages, and a hole frees only the pages that it covers entirely.
 package struct Disk: Sendable {
     /// The unit that a disk writes atomically.
@@ -21,6 +23,7 @@ package struct Disk: Sendable {
         var isCorrupted = false
         /// The numbers of the pages that take no space, in ascending order.
         var holes: [Int] = []
+        var cache = PageCache()
 
         func isZero(_ range: Range<Int>) -> Bool {
             range.clamped(to: bytes.indices).allSatisfy { bytes[$0] == 0 }
@@ -50,6 +53,7 @@ package struct Disk: Sendable {
     /// The driver must ask `hasSpace` before it writes.
     package var capacity: Int
     package let pageBytes: Int
+    package var hidesDamage = false
     /// The space that other programs use.
     package var foreignBytes = 0
     /// The space that the driver has preallocated.
@@ -102,6 +106,19 @@ package struct Disk: Sendable {
         index(of: name).map { files[entries[$0].file].bytes }
     }
 
+    /// Like `read`, but through the cache; nil if the file is too short.
+    package func readCached(_ name: String, _ range: Range<Int>) -> [UInt8]? {
+        guard let file = index(of: name).map({ files[entries[$0].file] }),
+            range.upperBound <= file.bytes.count
+        else { return nil }
+        return file.cache.read(range, of: file.bytes)
+    }
+
+    /// Forgets what the cache hides, as a restart of the machine does.
+    package mutating func emptyCache() {
+        for number in files.indices { files[number].cache = PageCache() }
+    }
+
     /// True if a fault changed durable content that recovery must verify.
     package func isCorrupted(_ name: String) -> Bool {
         index(of: name).map { files[entries[$0].file].isCorrupted } ?? false
@@ -115,7 +132,9 @@ package struct Disk: Sendable {
         case .delete(let name) where isLostPack(name): break
         case .create(let name): create(name)
         case .append(let name, let bytes): change(name) { $0.append($1, bytes) }
-        case .overwrite(let name, let bytes): change(name) { $0.overwrite($1, bytes) }
+        case .overwrite(let name, let bytes):
+            change(name) { $0.overwrite($1, bytes) }
+            files[file(name)].cache.forget(bytes.indices)
         case .truncate(let name, let length): change(name) { $0.truncate($1, to: length) }
         case .punchHole(let name, let range): change(name) { $0.punchHole($1, range) }
         case .sync(let name):
@@ -181,6 +200,7 @@ package struct Disk: Sendable {
         let zeroed = range.clamped(to: bytes.indices)
         bytes.replaceSubrange(zeroed, with: repeatElement(0, count: zeroed.count))
         overwrite(number, bytes)
+        files[number].cache.forget(zeroed)
         let first = pages(zeroed.lowerBound)
         let end = max(first, min(range.upperBound / pageBytes, pages(bytes.count)))
         let old = files[number].holes
@@ -206,6 +226,7 @@ package struct Disk: Sendable {
             files[number].durable = Array(files[number].bytes[..<files[number].syncedLength])
         }
         files[number].bytes.removeLast(files[number].bytes.count - length)
+        files[number].cache.forget(length..<count)
         files[number].syncedLength = min(files[number].syncedLength, length)
         updateHoles(number)
     }
@@ -251,6 +272,7 @@ package struct Disk: Sendable {
         _ loss: Loss, excluding ablation: Ablation = Ablation(), from prng: inout Prng
     ) -> [Fault] {
         var faults: [Fault] = []
+        if loss.isPowerLoss { emptyCache() }
         switch loss {
         case .nothing, .torn: break
         case .power:
@@ -360,10 +382,18 @@ package struct Disk: Sendable {
     /// Changes a file behind the back of its writer. No crash undoes that.
     package mutating func damage(_ name: String, _ body: (inout [UInt8]) -> Void) {
         change(name) { disk, number in
+            let old = disk.files[number].bytes
             body(&disk.files[number].bytes)
+            disk.hideChanges(number, from: old)
             disk.updateHoles(number)
         }
         perform(.sync(name))
+    }
+
+    private mutating func hideChanges(_ number: Int, from old: [UInt8]) {
+        guard hidesDamage else { return }
+        let new = files[number].bytes
+        files[number].cache.hideChanges(from: old, to: new)
     }
 
     /// Allocates all holes, as a copy of the directory does.
@@ -381,7 +411,9 @@ package struct Disk: Sendable {
         guard count > start else { return false }
         let offset = prng.int(in: start..<count)
         let bit = UInt8(1 << prng.int(in: 0..<8))
+        let old = files[number].bytes
         files[number].bytes[offset] ^= bit
+        hideChanges(number, from: old)
         files[number].isCorrupted = start == 0
         if files[number].durable != nil { files[number].durable![offset] ^= bit }
         return true

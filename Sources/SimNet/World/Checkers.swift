@@ -73,6 +73,7 @@ public struct Checkers: Sendable {
             "convergence", World.liveness, "endless", World.backup, World.leftovers,
             World.diskSpace, World.blocks, World.erasure, World.retention, "redis-copy",
             RecoveryChecker.name,
+            World.verification,
         ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
 
     func isMuted(_ name: String) -> Bool { muted.contains(name) }

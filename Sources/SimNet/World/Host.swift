@@ -145,6 +145,7 @@ package struct HostStorage: Sendable {
     var oldestKeptSnapshot = LogIndex.zero
 
     var repairs = RepairJobs()
+    var claims = StorageClaims()
     var space = HostSpace()
     var inspection = StorageInspection()
     var backups: [RunningBackup] = []

@@ -3,8 +3,10 @@
 /// As in the real store, a write is durable only if it succeeds, and a removal only once the
 /// directory is synced for another reason.
 struct ImageFiles: Sendable {
-    /// What reads return, by image ID.
+    /// What reads of the medium return, by image ID.
     var files = OrderedMap<TextKey, [UInt8]>()
+    /// The damage that other reads do not see.
+    private var caches = OrderedMap<TextKey, PageCache>()
     /// What was written and synced, without any later damage.
     private(set) var synced = OrderedMap<TextKey, [UInt8]>()
     /// The readable names.
@@ -55,15 +57,16 @@ struct ImageFiles: Sendable {
             synced.update(TextKey(id), default: []) { $0.overwrite(at: Int(offset), with: bytes) }
             return .done
         case .read(let id, let offset, let count):
-            guard let file = files[TextKey(id)], Int(offset) + Int(count) <= file.count else {
-                return .failed
-            }
-            let bytes = Array(file[Int(offset)..<Int(offset) + Int(count)])
+            guard let bytes = read(id, offset..<offset + count, .cached) else { return .failed }
             return .bytes(bytes, hash: imageHash(of: bytes))
         case .hash(let id, let offset, let count):
-            guard case .bytes(_, let hash) = perform(.read(id: id, offset: offset, count: count))
-            else { return .failed }
-            return .bytes([], hash: hash)
+            guard let bytes = read(id, offset..<offset + count, .medium) else { return .failed }
+            if dirty.contains(TextKey(id)) {
+                synced.update(TextKey(id), default: []) {
+                    $0.overwrite(at: Int(offset), with: bytes)
+                }
+            }
+            return .bytes([], hash: imageHash(of: bytes))
         case .readPart(let id, let part, let piece, let start):
             let whole = perform(.read(id: id, offset: start, count: piece.length))
             guard case .bytes(let bytes, let hash) = whole else { return .failed }
@@ -87,6 +90,13 @@ struct ImageFiles: Sendable {
             let keys = files.map(\.key)
             return .names(keys.map(\.text), unnamed: keys.filter { names[$0] == nil }.map(\.text))
         }
+    }
+
+    /// Nil if the file is missing or too short.
+    func read(_ id: String, _ range: Range<UInt64>, _ mode: ReadMode) -> [UInt8]? {
+        guard let file = files[TextKey(id)], range.upperBound <= file.count else { return nil }
+        let cache = mode == .cached ? caches[TextKey(id)] : nil
+        return (cache ?? PageCache()).read(Int(range.lowerBound)..<Int(range.upperBound), of: file)
     }
 
     /// True for a write that needs space, if there is none.
@@ -144,6 +154,7 @@ struct ImageFiles: Sendable {
     private mutating func write(_ bytes: [UInt8], to key: TextKey, at offset: Int) {
         if !files.contains(key) { unsyncedRemovals = [] }
         writtenBytes += bytes.count
+        caches[key]?.forget(offset..<offset + bytes.count)
         files.update(key, default: []) { $0.overwrite(at: offset, with: bytes) }
     }
 
@@ -152,6 +163,7 @@ struct ImageFiles: Sendable {
             removed[key] = content
         }
         files.removeValue(forKey: key)
+        caches.removeValue(forKey: key)
         names.removeValue(forKey: key)
         leases.removeValue(forKey: key)
     }
@@ -165,6 +177,7 @@ struct ImageFiles: Sendable {
         digests.removeAll()
         hasFailed = false
         guard loss.isPowerLoss, !isShared else { return }
+        caches = OrderedMap()
         for key in exchange(&dirty, with: []) where files.contains(key) {
             files[key] = synced[key] ?? []
         }
@@ -184,8 +197,18 @@ struct ImageFiles: Sendable {
     }
 
     /// Changes a byte of a file, or cuts it short there.
-    mutating func damage(_ key: TextKey, at offset: Int, truncates: Bool = false) {
+    ///
+    /// - Parameter isHidden: The cache keeps the byte, until the power fails.
+    mutating func damage(
+        _ key: TextKey, at offset: Int, truncates: Bool = false, isHidden: Bool = false
+    ) {
         corrupted.insert(key.text)
+        let old = files[key] ?? []
+        defer {
+            var cache = caches[key] ?? PageCache()
+            cache.hideChanges(from: old, to: files[key] ?? [])
+            caches[key] = isHidden ? cache : nil
+        }
         files.update(key) {
             guard offset < $0.count else { return }
             if truncates { $0.removeLast($0.count - offset) } else { $0[offset] &+= 1 }

@@ -121,6 +121,8 @@ extension World {
         hosts[host].isDamaged = true
         statistics.count(.bitRot)
         note { "\($0.hosts[host].id): a bit of \(target.name) rots" }
+        // Otherwise only the next start would find it.
+        if options.disks.hideDamage { step(host, .verifyBlocks) }
     }
 
     private mutating func jump(_ host: Int, _ by: Interval) {

@@ -285,6 +285,7 @@ extension Options: CustomStringConvertible {
         parts.append("disk=\(diskLatency.nanoseconds / 1_000)+\(diskJitter.nanoseconds / 1_000)us")
         if bytes { parts.append("bytes") }
         if upgrades { parts.append("upgrades") }
+        if disks.hideDamage { parts.append("hidesDamage") }
         if imageCapacity > 0 { parts.append("imageCapacity=\(imageCapacity)") }
         if sharesImages { parts.append("sharesImages") }
         if imageDiskFactor > 1 { parts.append("imageDisk=\(imageDiskFactor)x") }

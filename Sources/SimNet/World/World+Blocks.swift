@@ -117,7 +117,7 @@ package struct BlockLibrary: Sendable {
                 use(block.name, at: index)
             }
         case .use(let names, let index, _): for name in names { use(name, at: index) }
-        case .read, .scan, .survey, .free: break
+        case .read, .scan, .scanFiles, .survey, .free: break
         }
     }
 

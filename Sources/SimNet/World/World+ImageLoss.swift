@@ -34,7 +34,8 @@ extension World {
             nodes[host].core.session != nil, let image = nodes[host].core.state.images[id],
             image.isComplete, image.holders[hosts[host].id] == image.length
         else { return nil }
-        let found = hosts[host].images.files[TextKey(id)]?.dropFirst(Int(range.lowerBound))
+        let mode: ReadMode = if case .hash = step { .medium } else { .cached }
+        let found = hosts[host].images.read(id, range, mode)
         let isCorrect = imageChecks.contents(of: id, count: range.upperBound).contains {
             found?.starts(with: $0.suffix(range.count)) == true
         }

@@ -47,6 +47,7 @@ extension World {
         beginImageOperation(host)
         let revealed = damagedImage(revealedBy: step, host)
         recordDiskHealth(step, result, host)
+        if let revealed { recordRevealed(step, of: revealed, host) }
         self.step(host, .imageFile(number, result))
         checkDiskIsReported(host)
         if let revealed { checkIsReported(revealed, host) }
@@ -98,7 +99,8 @@ extension World {
         let files = hosts[host].images.files.filter { !$0.value.isEmpty }
         guard !files.isEmpty, !options.sharesImages else { return false }
         let (key, bytes) = prng.pick(files)
-        hosts[host].images.damage(key, at: prng.int(in: bytes.indices))
+        hosts[host].images.damage(
+            key, at: prng.int(in: bytes.indices), isHidden: options.disks.hideDamage)
         removals.recordDamage(to: key, at: now)
         return true
     }
@@ -109,7 +111,8 @@ extension World {
         var offset = stepFailures.prng.int(in: 0..<length)
         for host in struck {
             hosts[host].images.damage(
-                key, at: offset, truncates: stepFailures.prng.chance(1, in: 4))
+                key, at: offset, truncates: stepFailures.prng.chance(1, in: 4),
+                isHidden: options.disks.hideDamage)
             if stepFailures.prng.chance(1, in: 2) { offset = stepFailures.prng.int(in: 0..<length) }
         }
         removals.recordDamage(to: key, at: now)

@@ -61,6 +61,7 @@ extension World {
             }
             if let reason = perform(out.effects[position], host) { halt = reason }
         }
+        checkVerification(host)
         remoteClusters?.steppedHosts.append(host)
         out.removeAll()
         swap(&out, &outbox)
@@ -201,6 +202,8 @@ extension World {
             if hosts[host].isTailDamaged { hosts[host].isDamaged = false }
             hosts[host].isTailDamaged = false
         case .blockRepaired(let name): onRepairReported(name, host)
+        case .imageRepaired(let id): checkImageIsRepaired(id, host)
+        case .fileDamaged(let name): checkFileMayBeDamaged(name, host)
         case .fetchingBlocks: onFetchingBlocks(host)
         case .blocksFetched(let count): onBlocksFetched(unavailable: count, host)
         default: break

@@ -11,14 +11,19 @@ enum StorageCompletion: Sendable {
 /// A host's disk, possibly with one bit flipped in whatever is read.
 struct DiskFiles: FileSource {
     let disk: Disk
+    /// True for the node's reads. Checkers see the medium.
+    var hasCache = false
     var flippedBit: Int?
 
     func length(of name: String) -> Int? { disk.read(name)?.count }
     func allocatedBytes(of name: String) -> Int? { disk.allocatedBytes(of: name) }
 
-    func read(_ name: String, _ range: Range<Int>) -> [UInt8]? {
+    func read(_ name: String, _ range: Range<Int>) -> [UInt8]? { read(name, range, .cached) }
+
+    func read(_ name: String, _ range: Range<Int>, _ mode: ReadMode) -> [UInt8]? {
         guard let file = disk.read(name), range.upperBound <= file.count else { return nil }
-        var bytes = Array(file[range])
+        let cached = hasCache && mode == .cached ? disk.readCached(name, range) : nil
+        var bytes = cached ?? Array(file[range])
         if let flippedBit { bytes[flippedBit / 8 % bytes.count] ^= 1 << UInt8(flippedBit % 8) }
         return bytes
     }
@@ -107,7 +112,7 @@ extension World {
     private mutating func begin(
         _ read: StoredRead, _ host: Int, _ completion: (StoredRead.Content) -> StorageCompletion
     ) {
-        var files = DiskFiles(disk: environment.hosts[host].disk)
+        var files = DiskFiles(disk: environment.hosts[host].disk, hasCache: true)
         do throws(RecoveryError) {
             let content = try read.perform(on: files)
             finishRead(completion(content), host)
@@ -152,7 +157,8 @@ extension World {
             }
             step(host, .storage(result))
         case .blocks(let read):
-            let content = read.perform(on: DiskFiles(disk: environment.hosts[host].disk))
+            let files = DiskFiles(disk: environment.hosts[host].disk, hasCache: true)
+            let content = read.perform(on: files)
             perform(hosts[host].storage.writer?.finished(content) ?? [], host)
         case .message(let message, let peer, let epoch):
             if environment.sendingEpoch(host, peer) == epoch { send(.raft(message), host, peer) }

@@ -17,9 +17,9 @@ struct PieceVerifierTests {
     ) -> (served: [UInt8]?, reads: [Range<Int>]) {
         let piece = piece ?? self.piece
         var reads: [Range<Int>] = []
-        let result = verifier.read(part, of: piece) {
-            reads.append($0)
-            return $0.upperBound <= file.count ? Array(file[$0]) : nil
+        let result = verifier.read(part, of: piece) { range, _ in
+            reads.append(range)
+            return range.upperBound <= file.count ? Array(file[range]) : nil
         }
         guard case .bytes(let served, piece.hash) = result else { return (nil, reads) }
         return (served, reads)
@@ -54,6 +54,17 @@ struct PieceVerifierTests {
                 #expect(read(bytes.indices, from: file, verifier).served == nil)
             }
         }
+    }
+
+    @Test("the medium is read only if the cache has no good copy", arguments: [false, true])
+    func modes(isCacheDamaged: Bool) {
+        var modes: [ReadMode] = []
+        let result = PieceVerifier().read(bytes.indices, of: piece) { _, mode in
+            modes.append(mode)
+            return mode == .cached && isCacheDamaged ? bytes.reversed() : bytes
+        }
+        #expect(result == .bytes(bytes, hash: piece.hash))
+        #expect(modes == (isCacheDamaged ? [.cached, .medium] : [.cached]))
     }
 
     @Test("the table forgets the pieces that were not read for longest")

@@ -121,6 +121,7 @@ struct RecordingTests {
             .storage(.blocks(.read([PeerCodecTests.block], damaged: [], for: node(2)))),
             .storage(.blocks(.missing([PeerCodecTests.block.name], ticket: 7))),
             .storage(.blocks(.surveyed(damaged: [PeerCodecTests.block.name], deadBytes: 7))),
+            .storage(.blocks(.filesScanned(damaged: ["log-1"], bytes: 7, isLast: true))),
             .storage(.blocks(.scanned(damaged: [PeerCodecTests.block.name], isLast: true))),
             .storage(
                 .entries([

@@ -65,13 +65,16 @@ final class ImageDirectory {
             return verifier.read(
                 Int(part.lowerBound - start)..<Int(part.upperBound - start), of: piece
             ) {
-                read(image: id, start + UInt64($0.lowerBound), UInt64($0.count))
+                read(image: id, start + UInt64($0.lowerBound), UInt64($0.count), $1)
             }
         case .testWrite(let count):
             return hasFreeSpace && Self.canWrite(count, in: path) ? .done : .failed
         case .digest: preconditionFailure("a digest needs no file")
         case .hash(let id, let offset, let count):
-            return read(file(of: id), offset, count).map { .bytes([], hash: sha256($0)) } ?? .failed
+            guard syncFile(ImageName.internalName(of: id), in: path),
+                let bytes = read(file(of: id), offset, count, .medium)
+            else { return .failed }
+            return .bytes([], hash: sha256(bytes))
         case .probe(let id, let length):
             let isPresent = status(of: file(of: id)).map { $0.st_size >= length } ?? false
             let hasLostName = (names[id] ?? nil).map { status(of: "\(path)/\($0)") == nil } ?? false
@@ -96,18 +99,22 @@ final class ImageDirectory {
     }
 
     /// Uses the readable name if the internal one fails.
-    private func read(image id: String, _ offset: UInt64, _ count: UInt64) -> [UInt8]? {
-        read(file(of: id), offset, count)
+    private func read(
+        image id: String, _ offset: UInt64, _ count: UInt64, _ mode: ReadMode = .cached
+    ) -> [UInt8]? {
+        read(file(of: id), offset, count, mode)
             ?? (separateFiles[id] ?? names[id] ?? nil).flatMap {
-                read("\(path)/\($0)", offset, count)
+                read("\(path)/\($0)", offset, count, mode)
             }
     }
 
-    private func read(_ path: String, _ offset: UInt64, _ count: UInt64) -> [UInt8]? {
+    private func read(_ path: String, _ offset: UInt64, _ count: UInt64, _ mode: ReadMode = .cached)
+        -> [UInt8]?
+    {
         let file = Glibc.open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }
         defer { Glibc.close(file) }
-        return readAll(Int(count), from: file, at: Int(offset))
+        return readAll(Int(count), from: file, at: Int(offset), mode)
     }
 
     // MARK: Writing
@@ -127,7 +134,7 @@ final class ImageDirectory {
         if size == nil || names[id] == nil { hasNewNames = true }
         if names[id] == nil { names[id] = .some(nil) }
         func writeBytes() -> Bool {
-            isRepair && readAll(bytes.count, from: file, at: offset) == bytes
+            isRepair && readAll(bytes.count, from: file, at: offset, .medium) == bytes
                 || bytes.withUnsafeBytes { writer.write($0, to: file, at: offset) }
         }
         guard let fence else { return writeBytes() ? .done : .failed }
@@ -135,7 +142,7 @@ final class ImageDirectory {
         let result = fence.write(bytes.count, to: shared, at: offset, under: lease, writeBytes)
         // The slowest node often comes after the next request, with bytes that are safe by then.
         guard result == .fenced, fence.hasLease(of: id, after: lease) else { return result }
-        return readAll(bytes.count, from: file, at: offset) == bytes ? .done : .fenced
+        return readAll(bytes.count, from: file, at: offset, .medium) == bytes ? .done : .fenced
     }
 
     private func remove(_ id: String, absentAt position: UInt64) {

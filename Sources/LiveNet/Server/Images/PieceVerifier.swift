@@ -24,7 +24,7 @@ final class PieceVerifier {
     /// Returns the bytes of a part of the piece, unless they are damaged.
     ///
     /// - Parameter read: Returns a range of the piece as it is stored; nil if that fails.
-    func read(_ part: Range<Int>, of piece: ImagePiece, _ read: (Range<Int>) -> [UInt8]?)
+    func read(_ part: Range<Int>, of piece: ImagePiece, _ read: (Range<Int>, ReadMode) -> [UInt8]?)
         -> ImageFileResult
     {
         let length = Int(piece.length)
@@ -33,16 +33,24 @@ final class PieceVerifier {
                 part.lowerBound / Self.sliceLength..<(part.upperBound - 1) / Self.sliceLength + 1
             let start = slices.lowerBound * Self.sliceLength
             let range = start..<min(slices.upperBound * Self.sliceLength, length)
-            if !part.isEmpty, let bytes = read(range), checksums(bytes) == Array(known[slices]) {
+            if !part.isEmpty, let bytes = read(range, .cached),
+                checksums(bytes) == Array(known[slices])
+            {
                 return .bytes(Self.cut(part, from: bytes, at: start), hash: piece.hash)
             }
         }
-        // The hash decides whether a piece is damaged.
-        guard let bytes = read(0..<length) else { return .failed }
-        let hash = sha256(bytes)
-        guard hash == piece.hash else { return .bytes([], hash: hash) }
-        remember(checksums(bytes), for: hash)
-        return .bytes(Self.cut(part, from: bytes, at: 0), hash: hash)
+        // The hash of what is on the medium decides whether a piece is damaged.
+        var failure = ImageFileResult.failed
+        for mode in [ReadMode.cached, .medium] {
+            guard let bytes = read(0..<length, mode) else { continue }
+            let hash = sha256(bytes)
+            if hash == piece.hash {
+                remember(checksums(bytes), for: hash)
+                return .bytes(Self.cut(part, from: bytes, at: 0), hash: hash)
+            }
+            failure = .bytes([], hash: hash)
+        }
+        return failure
     }
 
     private static func cut(_ part: Range<Int>, from bytes: [UInt8], at start: Int) -> [UInt8] {

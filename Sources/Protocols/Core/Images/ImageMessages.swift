@@ -206,7 +206,8 @@ public enum ImageFileStep: Writable {
     case remove(id: String, absentAt: UInt64)
     /// List the ids of all images that have files.
     case list
-    /// Like `read`, but the result has only the hash.
+    /// Compute the hash of the bytes that a restart of the machine would find: make the file and its
+    /// name durable, and read the medium. All other reads may use the cache.
     case hash(id: String, offset: UInt64, count: UInt64)
     /// Check that the file has at least this length, without reading it. The result is `probed`.
     case probe(id: String, length: UInt64)

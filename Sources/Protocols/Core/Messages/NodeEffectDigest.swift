@@ -126,6 +126,8 @@ extension Note: Writable {
         case .blockDamaged(let name): writer.write(kind: 25, name)
         case .blockRepaired(let name): writer.write(kind: 26, name)
         case .blockUnrecoverable(let name): writer.write(kind: 50, name)
+        case .fileDamaged(let name): writer.write(kind: 94, name)
+        case .filesRepaired: writer.write(kind: 95)
         case .imageDamaged(let id): writer.write(kind: 54, id)
         case .imageFilesMissing(let count): writer.write(kind: 55, count)
         case .imageRepaired(let id): writer.write(kind: 56, id)

@@ -203,6 +203,10 @@ public enum Note: Equatable, Sendable {
     case blockRepaired(BlockName)
     /// A block is damaged on all members.
     case blockUnrecoverable(BlockName)
+    /// A file that a start reads is damaged on the disk. The node replaces it.
+    case fileDamaged(String)
+    /// All those files have been replaced, and read back.
+    case filesRepaired
     /// The file of an image is missing, unreadable, or fails a hash. The node asks its peers for it.
     case imageDamaged(String)
     /// This many files of images that the node had are missing.

@@ -11,6 +11,8 @@ extension Note {
         case .blockDamaged(let name): self = .blockDamaged(name)
         case .blockRepaired(let name): self = .blockRepaired(name)
         case .blockUnrecoverable(let name): self = .blockUnrecoverable(name)
+        case .fileDamaged(let name): self = .fileDamaged(name)
+        case .filesRepaired: self = .filesRepaired
         }
     }
 }

@@ -54,6 +54,7 @@ extension NodeStorage {
         fetching.retryAt = now + Self.period
         loads.retryStalled()
         continueScan()
+        continueFileScan()
         continueFetch(state)
         requestSnapshotIfStalled()
     }

@@ -43,6 +43,11 @@ package struct DamagedBlock: Equatable, Sendable {
 extension NodeStorage {
     public var damagedBlockCount: Int { damage.count }
 
+    /// The damaged blocks that have a new copy, which a restart would not find yet.
+    package var unsavedRepairCount: Int {
+        writes.reduce(damage.unsaved.count) { $0 + $1.repaired.count }
+    }
+
     /// The committed entry that waits for a block which the connected members could not supply.
     package func stalledEntry(_ state: some StoredState) -> LogIndex? {
         let index = summary.applied.index.next

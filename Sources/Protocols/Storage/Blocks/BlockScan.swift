@@ -1,7 +1,9 @@
 // Performs the steps of the `Scrub` on the packs.
 extension NodeStorage {
     mutating func verifyBlocks() {
-        guard configuration.blockCacheBytes > 0, scrub.verifiedCount == nil else { return }
+        guard configuration.blockCacheBytes > 0 else { return }
+        verifyFiles()
+        guard scrub.verifiedCount == nil else { return }
         scrub.verify()
         damage.repairs.retryAll()
         continueScan()

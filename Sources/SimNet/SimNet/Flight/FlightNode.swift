@@ -218,7 +218,7 @@ extension BlockResult {
     fileprivate func answers(_ request: BlockRequest) -> Bool {
         switch (self, request) {
         case (.written, .write), (.missing, .use), (.read, .read), (.scanned, .scan): true
-        case (.written, .free), (.surveyed, .survey): true
+        case (.written, .free), (.surveyed, .survey), (.filesScanned, .scanFiles): true
         default: false
         }
     }

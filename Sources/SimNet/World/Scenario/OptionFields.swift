@@ -205,6 +205,7 @@ public struct OptionField: Sendable {
         OptionField("near-repeats", \.load.repeatsWithChanges),
         OptionField("varied-sizes", \.load.variesSizes),
         OptionField("aimed-at", \.aimedMarks),
+        OptionField("hides-damage", \.disks.hideDamage),
         OptionField("last-copy", \.lastCopyPeriod),
         OptionField("bursts", \.load.hasBursts),
         OptionField("chat-bursts", \.load.hasChatBursts),

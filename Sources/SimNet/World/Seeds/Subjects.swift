@@ -297,6 +297,15 @@ extension Subject {
                 bitRot 8s..20s | writeMisdirected 8s..20s | tailRot 2s..8s | tailRot 2s..8s | setBack 4s
                 """),
         Subject(
+            "hidden-rot",
+            "Logs and snapshots rot under the page cache, and the operator verifies them.",
+            weight: 1, mixes: [.swarm, .disk],
+            reaches: "filesRepaired",
+            draws: """
+                nodes 3; @packs; hides-damage yes; bitRot 2s..6s
+                33% @restarts
+                """),
+        Subject(
             "slow-disks", "Disks are slow, stall, fail, or are filled by another program.",
             weight: 3, mixes: [.swarm, .bytes, .disk],
             reaches: "diskStall diskFull",
@@ -321,6 +330,7 @@ extension Subject {
             draws: """
                 nodes 3; @failing-images; @failing-images; @restarts
                 66% failing +image-rot
+                50% hides-damage yes
                 50% image-capacity 128<<1K
                 """),
         Subject(
@@ -343,6 +353,7 @@ extension Subject {
             draws: """
                 nodes 3; failing +image-destroyed; for 7s; pace 4
                 50% failing +image-last-copy
+                33% hides-damage yes
                 33% @failing-images
                 25% @restarts
                 25% @links
@@ -416,6 +427,7 @@ extension Subject {
             draws: """
                 nodes 3; changes-members yes; removes-members yes; for 8s; pace 4
                 @packs; block-cache 1; last-copy 200ms; failing +image-last-copy
+                50% hides-damage yes
                 33% outage 3s..5s
                 33% failing +image-write; image-failures 16384
                 50% failing +operator-command
@@ -464,6 +476,7 @@ extension Subject {
             draws: """
                 nodes 3; @packs; block-cache 1<<256; packDamaged 3s..15s
                 50% @restarts
+                50% hides-damage yes
                 50% failing +repair
                 33% failing +block-request
                 33% failing +index-write

@@ -10,6 +10,8 @@ struct DiskOptions: Equatable, Sendable {
     var endFull = false
     /// The mean time between two backups of a node; zero for none.
     var backupPeriod = Interval.zero
+    /// The kernel's cache keeps the bytes that rot on the medium, until the power fails.
+    var hideDamage = false
 
     /// More than the clients of any run store.
     static let roomyBytes = 1 << 30
@@ -17,7 +19,10 @@ struct DiskOptions: Equatable, Sendable {
     var areSmall: Bool { capacity < Self.roomyBytes }
 
     func emptyDisk(_ host: Int) -> Disk {
-        Disk(capacity: capacity * (host == 0 && isFirstLarge ? 8 : 1), pageBytes: pageBytes)
+        var disk = Disk(
+            capacity: capacity * (host == 0 && isFirstLarge ? 8 : 1), pageBytes: pageBytes)
+        disk.hidesDamage = hideDamage
+        return disk
     }
 }
 

@@ -15,6 +15,8 @@ extension World {
         for other in hosts.indices {
             overwriteCopies(of: name, other) { $0[0] ^= 1 }
             recordDamage(to: [name], other)
+            // A node that could still read the block would propose entries that need it.
+            environment.hosts[other].disk.emptyCache()
         }
         destroyed = (destroyed.blocks + [name], checkers.lastCommitted)
     }

@@ -2,7 +2,7 @@
 struct RemovalHistory: Sendable {
     /// When a leader first made each member a learner again.
     fileprivate var demotedAt = SortedMap<NodeID, Int64>()
-    fileprivate var imageDamagedAt = SortedMap<TextKey, Int64>()
+    fileprivate(set) var imageDamagedAt = SortedMap<TextKey, Int64>()
     fileprivate var packsDamagedAt = Int64.min
     fileprivate var diskLostAt = Int64.min
     /// The blocks whose last good copies have left with a member, through no fault of the cluster.

@@ -10,9 +10,9 @@ enum BackupCommand {
                parley backup --confirm [options]
 
         Writes a consistent snapshot of a running cluster, with all completely uploaded images, to
-        FILE. The nodes keep serving. FILE appears only once the backup is complete and synced to
-        disk. If FILE is -, the backup goes to standard output and is complete only if the exit
-        code is 0. parley restore rejects a partial backup.
+        FILE. The nodes keep serving. FILE appears only once the backup is complete, synced and read
+        back from disk. If FILE is -, the backup goes to standard output and is complete only if the
+        exit code is 0. parley restore rejects a partial backup.
         A complete backup is confirmed to the nodes, which show its time in their metrics.
 
           --no-confirm     do not confirm it, because another program has yet to store it
@@ -142,6 +142,7 @@ enum BackupCommand {
         }
         try output.add(output.reader.endSection)
         guard output.reader.isComplete else { throw BackupDefect.truncated }
+        try output.verifyStored()
         return "\(path): \(summary(of: state, images: output.reader.imageCount))"
     }
 

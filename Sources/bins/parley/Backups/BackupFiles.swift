@@ -1,3 +1,4 @@
+import Console
 import LiveCore
 import Protocols
 import Glibc
@@ -27,12 +28,24 @@ enum BackupFiles {
     }
 
     /// Nil unless all bytes can be read.
-    static func read(_ count: Int, at offset: Int, from file: Int32) -> [UInt8]? {
-        var bytes = [UInt8](repeating: 0, count: count)
-        let isRead = bytes.withUnsafeMutableBytes { bytes in
-            transferAll(count) { pread(file, bytes.baseAddress! + $0, count - $0, offset + $0) }
+    static func read(_ count: Int, at offset: Int, from file: Int32, _ mode: ReadMode = .cached)
+        -> [UInt8]?
+    {
+        readAll(count, from: file, at: offset, mode)
+    }
+
+    /// Like `Files.chunk`, but a regular file is synced, and read from the medium.
+    static func storedChunk(of file: Int32) -> [UInt8]? {
+        var status = stat()
+        guard fstat(file, &status) == 0 else { return nil }
+        guard status.st_mode & S_IFMT == S_IFREG else { return Files.chunk(of: file) }
+        let offset = lseek(file, 0, SEEK_CUR)
+        guard offset > 0 || fsync(file) == 0 || errno == EINVAL || errno == EROFS else {
+            return nil
         }
-        return isRead ? bytes : nil
+        let count = min(max(status.st_size - offset, 0), 4 << 20)
+        guard lseek(file, count, SEEK_CUR) >= 0 else { return nil }
+        return read(count, at: offset, from: file, .medium)
     }
 
     /// Makes the name of a file durable.
@@ -56,7 +69,7 @@ final class PendingFile {
     /// Fails while another command writes the same file, because their bytes would mix.
     init(_ path: String, mode: mode_t) throws(BackupError) {
         let part = path + ".part"
-        let descriptor = open(part, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, mode)
+        let descriptor = open(part, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, mode)
         guard descriptor >= 0 else { throw BackupError(at: path) }
         do throws(BackupError) {
             guard Self.lock(descriptor, named: part) else {

@@ -11,7 +11,9 @@ struct BackupOutput {
     /// The bytes before the first block. A pipe gets them as late as possible, because the download
     /// cannot fail over once it has got anything.
     private var heldBack: [[UInt8]] = []
+    /// The length and the CRC of what has been written.
     private var length = 0
+    private var checksum: UInt32 = 0
 
     init(to file: Int32, path: String) {
         self.file = file
@@ -25,6 +27,23 @@ struct BackupOutput {
         for bytes in exchange(&heldBack, with: []) {
             try BackupFiles.write(bytes, to: file, path)
             length += bytes.count
+            checksum = CRC32C.extend(checksum, bytes, in: bytes.indices)
+        }
+    }
+
+    /// Fails unless the medium has what was written. A pipe cannot be read back.
+    func verifyStored() throws(BackupError) {
+        guard path != "-" else { return }
+        guard lseek(file, 0, SEEK_SET) == 0 else { throw BackupError(at: path) }
+        var found = (length: 0, checksum: UInt32(0))
+        while true {
+            guard let bytes = BackupFiles.storedChunk(of: file) else { throw BackupError(at: path) }
+            if bytes.isEmpty { break }
+            found.length += bytes.count
+            found.checksum = CRC32C.extend(found.checksum, bytes, in: bytes.indices)
+        }
+        guard found == (length, checksum) else {
+            throw BackupError("\(path): the disk does not return what was written to it")
         }
     }
 

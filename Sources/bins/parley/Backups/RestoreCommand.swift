@@ -189,7 +189,8 @@ enum RestoreCommand {
         var found = Set<String>()
         // A restore ignores what follows the end, such as the padding of a tape.
         while !reader.isComplete || options.isCheck && reader.trailingBytes == 0 {
-            guard let bytes = Files.chunk(of: file) else { throw BackupError(at: path) }
+            let chunk = options.isCheck ? BackupFiles.storedChunk(of: file) : Files.chunk(of: file)
+            guard let bytes = chunk else { throw BackupError(at: path) }
             if bytes.isEmpty { break }
             try reader.add(bytes) { id, piece, isLast in
                 try images.add(to: id, piece, isLast: isLast)

@@ -33,7 +33,7 @@ final class RestoredImages {
         defer { close(input) }
         func piece(_ index: Int) -> [UInt8]? {
             BackupFiles.read(
-                Int(pieces[index].length), at: Int(pieces.offset(of: index)), from: input
+                Int(pieces[index].length), at: Int(pieces.offset(of: index)), from: input, .medium
             )
             .flatMap { sha256($0) == pieces[index].hash ? $0 : nil }
         }

@@ -18,6 +18,7 @@ struct BlockReport {
         var verified: Int64?
         /// Each count includes the next one.
         var damaged: Int64 = 0, unavailable: Int64 = 0, unrecoverable: Int64 = 0
+        var missing: Int64 = 0
         var pendingPieces: Int64 = 0
         /// The first unavailable ones. Their names are their IDs.
         var listed: [Item] = []
@@ -25,6 +26,10 @@ struct BlockReport {
     }
 
     let node: String
+    let boot: Int64?
+    let votes: Bool
+    let isIncomplete: Bool
+    let damagedFiles: [String]
     let stored: Int64
     /// Nil unless a verification is in progress.
     let verified: Int64?
@@ -42,6 +47,10 @@ struct BlockReport {
         else { throw HTTPClient.Failure.unavailable("GET /blocks: \(response.detail)") }
         self.node = node
         self.damaged = damaged
+        boot = reader.int64("boot")
+        votes = reader.bool("votes") ?? true
+        isIncomplete = reader.bool("incomplete") ?? false
+        damagedFiles = reader.strings("damaged_files") ?? []
         stored = reader.int64("stored") ?? 0
         verified = reader.int64("verified")
         unrecoverable = reader.int64("unrecoverable") ?? 0
@@ -53,6 +62,7 @@ struct BlockReport {
         images.damaged = reader.int64("damaged_images") ?? 0
         images.unavailable = reader.int64("unavailable_images") ?? 0
         images.unrecoverable = reader.int64("unrecoverable_images") ?? 0
+        images.missing = reader.int64("missing_images") ?? 0
         images.pendingPieces = reader.int64("pending_pieces") ?? 0
         images.sharers = reader.strings("shares_images_with") ?? []
         images.listed = Self.items("images", named: "id", reader)
@@ -82,7 +92,14 @@ struct BlockReport {
     }
 
     var isVerifying: Bool { verified != nil || images.verified != nil }
-    var hasDamage: Bool { damaged + images.damaged > 0 }
+    var hasDamage: Bool { damaged + images.damaged > 0 || !damagedFiles.isEmpty }
+    var lacksCopies: Bool { isIncomplete || images.missing > 0 }
+
+    /// What the node has yet to fetch or replace. It falls as the node makes progress.
+    var pendingCount: Int {
+        let fetched = (votes ? images.missing : 0) + (isIncomplete ? 1 : 0)
+        return Int(damaged - unrecoverable + images.pendingPieces + fetched) + damagedFiles.count
+    }
 
     /// True if the finding counts items of this report.
     static func describes(_ finding: Finding.Name) -> Bool {

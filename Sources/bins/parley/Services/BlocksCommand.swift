@@ -14,13 +14,14 @@ enum BlocksCommand {
         damage from another member. These commands act on all members, or on those that --node lists.
 
         list       show the damage that the nodes have found so far
-        verify     read all blocks and images now, show the progress, and wait for the repairs
+        verify     read all stored data from the disks now, show the progress, and wait for the repairs
         give-up    show what is damaged on all members. With --accept-loss, give up such blocks for
                    good: their messages become gaps, and their jobs dead letters. With
                    --accept-image-loss, delete such images. Refused while a member that may have a
                    copy has not answered
 
-        Each exits with 1 if damage remains.
+        Each exits with 1 if damage remains. verify also exits with 1 if a node lacks a copy, and with 3
+        if a member has not verified everything.
 
         \(NodeClient.usage)
         """
@@ -52,7 +53,8 @@ enum BlocksCommand {
             return true
         }
         var nodes: [NodeClient] = []
-        let addresses = try all.nodes.isEmpty ? members(all) : all.eachNode()
+        let survey = try all.nodes.isEmpty ? MemberSurvey(all) : nil
+        let addresses = try survey.map(members) ?? all.eachNode()
         for address in addresses {
             var node = all
             // A refused token is an error even with --json.
@@ -68,7 +70,8 @@ enum BlocksCommand {
             }
         }
         guard !nodes.isEmpty else { return 3 }
-        let isVerified = try action != "verify" || verify(nodes)
+        let hasAskedAll = survey?.unasked.isEmpty ?? true
+        let isVerified = try action != "verify" || (verify(nodes) && hasAskedAll)
         for kind in accepted {
             for node in nodes { try giveUp(kind, at: node, isJSON: all.isJSON) }
         }
@@ -87,11 +90,11 @@ enum BlocksCommand {
                 "parley: \(outcome); add \(kind.rawValue) to lose the unrecoverable \(kind.noun)")
         }
         let isIntact = nodes.count == addresses.count && !reports.contains(where: \.hasDamage)
-        return !isIntact ? 1 : isVerified ? 0 : 3
+        let lacksCopies = action == "verify" && reports.contains(where: \.lacksCopies)
+        return !isIntact || lacksCopies ? 1 : isVerified ? 0 : 3
     }
 
-    private static func members(_ nodes: NodeClient) throws -> [HTTPClient] {
-        let survey = try MemberSurvey(nodes)
+    private static func members(_ survey: MemberSurvey) -> [HTTPClient] {
         for name in survey.unasked {
             Output.error(
                 "parley: warning: could not ask \(Output.sanitized(name)) about its blocks")
@@ -117,6 +120,8 @@ enum BlocksCommand {
                 + "\(report.unrecoverable) unrecoverable"
         ]
         lines += describe(report.blocks, of: report.damaged)
+        if report.isIncomplete { lines.append("  \(report.node) lacks blocks of its snapshot") }
+        lines += report.damagedFiles.map { "  the file \($0) of \(report.node) is damaged" }
         if images.stored > 0 {
             let sharers = images.sharers.joined(separator: ", ")
             lines.append(
@@ -124,6 +129,9 @@ enum BlocksCommand {
                     + "\(images.unrecoverable) unrecoverable"
                     + (sharers.isEmpty ? "" : "; one copy, shared with \(sharers)"))
             lines += describe(images.listed, of: images.unavailable)
+            if images.missing > 0 {
+                lines.append("  \(report.node) lacks \(images.missing) images")
+            }
         }
         for line in lines { Output.line(Output.sanitized(line)) }
     }
@@ -137,8 +145,9 @@ enum BlocksCommand {
         return lines + (count > items.count ? ["  and \(Int(count) - items.count) more"] : [])
     }
 
-    /// Returns false if a node could not begin with its images.
+    /// Returns false if a node has not verified everything.
     private static func verify(_ nodes: [NodeClient]) throws -> Bool {
+        let starts = try nodes.map(report)
         for node in nodes { try post("/blocks/verify", to: node) }
         var printAt = NodeClient.now
         var isComplete = true
@@ -148,6 +157,16 @@ enum BlocksCommand {
             var parts: [String] = []
             busy = try busy.filter { node in
                 let current = try report(of: node)
+                if starts.contains(where: { $0.node == current.node && $0.boot != current.boot }) {
+                    Output.error("parley: \(current.node) has restarted; verify it again")
+                    isComplete = false
+                    return false
+                }
+                if !current.votes, current.verified == nil {
+                    Output.error("parley: \(current.node) does not vote, so it verifies no images")
+                    isComplete = false
+                    return false
+                }
                 if current.verified == nil, current.images.verified == 0, startBy <= NodeClient.now,
                     try node.request("GET", "/ready").status != .ok
                 {
@@ -176,9 +195,7 @@ enum BlocksCommand {
 
     /// Waits until only what nobody can supply is left, or the repairs make no more progress.
     private static func settledReport(of node: NodeClient) throws -> BlockReport {
-        try wait(at: node) {
-            Int($0.damaged - $0.unrecoverable + $0.images.pendingPieces)
-        }
+        try wait(at: node, remaining: \.pendingCount)
     }
 
     /// Polls until `remaining` is zero, or has not changed for the timeout.
