@@ -32,7 +32,7 @@ extension LiveNode {
 
     var isDiskFull: Bool { withNode { $0.core.storage.disk.isFull } }
     /// The disk is stalled only because it is full, so a restart would not help.
-    var isWaitingForSpace: Bool { withNode { $0.core.storage.disk.usage?.isBlocked == true } }
+    var isWaitingForSpace: Bool { withNode { $0.core.storage.disk.stalledAt != nil } }
 
     func onDiskUsage(_ measured: DiskUsage) {
         var usage = measured

@@ -156,6 +156,7 @@ public struct NodeCore: Equatable, Sendable {
 
     /// Steps Raft and performs its effects.
     package mutating func stepRaft(_ event: Raft.Event) {
+        guard hasSpace(for: event) else { return }
         isStorageSettled = false
         raft.step(event, at: now, into: &raftOut)
         performRaftEffects()

@@ -62,7 +62,7 @@ extension NodeCore {
         // If the write that waits for space is a snapshot's, the log may have none in progress: the
         // node drops entries while it compacts.
         let isBlocked =
-            storage.disk.blockedAt.map { now - $0 >= configuration.raft.diskStall } ?? false
+            storage.disk.stalledAt.map { now - $0 >= configuration.raft.diskStall } ?? false
         let isStalled = isBlocked || raft.isDiskStalled(at: now)
         guard isStalled != maintenance.isDiskStalled else { return }
         maintenance.isDiskStalled = isStalled

@@ -82,7 +82,7 @@ public struct Node: Machine {
         case .peer(let peer, .hello(let hello)): core.onHello(hello, from: peer)
         case .peer(let peer, .raft(let message)):
             core.failureDetector.recordContact(from: peer, at: core.now)
-            guard core.storage.hasSpace(for: message, at: core.now), core.peering.accepts(peer)
+            guard core.peering.accepts(peer), core.storage.hasSpace(for: message, at: core.now)
             else { return }
             // A command's blocks are known to be readable only at the node that proposes it, which must
             // therefore stay until the others have applied it. After its removal, it would not.
@@ -117,7 +117,7 @@ public struct Node: Machine {
         case .snapshotSaved(let token): core.stepRaft(.snapshotSaved(token))
         case .storage(.bootClaimed): core.onBootClaimed()
         case .storage(let result): onStorage(result)
-        case .diskUsage(let usage): core.stepStorage(.diskUsage(usage))
+        case .diskUsage(let usage): core.onDiskUsage(usage)
         case .connected(let connection): onConnected(connection)
         case .access(let connection, let access, let lasts):
             onAccess(access, of: connection, lasts: lasts)

@@ -36,7 +36,8 @@ public struct Entry: Equatable, Sendable {
     }
 
     /// The size that counts against byte limits: the payload plus a fixed overhead.
-    public var size: Int { payloadSize + 48 }
+    public var size: Int { payloadSize + Self.overhead }
+    package static var overhead: Int { 48 }
 
     /// True if the payload is only on disk. That happens only with `NodeLimits.logTailBytes`.
     public var isEvicted: Bool { evictedBytes > 0 }

@@ -79,6 +79,12 @@ public struct RaftLog: Equatable, Sendable {
         return (lower..<upper).map { storedEntry($0) }
     }
 
+    /// The total size of the entries after `index`. Takes time linear in their number.
+    package func bytes(after index: LogIndex) -> Int {
+        let first = min(max(index, start.index), lastIndex) - start.index
+        return (first..<count).reduce(0) { $0 + storedEntry($1).size }
+    }
+
     /// The last entry at or before `index` whose term is at most `term`. No later entry can match a
     /// log that has `term` at `index` (fast backtracking, section 5.3).
     public func lastPoint(atMost index: LogIndex, termAtMost term: Term) -> SnapshotPoint {

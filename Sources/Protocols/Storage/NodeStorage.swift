@@ -75,7 +75,10 @@ public struct NodeStorage: Equatable, Sendable {
         switch event {
         case .run(let duty): run(duty, &state)
         case .disk(let result): onDisk(result, &state)
-        case .diskUsage(let usage): updateDiskBudget(survey.excludingDeadSpace(usage), state)
+        case .diskUsage(let measured):
+            let usage = survey.excludingDeadSpace(measured)
+            updateDiskBudget(usage, state)
+            updateLogSpace(usage, state)
         case .raftRequest(let request): onRaftRequest(request, state)
         case .peerUp(let peer):
             damage.repairs.forgetReplies(of: peer)
@@ -90,6 +93,7 @@ public struct NodeStorage: Equatable, Sendable {
         case .restored(let bytes):
             snapshots.lastBytes = bytes
             snapshots.logBytes = 0
+            disk.log.onRestored()
         case .prepare(let entry): mayApply = prepare(entry, state)
         case .load(let needed, let waiter): load(needed, for: waiter)
         case .memberCaughtUp: if let usage = disk.usage { updateDiskBudget(usage, state) }
@@ -120,7 +124,9 @@ public struct NodeStorage: Equatable, Sendable {
         switch duty {
         case .purge: purgeErasures(state)
         case .snapshotPart: resumeSnapshot()
-        case .snapshot: takeSnapshotIfDue(state)
+        case .snapshot:
+            continueLogCompaction()
+            takeSnapshotIfDue(state)
         case .retries: resumeBlockExchange(state)
         case .blocks(let isTick):
             guard configuration.blockCacheBytes > 0 else { return }

@@ -64,7 +64,11 @@ package struct LogStatus: Equatable, Sendable {
     package var leaderContact: Instant?
     package var quorum = Quorum([])
     package var commitIndex = LogIndex.zero, durableIndex = LogIndex.zero
-    package var purgeThrough = LogIndex.zero
+    package var lastIndex = LogIndex.zero, purgeThrough = LogIndex.zero
+    /// The size of the entries that were not durable at the last measurement of the disk.
+    package var unwrittenBytes = 0
+    /// The size of those that were not applied; nil if they were too many to count.
+    package var unappliedBytes: Int? = 0
     /// The latest durable snapshot.
     package var snapshot: Snapshot?
     package var canTakeSnapshot = true

@@ -22,6 +22,23 @@ extension NodeCore {
         return woken
     }
 
+    package mutating func onDiskUsage(_ usage: DiskUsage) {
+        let applied = max(state.applied.index, raft.log.start.index)
+        // A replay may have millions of entries, whereas Raft limits those that wait for the disk.
+        let isCountable = raft.log.lastIndex - applied <= 4_096
+        storage.log.unappliedBytes = isCountable ? raft.log.bytes(after: applied) : nil
+        storage.log.unwrittenBytes = raft.log.bytes(after: raft.durableIndex)
+        stepStorage(.diskUsage(usage))
+    }
+
+    /// False if this node leads, and its log has no space for the proposal.
+    mutating func hasSpace(for event: Raft.Event) -> Bool {
+        guard case .propose(_, let payload) = event, raft.role == .leader else { return true }
+        guard !storage.admitsProposal(payloadBytes: payload.count, at: now) else { return true }
+        mark(.proposalDropped)
+        return false
+    }
+
     private mutating func perform(_ effect: NodeStorage.Effect, _ woken: inout Woken) {
         switch effect {
         case .disk(let request): emit(.storage(request))
@@ -65,6 +82,7 @@ extension NodeCore {
         storage.log.quorum = raft.quorum
         storage.log.commitIndex = raft.commitIndex
         storage.log.durableIndex = raft.durableIndex
+        storage.log.lastIndex = raft.log.lastIndex
         storage.log.purgeThrough = raft.purgeThrough
         if storage.log.snapshot?.point != raft.snapshot?.point {
             storage.log.snapshot = raft.snapshot

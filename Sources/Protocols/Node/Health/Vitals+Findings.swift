@@ -92,7 +92,7 @@ extension Vitals {
                 Finding(
                     .diskFull, node, .warning, "the disk of \(node) is full",
                     remedy:
-                        "Free space on the disk of DATA_DIR, or enlarge it. If the node still follows the log, deleting data through Parley also helps."
+                        "Free space on the disk of DATA_DIR, enlarge it, or delete data through Parley."
                 ))
         }
         for (limit, total, age, queue) in refusals where age < Self.refusalLife {

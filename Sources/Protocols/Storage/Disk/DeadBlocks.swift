@@ -59,5 +59,6 @@ extension NodeStorage {
         if kept.count == 1 { disk.dead.packedBytes -= exchange(&disk.dead.coveredBytes, with: 0) }
         disk.deletingUntil = now + .seconds(1)
         disk.isSnapshotOptional = false
+        if disk.log.compaction == .trim { disk.log.compaction = nil }
     }
 }

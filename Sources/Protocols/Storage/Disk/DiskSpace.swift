@@ -16,7 +16,7 @@ package struct DiskSpace: Equatable, Sendable {
     /// The disk is overrun, and next to nothing is free.
     package fileprivate(set) var isFull = false
     /// Since when a write has been waiting for space.
-    package fileprivate(set) var blockedAt: Instant?
+    fileprivate(set) var blockedAt: Instant?
     /// Since when the log has had no room for growth, although no compaction is under way.
     fileprivate var crampedAt: Instant?
     /// This node's `DiskBudget.bytes` when it last had the whole margin free.
@@ -30,6 +30,7 @@ package struct DiskSpace: Equatable, Sendable {
     var writtenBytes = DiskUsage.maxBytes
     /// The size of the state's blocks in packs at the last measurement, and of those written since.
     fileprivate var blockBytes = 0
+    var log = LogSpace()
     var dead = DeadBlocks()
     var sizing = SnapshotSizing()
     var transfer = TransferSize()
@@ -42,6 +43,9 @@ package struct DiskSpace: Equatable, Sendable {
     var startedSnapshotBytes = 0
     /// The last attempt to give up the leadership because the disk was full.
     fileprivate var handover: Handover?
+
+    /// Since when a write or an entry has been waiting for space that the node cannot free.
+    package var stalledAt: Instant? { earliest(blockedAt, log.exhaustedAt) }
 
     /// A member's budget outlasts its restart, but a member that is gone must not limit the others.
     static let budgetLife = Interval.seconds(60)
@@ -184,9 +188,12 @@ extension NodeStorage {
                 limits.images = min(limits.images ?? .max, budget.room(imageBytes: margin))
             }
             guard let report, now - report.at <= DiskSpace.logRoomLife else { continue }
+            // The state of a node that replays its log lacks what the rest of that will add.
+            let isReplaying = member == configuration.id && !log.isCaughtUp
+            let logRoom = max(budget.logRoom - (isReplaying ? unappliedBytes(usage) : 0), 0)
             // The other half is for what has been written since the measurement.
-            limits.log = min(limits.log, budget.logRoom / 2)
-            limits.logForGrowth = min(limits.logForGrowth, (budget.logRoom - budget.margin / 2) / 2)
+            limits.log = min(limits.log, logRoom / 2)
+            limits.logForGrowth = min(limits.logForGrowth, (logRoom - budget.margin / 2) / 2)
         }
         // The table of calls grows even in a full cluster. That must not take the workers' room.
         if limits.headroom > 0 {
@@ -204,7 +211,7 @@ extension NodeStorage {
     package var nextSnapshotBytes: Int { DiskUsage.snapshotBytes(stateBytes: stateBytes) }
     /// The space for the next snapshot, or for the one in progress if that is larger. That one
     /// encodes a copy of the state, so evictions and deletions do not make it smaller.
-    private var snapshotReserve: Int {
+    var snapshotReserve: Int {
         max(nextSnapshotBytes, isWritingSnapshot ? disk.startedSnapshotBytes : 0)
     }
     private var footprint: Int { DiskBudget.footprint(stateBytes: stateBytes) }
@@ -296,7 +303,7 @@ extension NodeStorage {
     /// The space that the next snapshot takes for good, if it frees only its predecessor.
     var snapshotGrowth: Int { max(nextSnapshotBytes - (log.snapshot?.size ?? 0), 0) }
 
-    /// Only a purge or a reclaim is sure to free space, so any other snapshot must leave some for one.
+    /// A snapshot that is not sure to free space must leave some for one that is.
     mutating func mayStartSnapshot() -> Bool {
         guard let usage = disk.usage else { return true }
         // Changed blocks would take their space twice: in the snapshot, and then in the packs.
@@ -306,14 +313,20 @@ extension NodeStorage {
         if pending > 0, usage.available - pending < spaceForSnapshot(usage) {
             return false
         }
-        let freesSpace = purge.needsSnapshot && canCoverPurge || isReclaimDue
-        let fits =
-            freesSpace
-            ? hasSpaceForSnapshot : usage.available >= 2 * (nextSnapshotBytes + usage.logBallast)
+        let freesSpace = purge.needsSnapshot && canCoverPurge || isReclaimDue || isLogCompactionDue
+        let fits = freesSpace ? hasSpaceForSnapshot : hasSpaceForOptionalSnapshot(usage)
         disk.isSnapshotOptional = fits && !freesSpace
+        if disk.isSnapshotOptional { disk.log.reserve(bytes: nextSnapshotBytes) }
         if fits { disk.startedSnapshotBytes = nextSnapshotBytes }
         if fits { disk.dead.coveredBytes = deadBlockBytes }
         return fits
+    }
+
+    /// The entries after it must keep the space for their own snapshot, unless it replaces far more log
+    /// than it takes.
+    private func hasSpaceForOptionalSnapshot(_ usage: DiskUsage) -> Bool {
+        usage.available >= 2 * (nextSnapshotBytes + usage.logBallast)
+            && snapshotGrowth <= max(disk.log.room, snapshots.logBytes / 4)
     }
 
     var isWritingSnapshot: Bool {
@@ -345,16 +358,17 @@ extension NodeStorage {
         emit(.proposeEntry)
     }
 
-    /// False for entries and chunks that would take the space of the compaction in progress. Admission
-    /// control does not slow down a follower that is catching up. The leader sends them again.
-    /// Counts the bytes of a chunk that fits.
+    /// False for entries and chunks that would take the space of a compaction. Admission control does not
+    /// slow down a follower that is catching up. The sender repeats them. Counts the bytes that fit.
     package mutating func hasSpace(for message: RaftMessage, at now: Instant) -> Bool {
         guard let budget = disk.reports[configuration.id]?.budget else { return true }
         let isDeleting = now < disk.deletingUntil
         switch message.body {
         case .append(let request) where !request.entries.isEmpty:
             if budget.logRoom == 0, isDeleting { return false }
-            return !budget.isLogShort || !isCompacting
+            return (!budget.isLogShort || !isCompacting) && admits(request, at: now)
+        case .forward(_, let payload) where log.role == .leader:
+            return admitsProposal(payloadBytes: payload.count, at: now)
         case .snapshotChunk(let chunk):
             let isFree = !isCompacting && !isDeleting
             return (budget.logRoom >= budget.margin + footprint || isFree) && fits(chunk)

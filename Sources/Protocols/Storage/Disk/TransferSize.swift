@@ -26,10 +26,11 @@ extension NodeStorage {
         return true
     }
 
-    /// Replaces a snapshot that is being sent once the state has shrunk to half of it.
+    /// Replaces a snapshot that is being sent once the state has shrunk by a third. A state that fits
+    /// takes under a third of a disk, and a follower whose log is full may have only half of it free.
     mutating func replaceOversizedSnapshot(_ usage: DiskUsage) {
         guard log.isSendingSnapshot, hasSpaceForSnapshot,
-            snapshots.lastBytes > 2 * nextSnapshotBytes + usage.logBallast / 4
+            snapshots.lastBytes > nextSnapshotBytes / 2 * 3 + usage.logBallast / 4
         else { return }
         replaceSnapshot()
     }

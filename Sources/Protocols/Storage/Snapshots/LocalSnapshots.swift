@@ -53,6 +53,7 @@ extension NodeStorage {
     /// Call it for each entry that is applied.
     package mutating func recordApplied(bytes: Int, changedKeys: Int) {
         snapshots.logBytes += bytes
+        disk.log.appliedBytes += bytes
         snapshots.changedKeys += changedKeys
     }
 
@@ -89,14 +90,14 @@ extension NodeStorage {
     /// False if no snapshot is due, whatever the status of the log is.
     var mayNeedSnapshot: Bool {
         snapshots.logBytes >= logBytesPerSnapshot || hasEnoughToReclaim || snapshots.encoded != nil
-            || purge.needsSnapshot
+            || purge.needsSnapshot || disk.log.compaction != nil
     }
 
     /// Starts a snapshot once the log is larger than the last one. Over time, snapshots then write
-    /// at most about twice as much as the log. A purge also needs one, and so do dead blocks.
+    /// at most about twice as much as the log. A purge, dead blocks and a full log also need one.
     mutating func takeSnapshotIfDue(_ state: some StoredState) {
         guard
-            snapshots.logBytes >= logBytesPerSnapshot || isReclaimDue
+            snapshots.logBytes >= logBytesPerSnapshot || isReclaimDue || isLogCompactionDue
                 || snapshots.encoded != nil || purge.needsSnapshot && canCoverPurge,
             !isTakingSnapshot, !log.isRestoring, log.canTakeSnapshot,
             !condition.isIncomplete

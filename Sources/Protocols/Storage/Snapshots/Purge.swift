@@ -58,6 +58,8 @@ extension NodeStorage {
         emit(.proposeEntry)
     }
 
+    var isReplacingSnapshot: Bool { purge.replaced == log.snapshotIndex }
+
     /// True if an entry after the closed segments is applied. Once it is durable, the log has a
     /// newer segment, so that all closed ones can be deleted.
     var canCoverPurge: Bool {
