@@ -39,8 +39,8 @@ package struct Host: Sendable {
     var filler: DiskFiller?
     /// Another program or a backup has taken space that the node counted on.
     var hasLostSpace = false
-    /// The entries below this index do not fit on the disk, even if later ones delete their data.
-    var outgrownBelow = LogIndex.zero
+    /// The data has been too large for the disk while that did not limit the cluster.
+    var wasOutgrown = false
     var packs = DamagedPacks()
 
     /// When the node goes down next, a bit in the last synced part of the log flips.

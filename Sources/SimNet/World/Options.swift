@@ -335,7 +335,7 @@ extension Options: CustomStringConvertible {
         add("rate", "short-history", "hot-spot", "sources", "combined", "lag", "link-delay")
         add("libraries")
         add("archive", "stream", "backlog-jobs", "fill", "replacement", "rollout")
-        add("capacity", "large-disk", "page", "outage", "ends-full", "backups")
+        add("capacity", "large-disks", "page", "outage", "ends-full", "backups")
         if load.pipelines > 0 { add("pipelines", "state-limit") }
         for fault in Fault.allCases where self[fault] > .zero {
             parts.append("\(fault)=\(self[fault].milliseconds)ms")

@@ -69,6 +69,7 @@ extension ScenarioRun {
         "stalled-disk-fills-with-log", "slow-candidate-leads-ready", "refused-messages-back-off",
         "repair-survives-restart", "unsaved-repair-needs-last-copy",
         "removed-member-proposes-nothing",
+        "outgrown-member-skips-deleted-data",
     ]
 
     private static let folder = URL(filePath: #filePath).appending(path: "../../Scenarios")

@@ -54,7 +54,7 @@ struct WorldStorageTests {
     @Test(
         "a full cluster refuses growth, restarts, deletes, and accepts writes again", .long,
         arguments: ["fill", "archive", "backlog-jobs"],
-        ["large-disk yes", "ends-full yes", "9.000 fill disk node2 for 5s"])
+        ["large-disks 1", "ends-full yes", "9.000 fill disk node2 for 5s"])
     func fullDisks(client: String, condition: String) throws {
         let runs = try run("\(client) 500000\n\(condition)\n20.000 crash node1 node2 node3 for 1s")
         #expect(runs.contains { $0.marks[Int(Mark.diskLimitHit.rawValue)] > 0 })

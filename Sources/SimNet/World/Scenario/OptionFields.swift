@@ -103,7 +103,7 @@ public struct OptionField: Sendable {
         OptionField("disk-latency", \.diskLatency),
         OptionField("disk-jitter", \.diskJitter),
         OptionField("capacity", \.disks.capacity),
-        OptionField("large-disk", \.disks.isFirstLarge),
+        OptionField("large-disks", \.disks.largeCount),
         OptionField("page", \.disks.pageBytes, syntax: "128 to 65536", in: 128...65_536),
         OptionField("outage", \.disks.outage),
         OptionField("ends-full", \.disks.endFull),

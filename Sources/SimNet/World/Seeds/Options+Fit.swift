@@ -44,9 +44,9 @@ extension Options {
         if nodes == 1 {
             load.lagPeriod = .zero
             disks.outage = .zero
-            disks.isFirstLarge = false
+            disks.largeCount = 0
         }
-        if disks.isFirstLarge { disks.endFull = false }
+        if disks.largeCount > 0 { disks.endFull = false }
         // A full cluster must drain without an operator, so it has no other clients that store data.
         let hasOtherWriters = load.lagPeriod + load.replacementAt > .zero || load.changesMembers
         if bytes || hasOtherWriters {

@@ -526,7 +526,7 @@ extension Subject {
                 @packs; capacity 400K..500K; for 10s; settling 2.5s; pace 4
                 archive 250K..450K | archive 250K..450K | backlog-jobs 250K..450K | fill 170K..300K
                 | fill 60K  # These values fit, so overwriting them fills the disk with the log instead.
-                33% large-disk yes
+                33% large-disks 1
                 25% ends-full yes
                 33% outage 6s..18s
                 33% @restarts | diskSlow 2s..14s | diskStall 2s..14s
@@ -538,7 +538,7 @@ extension Subject {
             reaches: "diskLimitHit payloadsRepacked",
             draws: """
                 @packs; capacity 400K..500K; pipelines 1..2; for 10s; settling 2.5s; pace 4
-                50% large-disk yes
+                50% large-disks 1
                 50% @restarts
                 """),
         Subject(

@@ -1,8 +1,8 @@
 /// The disks of a run whose nodes keep their logs on disk, and its backups.
 struct DiskOptions: Equatable, Sendable {
     var capacity = Self.roomyBytes
-    /// The first host's disk is eight times as large.
-    var isFirstLarge = false
+    /// The disks of this many hosts, from the first, are eight times as large.
+    var largeCount = 0
     var pageBytes = 4_096
     /// One node is down for this long, while the others replace their data.
     var outage = Interval.zero
@@ -19,8 +19,7 @@ struct DiskOptions: Equatable, Sendable {
     var areSmall: Bool { capacity < Self.roomyBytes }
 
     func emptyDisk(_ host: Int) -> Disk {
-        var disk = Disk(
-            capacity: capacity * (host == 0 && isFirstLarge ? 8 : 1), pageBytes: pageBytes)
+        var disk = Disk(capacity: capacity * (host < largeCount ? 8 : 1), pageBytes: pageBytes)
         disk.hidesDamage = hideDamage
         return disk
     }

@@ -111,16 +111,11 @@ extension World {
         return false
     }
 
-    /// Admission control must prevent this, unless something that it does not control took the space.
+    /// A node must prevent this, even if the data outgrows its disk, unless another program or a backup
+    /// took the space.
     private mutating func onLackOfSpace(_ host: Int) {
         note { "\($0.hosts[host].id) waits for space" }
-        // The budget of a learner, which restarts to get its ID, does not count.
-        let isUncounted = hosts[host].id.formerDirectory != nil
-        if options.disks.isFirstLarge, isUncounted, percentNeeded(host) > 100 {
-            hosts[host].outgrownBelow = checkers.lastCommitted.next
-        }
-        let isOutgrown = nodes[host].core.state.applied.index < hosts[host].outgrownBelow
-        guard hosts[host].hasLostSpace || isOutgrown else {
+        guard hosts[host].hasLostSpace else {
             return fail(
                 World.diskSpace, "\(hosts[host].id) runs out of space: \(describeDisk(host))")
         }
@@ -150,13 +145,9 @@ extension World {
         let isLate =
             progress.stalledTime(at: Instant(nanoseconds: now)) > options.stallPeriod / 8
             && coreHosts.allSatisfy { hosts[$0].storage.inspection.remainingWork.isEmpty }
-        // Deleting does not help a disk that the data has outgrown, since the log still has that data.
-        let isOutgrown =
-            nodes[host].core.raft.log.start.index < hosts[host].outgrownBelow
-            && environment.hosts[host].disk.freeBytes == 0
-        let mustDrain = options.load.pipelines > 0 && !isOutgrown
+        let mustDrain = options.load.pipelines > 0
         if isOperatorAddingSpace, !mustDrain,
-            isOutgrown || percentNeeded(host) > (isLate ? 30 : Self.fittingPercent)
+            percentNeeded(host) > (isLate ? 30 : Self.fittingPercent)
         {
             enlargeDisk(host)
         }
@@ -193,11 +184,19 @@ extension World {
     /// space cannot know who took it.
     private mutating func checkFullIsTrue(_ usage: DiskUsage, _ host: Int) {
         if usage.free >= usage.capacity / 8 { hosts[host].storage.space.hasBeenRoomy = true }
+        if mayBeOutgrown(host), percentNeeded(host) > 100 { hosts[host].wasOutgrown = true }
         guard hosts[host].storage.space.hasBeenRoomy, nodes[host].core.storage.disk.isFull,
-            !hosts[host].hasLostSpace, hosts[host].outgrownBelow == .zero,
+            !hosts[host].hasLostSpace, !hosts[host].wasOutgrown,
             !options.disks.endFull || phase == .chaos, percentNeeded(host) <= 100
         else { return }
         fail(World.diskSpace, "\(hosts[host].id) reports a full disk: \(describeDisk(host))")
+    }
+
+    /// Larger disks go on without a learner, which restarts to get its ID. If they are a majority, they
+    /// also go on without an absent voter.
+    private func mayBeOutgrown(_ host: Int) -> Bool {
+        let large = options.disks.largeCount
+        return large > options.nodes / 2 || large > 0 && hosts[host].id.formerDirectory != nil
     }
 
     // MARK: Other programs
