@@ -70,6 +70,9 @@ extension ScenarioRun {
         "repair-survives-restart", "unsaved-repair-needs-last-copy",
         "removed-member-proposes-nothing",
         "outgrown-member-skips-deleted-data",
+        "repeated-restore-is-no-member", "second-restore-continues-numbers",
+        "restored-node-waits-for-silent-peers", "survivor-goes-on-by-command",
+        "founders-need-the-same-backup", "restore-waits-for-empty-peers",
     ]
 
     private static let folder = URL(filePath: #filePath).appending(path: "../../Scenarios")

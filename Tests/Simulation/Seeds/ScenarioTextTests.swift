@@ -26,6 +26,9 @@ import Testing
         "fail sync node1 for 1s", "fill disk node1 for 1s", "misdirect node1", "rot node1",
         "rot tail node1",
         "jump node1 by -20s", "jump node1 by 300ms", "wipe node1", "wipe node1 for 1s", "reseed 7",
+        "operator backs-up node2 as monday", "operator restores monday on node1 node2",
+        "operator restores monday on node3 founders node2 node3 for 100ms",
+        "operator empties node1 node3 for 1s", "operator continues on node1",
     ]
 
     @Test("every planned fault round-trips", arguments: faults)
@@ -128,6 +131,10 @@ import Testing
                 "line 1: node4 does not exist: there are 3 nodes; set 'nodes' first"
             ),
             ("1.000 crash", "line 1: name the nodes: write crash node1"),
+            (
+                "1.000 operator restores monday on node1 founders node2",
+                "line 1: the founders must include the restored nodes"
+            ),
             (
                 "1.000 pause node1 for 3",
                 "line 1: '3' is not a time: write one such as 2.5s, 300ms or 40us"

@@ -66,6 +66,7 @@ struct PlantedTests {
             1350...1354,
             1360...1362,
             1440...1442,
+            1400...1405,
             1450...1451,
             1460...1462,
         ].flatMap { (range: ClosedRange<Int>) in range }

@@ -508,6 +508,19 @@ extension Subject {
                 25% packDamaged 3s..15s
                 """),
         Subject(
+            "restores", "The operator restores backups, also twice, in part or beside the cluster.",
+            weight: 4, mixes: [.swarm, .bytes],
+            partners: "registers locks cache",
+            reaches: "backupRestored recovery", isExclusive: true,
+            draws: """
+                nodes 1/2/3/3/3/3/3/4/5; backupRestored 9s..15s; for 7s
+                focus +register; combined no; tokens no; leaves no; upgrades no; rollout 0s; cramped 0
+                50% focus +lock
+                25% @restarts
+                25% @links
+                20% @messages
+                """),
+        Subject(
             "erasure", "Erased texts must leave all files in time.",
             weight: 1, mixes: [.swarm, .bytes, .disk],
             partners: "registers",
