@@ -124,6 +124,8 @@ def measure_emptied() -> None:
         def empty() -> None:
             images.rename(deleted)
             images.mkdir()
+            # Without its mark, the directory would count as a missing volume.
+            (deleted / ".cluster").rename(images / ".cluster")
 
         def restart() -> None:
             node.kill()

@@ -88,6 +88,7 @@ extension LiveNode {
         Route(declaration: BlockRoutes.giveUpImage) { node, _, fields, _ in
             node.giveUpImages(named: fields[BlockRoutes.image])
         },
+        Route(declaration: BlockRoutes.adoptDirectory) { node, _, _, _ in node.adoptDirectory() },
         Route(declaration: NodeRoutes.metrics) { node, request, _, _ in node.metrics(request) },
         Route(declaration: NodeRoutes.description) { node, _, _, _ in node.description() },
         Route(declaration: NodeRoutes.file) { node, request, _, _ in node.file(request) },

@@ -38,6 +38,11 @@ enum BlockRoutes {
         "Their IDs in this node's `GET /blocks`, separated by commas. An image that is not "
             + "listed there stays as it is.")
 
+    static let adoptDirectory = HTTPRoute(
+        "block.adopt_directory", .post, "/blocks/adopt-directory",
+        "Let this node use the image directory that it refuses, for example on a new disk",
+        responses: [accepted, HTTPResponseSpec(409, "the directory belongs to another cluster")])
+
     private static let accepted = HTTPResponseSpec(
         202, "it will be done; GET /blocks shows how far it is", pending.schema)
     fileprivate static let pending = Shape.status("accepted")
@@ -110,6 +115,10 @@ enum BlockRoutes {
         ) { live, report, access in
             report.items.map { ($0, live.node.contents(ofImage: $0.id, for: access)) }
         }
+        $0.member(
+            "image_directory",
+            "`own`, `unknown` so far, or why the node refuses it: `missing`, `unmarked`, `foreign` or `unusable`."
+        ) { $0.report.directory.rawValue }
         $0.member("shares_images_with", "The nodes that use the same image directory.") {
             $0.report.sharers
         }
@@ -194,6 +203,21 @@ extension LiveNode {
                 ["image": .text(image.id), "owner": .text(owner ?? "none")])
         }
         step(.giveUpImages(images.map(\.id)))
+        return Self.accepted
+    }
+
+    func adoptDirectory() -> HTTPResponse {
+        let status = node.imageDirectory
+        guard status != .own else { return Self.accepted }
+        guard status != .foreign else {
+            let reason =
+                "\(settings.imageDirectory) belongs to another cluster. Give \(settings.node) "
+                + "a directory of its own."
+            return HTTPProblem(.conflict, "Not adopted", reason).response
+        }
+        log.warning(
+            "an operator adopts the image directory", ["directory": .text(settings.imageDirectory)])
+        step(.adoptImageDirectory)
         return Self.accepted
     }
 

@@ -118,9 +118,10 @@ public final class LiveNode: PeerLinkOwner {
             trust = try .forFederation(
                 with: settings.federation.peers.flatMap(\.addresses),
                 authorities: settings.federation.authorities)
-            images = try ImageStore(
+            // A member serves everything else while its volume is missing.
+            if node.cluster == nil { try ImageDirectory.requireUsable(settings.imageDirectory) }
+            images = ImageStore(
                 loop: loop, path: settings.imageDirectory, dataPath: settings.dataDirectory,
-                user: DirectorySharer(node: settings.node, boot: opened.identity.boot),
                 onFailure: { [unowned self] in
                     logRateLimited(
                         .error, "images cannot be written: uploads are refused until this is fixed",

@@ -15,6 +15,7 @@ extension ImageAgent {
 
     /// Stores a piece that a client sent to `writer`, which may be this node.
     mutating func store(_ piece: StoredPiece, for writer: NodeID, _ node: inout AgentContext) {
+        guard !volume.status.isRefused else { return }
         // A delayed piece from an earlier lease must not overwrite safe bytes.
         let known = node.state.images[piece.id]
         let lease = max(copies[TextKey(piece.id)]?.lease ?? 0, known?.lease ?? 0)
@@ -49,9 +50,11 @@ extension ImageAgent {
     }
 
     /// False if the disk is so far behind that further pending writes would use too much memory,
-    /// or if the node has restarted and may not yet know which leases have ended.
+    /// or if the node has restarted and may not yet know which leases have ended, or whose
+    /// directory it has.
     private func mayWrite(_ node: AgentContext) -> Bool {
-        node.session != nil && pendingWriteBytes < 2 * node.configuration.limits.imageBytes
+        node.session != nil && volume.isOwn
+            && pendingWriteBytes < 2 * node.configuration.limits.imageBytes
     }
 
     mutating func write(
@@ -241,7 +244,9 @@ extension ImageAgent {
 
     private mutating func scanMissingImages(_ node: inout AgentContext) {
         let localID = node.configuration.id
-        guard node.hasLeader, node.state.images.missingCount(at: localID) > 0 else { return }
+        guard node.hasLeader, volume.isOwn, node.state.images.missingCount(at: localID) > 0 else {
+            return
+        }
         var images = node.state.images.images(from: missingCursor)
         for _ in 0..<16 * node.imageBatch where mayCopyMore(node) {
             guard let (key, image) = images.next() else {

@@ -25,7 +25,8 @@ extension ImageAgent {
         if let count = disk.takeTest(at: node.now) {
             performFileStep(.testWrite(count: count), for: .diskTest, &node)
         }
-        guard disk.takeReport(at: node.now), node.state.effectiveVersion.supports(.imageDiskReports)
+        guard disk.takeReport(at: node.now, isRefused: volume.status.isRefused),
+            node.state.effectiveVersion.supports(.imageDiskReports)
         else { return }
         for peer in node.connectedPeers { send(.cannotStore, to: peer, &node) }
     }
@@ -34,7 +35,8 @@ extension ImageAgent {
         let members = node.members
         let storing = members.count {
             $0 == node.configuration.id
-                ? disk.trouble == nil : node.connectedPeers.contains($0) && !disk.hasReported($0)
+                ? disk.trouble == nil && !volume.status.isRefused
+                : node.connectedPeers.contains($0) && !disk.hasReported($0)
         }
         return ImageDiskReport(
             trouble: disk.trouble, areUploadsFailing: node.isVoter && storing <= members.count / 2)

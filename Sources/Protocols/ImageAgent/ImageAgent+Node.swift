@@ -56,6 +56,7 @@ extension ImageAgent: ServiceAgent {
             }
             length = (length ?? 0) + new.length
         }
+        if length != nil, let rejection = directoryRefusal(node) { return rejection }
         guard let length, case let quota = node.imageQuota, quota > 0 else { return nil }
         let user = info.messages[0].command(to: Images.self)?.owner
         let owner = node.configuration.access == .closed ? user ?? info.caller?.text : nil
@@ -90,6 +91,7 @@ extension ImageAgent: ServiceAgent {
         case .imageFile(let number, let result): onFile(number, result, &node)
         case .verifyImages: verify(&node)
         case .giveUpImages(let ids): giveUp(ids, &node)
+        case .adoptImageDirectory: volume.confirm()
         default: break
         }
     }

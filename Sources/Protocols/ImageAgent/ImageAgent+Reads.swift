@@ -53,6 +53,8 @@ extension ImageAgent {
             send(.fetch(id: reader.id, offset: start, count: piece.length), to: peer, &node)
         } else if isUnavailable(reader.id, at: reader.offset, node) {
             return failForDamage(reader, &node)
+        } else if reader.asked.isEmpty, volume.status.isRefused {
+            return reply(.failed(.unavailable), to: reader.connection, &node)
         }
         readers.append(reader)
     }

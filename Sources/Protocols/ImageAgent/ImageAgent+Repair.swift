@@ -19,6 +19,7 @@ package struct ImageReport: Equatable, Sendable {
     package var items: [Item] = []
     /// The other nodes that use the same directory.
     package var sharers: [NodeID] = []
+    package var directory = ImageDirectoryStatus.unknown
 }
 
 // Fetches the pieces that the local files lack, and supplies those of other members. See `Repairs`.
@@ -28,7 +29,7 @@ extension ImageAgent {
 
     private func copyHolders(_ node: AgentContext) -> CopyHolders {
         var holders = node.copyHolders
-        holders.removeAbsent(survey.sharers(in: node.state))
+        holders.removeAbsent(volume.sharers(in: node.state))
         return holders
     }
 
@@ -38,7 +39,7 @@ extension ImageAgent {
     mutating func fetchNextPiece(_ id: String, _ node: inout AgentContext) {
         let key = TextKey(id)
         let copy = copy(of: id, node)
-        guard copy.written == copy.synced, copy.retryAt <= node.now,
+        guard volume.isOwn, copy.written == copy.synced, copy.retryAt <= node.now,
             let (start, piece) = node.state.images[id]?.piece(at: copy.synced)
         else { return repairs.remove(key) }
         copies[key] = copy
@@ -50,7 +51,7 @@ extension ImageAgent {
 
     /// The local file is asked first: it may have the piece, or have been unreadable only for a while.
     mutating func continueRepairs(_ node: inout AgentContext) {
-        guard repairs.count > 0, node.isVoter else { return }
+        guard repairs.count > 0, node.isVoter, volume.isOwn else { return }
         let holders = copyHolders(node)
         sendRequests(among: holders, &node)
         var lengths = repairs.namesInRounds.map { repairs[$0]?.count ?? 0 }
@@ -160,7 +161,8 @@ extension ImageAgent {
         _ node: inout AgentContext
     ) {
         let bytes = verifiedBytes(result, of: id, at: offset, &node)
-        let isLacking = bytes == nil && node.session != nil && node.state.images[id] != nil
+        let isLacking =
+            bytes == nil && volume.isOwn && node.session != nil && node.state.images[id] != nil
         send(
             isLacking
                 ? .lacking(id: id, offset: offset)
@@ -177,9 +179,9 @@ extension ImageAgent {
 
     /// Takes time linear in `limit`, however many images are damaged.
     package func report(limit: Int, _ node: AgentContext) -> ImageReport {
-        var report = ImageReport(sharers: survey.sharers(in: node.state))
+        var report = ImageReport(sharers: volume.sharers(in: node.state), directory: volume.status)
         report.missingCount = missingCount(node)
-        guard node.isVoter else { return report }
+        guard node.isVoter, !volume.status.isRefused else { return report }
         if scrub.verifiedCount != nil, node.state.images.count > 0 {
             report.verifiedCount = scrub.verifiedCount == 0 ? 0 : scan.imageCount
         } else if repairs.isRetrying {
@@ -202,7 +204,7 @@ extension ImageAgent {
 
     /// Removes those of the images that are unrecoverable.
     mutating func giveUp(_ ids: [String], _ node: inout AgentContext) {
-        guard node.session != nil, node.isVoter else { return }
+        guard node.session != nil, node.isVoter, volume.isOwn else { return }
         let holders = copyHolders(node)
         for id in ids where repairs.possibleHolders(of: TextKey(id), among: holders).isEmpty {
             node.mark(.imageGivenUp)

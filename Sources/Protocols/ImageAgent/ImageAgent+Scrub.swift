@@ -22,7 +22,7 @@ extension ImageAgent {
 
     /// Until it has a session, the node may not know which images were removed.
     mutating func continueScrub(_ node: inout AgentContext) {
-        guard node.session != nil,
+        guard node.session != nil, volume.isOwn || node.state.images.count == 0,
             let step = scrub.nextStep(storedBytes: node.state.images.storedLength, at: node.now)
         else { return }
         hasReplayedLog = true
@@ -60,14 +60,21 @@ extension ImageAgent {
 
     /// A copy that the node lacks is not an intact one.
     private mutating func onLacking(_ key: TextKey, _ node: inout AgentContext) {
-        guard scrub.verifiedCount != nil, node.state.images[key.text] != nil else { return }
+        guard scrub.verifiedCount != nil, volume.isOwn, node.state.images[key.text] != nil else {
+            return
+        }
         damage.addUnfetched(key)
         if mayCopyMore(node) { reconcile(at: key, &node) }
     }
 
     /// A verification continues in the next tick, so that no step takes long.
     private mutating func finishBatch(_ node: inout AgentContext) {
-        guard let batch = scan.takeFinishedBatch() else { return }
+        guard var batch = scan.takeFinishedBatch() else { return }
+        // The directory has gone, so the pass begins again once the node has one.
+        if !volume.isOwn, batch.count > 0 {
+            scan.rewind()
+            batch = Scrub.Batch()
+        }
         scrub.onRead(batch, at: node.now)
         if scrub.verifiedCount != nil { node.scheduleResume(node.now) }
     }
@@ -91,7 +98,7 @@ extension ImageAgent {
     private mutating func onDamage(to id: String, from offset: UInt64?, _ node: inout AgentContext)
     {
         // A node that is replaying its log may have read the file of a removed image.
-        guard hasReplayedLog || node.session != nil else { return }
+        guard hasReplayedLog || node.session != nil, volume.isOwn else { return }
         node.mark(.imageRotten)
         var copy = copy(of: id, node)
         copy.restart(at: offset ?? 0)
@@ -107,7 +114,7 @@ extension ImageAgent {
     /// Another node may then have deleted the file of an image whose removal this one has yet to
     /// apply. So the operator is told of damage only once the log has confirmed that the image exists.
     private func sharesDirectory(_ node: AgentContext) -> Bool {
-        !survey.sharers(in: node.state).isEmpty
+        !volume.sharers(in: node.state).isEmpty
     }
 
     /// Tells the log of the damage, with a limited number of commands in flight.
@@ -142,6 +149,7 @@ extension ImageAgent {
 
     /// Called periodically.
     mutating func continueSurvey(_ node: inout AgentContext) {
+        guard volume.isOwn else { return }
         listFiles(&node)
         listFilesIfDue(&node)
         let copies = copies
@@ -160,10 +168,9 @@ extension ImageAgent {
     }
 
     mutating func onProbed(_ id: String, _ result: ImageFileResult, _ node: inout AgentContext) {
-        guard case .probed(let isPresent, let hasLostName, let sharers) = result else {
-            return survey.finishProbe(sharers: [], at: node.now)
-        }
-        survey.finishProbe(sharers: sharers, at: node.now)
+        survey.finishProbe(at: node.now)
+        guard case .probed(let isPresent, let hasLostName, let marks) = result else { return }
+        recordSharers(marks, node)
         if hasLostName { survey.requireListing() }
         guard !isPresent, let image = node.state.images[id], image.offset > 0,
             has(id, through: image.offset, node)

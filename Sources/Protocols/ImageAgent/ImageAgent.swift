@@ -121,6 +121,8 @@ public struct ImageAgent: Equatable, Sendable {
         case naming(String)
         case listing
         case diskTest
+        case inspection
+        case claim
         case nothing
     }
 
@@ -186,6 +188,7 @@ public struct ImageAgent: Equatable, Sendable {
     package internal(set) var scrub: Scrub
     var scan = ImageScan()
     var survey = ImageSurvey()
+    package internal(set) var volume = ImageVolume()
     var damage = ImageDamage()
     var disk = ImageDiskHealth()
     /// For each image in `copies` that waits for a safe piece, the range of that piece.
@@ -288,8 +291,9 @@ public struct ImageAgent: Equatable, Sendable {
 
     // MARK: Events
 
-    /// Advances the election when its deadline has passed.
+    /// Inspects the directory and advances the election when their times have come.
     public mutating func afterStep(_ node: inout AgentContext) {
+        inspectDirectoryIfDue(&node)
         guard let due = bully.deadline, due <= node.now, node.isVoter else { return }
         stepElection(.tick, &node)
     }
@@ -353,6 +357,7 @@ public struct ImageAgent: Equatable, Sendable {
     }
 
     mutating func onFile(_ number: UInt64, _ result: ImageFileResult, _ node: inout AgentContext) {
+        let result = checkAttachment(result, node)
         if overdueRead == number {
             overdueRead = nil
             // The disk has recovered, so reads that arrived meanwhile need not wait for other
@@ -387,12 +392,14 @@ public struct ImageAgent: Equatable, Sendable {
             if let bytes = verifiedBytes(result, of: id, at: start, &node) {
                 onFetched(id, start, bytes, from: own, &node)
             } else {
-                onNotFetched(id, start, from: own, isLacking: true, &node)
+                onNotFetched(id, start, from: own, isLacking: volume.isOwn, &node)
             }
         case .probe(let id)?: onProbed(id, result, &node)
         case .naming(let id)?: if result == .failed { survey.addUnnamed(id) }
         case .listing?: onListed(result, &node)
         case .diskTest?: disk.recordTest(hasSucceeded: result == .done, at: node.now)
+        case .inspection?: onInspected(result, &node)
+        case .claim?: onClaimed(result, &node)
         case .nothing?, nil: break
         }
         continueRepairs(&node)

@@ -59,8 +59,8 @@ struct ImageDiskHealth: Equatable, Sendable {
     }
 
     /// True if the other members must be told now.
-    mutating func takeReport(at now: Instant) -> Bool {
-        guard trouble != nil, nextReportAt <= now else { return false }
+    mutating func takeReport(at now: Instant, isRefused: Bool = false) -> Bool {
+        guard trouble != nil || isRefused, nextReportAt <= now else { return false }
         nextReportAt = now + Self.reportPeriod
         return true
     }

@@ -9,8 +9,6 @@ struct ImageSurvey: Equatable, Sendable {
     private var listAt = Instant.zero
     /// Files that have failed to get their readable names.
     private var unnamed: [String] = []
-    /// The boots in which other nodes were seen to use this directory.
-    private var sharers = SortedMap<NodeID, Boot>()
 
     /// A probe wakes two threads. Once a second, that would add a tenth to an idle node's CPU time.
     private static let probeInterval = Interval.seconds(3)
@@ -38,19 +36,7 @@ struct ImageSurvey: Equatable, Sendable {
         return nil
     }
 
-    mutating func finishProbe(sharers found: [DirectorySharer], at now: Instant) {
-        probeAt = now + Self.probeInterval
-        for sharer in found {
-            sharers[sharer.node] = max(sharers[sharer.node] ?? sharer.boot, sharer.boot)
-        }
-    }
-
-    /// A node that has started again may use another directory.
-    func sharers(in state: ReplicatedState) -> [NodeID] {
-        sharers.filter { node, boot in
-            state.incarnation(of: node) != nil && boot >= state.sessions.nodes[node]?.boot ?? boot
-        }.map(\.key)
-    }
+    mutating func finishProbe(at now: Instant) { probeAt = now + Self.probeInterval }
 
     mutating func requireListing() { needsListing = true }
 

@@ -7,6 +7,8 @@ extension Node {
 
     package var imageDiskReport: ImageDiskReport { core.inspect { agents.images.diskReport($0) } }
 
+    package var imageDirectory: ImageDirectoryStatus { agents.images.volume.status }
+
     package func isDamaged(image id: String) -> Bool { agents.images.isDamaged(id) }
     package func lacks(image id: String) -> Bool { agents.images.lacks(id) }
     package var isVerifyingImages: Bool { agents.images.scrub.verifiedCount != nil }

@@ -18,6 +18,8 @@ public struct ClusterFeature: Sendable {
     public static let gradualReservations = Self(version: 29)
     /// A member whose disk takes no images tells the others.
     public static let imageDiskReports = Self(version: 29)
+    /// Every member has marked its image directory, so one without a mark may be another cluster's.
+    public static let directoryMarks = Self(version: 29)
     /// A new room is personal until others use it, and a deletion can depend on that.
     public static let personalRooms = Self(version: 29)
     /// A mute or ban without an end is added to the user's others. Before, it replaces them.

@@ -77,6 +77,8 @@ package struct SingleNode {
             case .note(let note): notes.append(note)
             case .persist(_, let token): completions.append(.persisted(token))
             case .saveSnapshot(_, let token): completions.append(.snapshotSaved(token))
+            case .imageFile(let number, .inspect):
+                completions.append(.imageFile(number, .inspected(ImageDirectoryContents())))
             case .imageFile(let number, let step):
                 completions.append(
                     .imageFile(number, step == .list ? .names([], unnamed: []) : .done))

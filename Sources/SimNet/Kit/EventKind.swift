@@ -31,6 +31,7 @@ package enum EventKind: Int, CaseIterable, Sendable {
     case job
     case verifyImages
     case giveUpImages
+    case adoptImageDirectory
 
     init(_ event: NodeEvent) {
         self =
@@ -59,6 +60,7 @@ package enum EventKind: Int, CaseIterable, Sendable {
             case .giveUpBlocks: .giveUpBlocks
             case .verifyImages: .verifyImages
             case .giveUpImages: .giveUpImages
+            case .adoptImageDirectory: .adoptImageDirectory
             case .timeZone: .timeZone
             case .storage(.entries): .entries
             case .storage(.snapshotWritten): .snapshotWritten

@@ -42,7 +42,8 @@ package struct FreshReadChecker: Checker {
             pendingPages.remove(id, connection)
         case .request, .connected, .backlog, .tick, .peerUp, .peerDown, .peer, .persisted,
             .snapshotSaved, .wallClock, .drain, .transfer, .called, .imageFile, .found,
-            .verifyBlocks, .giveUpBlocks, .verifyImages, .giveUpImages, .access, .job,
+            .verifyBlocks, .giveUpBlocks, .verifyImages, .giveUpImages, .adoptImageDirectory,
+            .access, .job,
             .diskUsage, .paused,
             .timeZone, .storage:
             break

@@ -12,7 +12,7 @@ package enum Holdings {
         "raft.memberships", "raft.log", "raft.snapshot", "raft.progress", "raft.repair",
         "federation.peerStatuses", "lists.foreign", "lists.reach", "bully", "zones",
         "storage.disk", "admission.disks", "explanations", "maxStateBytes",
-        "maxRequestBytes", "budgets.maxBytes", "storage.survey",
+        "maxRequestBytes", "budgets.maxBytes", "storage.survey", "volume.sharers",
         "storage.summary", "storage.log", "storage.peers", "snapshots.lastBytes",
         "snapshots.logBytes", "snapshots.encodedLogBytes", "snapshots.partLogBytes",
         // Later charges remove the budgets that are full again.

@@ -17,6 +17,12 @@ enum FallibleStep: String, NamedChoice {
     case imageLastCopy = "image-last-copy"
     /// An image is damaged on all nodes.
     case imageDestroyed = "image-destroyed"
+    /// A node starts without its image volume, or loses it. It returns, or the disk is new.
+    case imageUnmounted = "image-unmounted"
+    /// A node is pointed at another cluster's image directory for a while.
+    case imageForeign = "image-foreign"
+    /// A node's image directory is copied over another's.
+    case imageCopied = "image-copied"
     /// The process stops during a write of the log, usually one with many operations.
     case logWrite = "log-write"
     /// The process stops while it saves a snapshot.

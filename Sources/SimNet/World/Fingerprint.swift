@@ -32,6 +32,7 @@ extension Digest {
             result.digest(into: &self)
         case .transfer(let target): combine(13, target ?? NodeID(0))
         case .found: combine(94)
+        case .adoptImageDirectory: event.digest(into: &self)
         case .verifyBlocks, .giveUpBlocks, .verifyImages, .giveUpImages: event.digest(into: &self)
         case .diskUsage(let usage): usage.digest(into: &self)
         case .paused(let pause): pause.digest(into: &self)

@@ -15,6 +15,7 @@ struct ImageFiles: Sendable {
     private(set) var removed = OrderedMap<TextKey, [UInt8]>()
     /// Other hosts use the same directory. It is on a file server that never fails.
     var isShared = false
+    var marks = ImageMarks()
     /// The newest lease that has written to each shared file.
     private var leases = OrderedMap<TextKey, UInt64>()
     /// The files with writes that were not synced.
@@ -45,6 +46,18 @@ struct ImageFiles: Sendable {
     /// Performs an operation as a live node does.
     mutating func perform(_ step: ImageFileStep, at now: Int64 = 0) -> ImageFileResult {
         switch step {
+        case .inspect, .claim, .digest: return performAnywhere(step, at: now)
+        case .read, .readPart, .hash:
+            let result = marks.standIn == nil ? performAnywhere(step, at: now) : .failed
+            return result == .failed && !marks.isAttached ? .detached : result
+        default: return marks.isAttached ? performAnywhere(step, at: now) : .detached
+        }
+    }
+
+    private mutating func performAnywhere(_ step: ImageFileStep, at now: Int64) -> ImageFileResult {
+        switch step {
+        case .inspect: return .inspected(marks.inspect(images: files.map(\.key.text)))
+        case .claim(let mark, let outdated): return marks.claim(mark, replacing: outdated)
         case .write where isFull(for: step, at: now): return .failed
         case .write(let id, let offset, let bytes, let lease, let isRepair):
             if admits(lease, to: TextKey(id)) {
@@ -76,7 +89,7 @@ struct ImageFiles: Sendable {
         case .digest(let bytes): return .bytes([], hash: imageHash(of: bytes))
         case .probe(let id, let length):
             let isPresent = files[TextKey(id)].map { $0.count >= length } ?? false
-            return .probed(isPresent: isPresent, hasLostName: false, sharers: [])
+            return .probed(isPresent: isPresent, hasLostName: false, marks: marks.all)
         case .assignName(let id, let name):
             guard files.contains(TextKey(id)) else { return .failed }
             names[TextKey(id)] = name
@@ -113,7 +126,7 @@ struct ImageFiles: Sendable {
     /// Performs some or all of a write, without its sync. Other operations have no effect.
     mutating func interrupt(_ step: ImageFileStep, at now: Int64, from prng: inout Prng) {
         guard case .write(let id, let offset, let bytes, let lease, let isRepair) = step,
-            !isFull(for: step, at: now), admits(lease, to: TextKey(id)),
+            marks.isAttached, !isFull(for: step, at: now), admits(lease, to: TextKey(id)),
             !isRepair || !isOnDisk(bytes, of: TextKey(id), at: offset)
         else { return }
         let count = prng.chance(1, in: 2) ? bytes.count : prng.int(in: 0..<bytes.count + 1)
@@ -141,6 +154,7 @@ struct ImageFiles: Sendable {
         names = other.names
         removed = other.removed
         leases = other.leases
+        marks.all = other.marks.all
     }
 
     /// Records the lease, unless a newer one has written to the file. See `LeaseFence`.
@@ -176,6 +190,7 @@ struct ImageFiles: Sendable {
         operations.removeAll()
         digests.removeAll()
         hasFailed = false
+        marks.onProcessEnded()
         guard loss.isPowerLoss, !isShared else { return }
         caches = OrderedMap()
         for key in exchange(&dirty, with: []) where files.contains(key) {

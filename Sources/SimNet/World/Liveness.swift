@@ -138,6 +138,7 @@ extension World {
         environment.clearFaults(host)
         hosts[host].nextWriteFault = nil
         hosts[host].images.capacity = .max
+        returnImageVolume(host)
         let waitsForOthers =
             nodes[host].core.raft.isInRepair && !environment.hosts.allSatisfy(\.isCore)
         let isOld = hosts[host].version < NodeConfiguration.newestVersion

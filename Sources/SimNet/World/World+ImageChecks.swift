@@ -48,6 +48,7 @@ extension World {
         }
         imageChecks.inspectionCount += 1
         for host in hosts.indices where isHealthy(host) { attendToImages(host) }
+        attendToImageVolumes(images)
         damageImages()
     }
 
@@ -65,7 +66,7 @@ extension World {
                 name != image.name || !has(image.length, of: id, host)
             else { return }
             failImages("\(hosts[host].id) names \(id) '\(name)', which is wrong or too early")
-        case .read, .readPart, .list, .hash, .probe, .digest, .testWrite: break
+        case .read, .readPart, .list, .hash, .probe, .digest, .testWrite, .inspect, .claim: break
         }
     }
 

@@ -31,7 +31,8 @@ extension World {
     /// before the node gets the read's result, which may change what the node believes.
     func damagedImage(revealedBy step: ImageFileStep, _ host: Int) -> String? {
         guard let (id, range) = step.readRange, hosts[host].hasLost(id), isSimulatedImage(id),
-            nodes[host].core.session != nil, let image = nodes[host].core.state.images[id],
+            hosts[host].images.marks.isClaimed, nodes[host].core.session != nil,
+            let image = nodes[host].core.state.images[id],
             image.isComplete, image.holders[hosts[host].id] == image.length
         else { return nil }
         let mode: ReadMode = if case .hash = step { .medium } else { .cached }

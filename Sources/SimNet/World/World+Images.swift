@@ -35,7 +35,10 @@ extension World {
         var result = ImageFileResult.failed
         let intact = intactPieces(touchedBy: step, host)
         if hosts[host].images.isFull(for: step, at: now) { statistics.count(.diskFull) }
-        if let kind = step.fallibleStep, fails(kind, chance: options.imageFailureChance, host) {
+        checkClaim(step, host)
+        if let kind = step.fallibleStep, hosts[host].images.marks.isAttached,
+            fails(kind, chance: options.imageFailureChance, host)
+        {
             hosts[host].images.interrupt(step, at: now, from: &stepFailures.prng)
             if let id = step.readRange?.id { hosts[host].images.misread.insert(id) }
         } else {
@@ -51,6 +54,7 @@ extension World {
         self.step(host, .imageFile(number, result))
         checkDiskIsReported(host)
         if let revealed { checkIsReported(revealed, host) }
+        checkInspection(step, host)
     }
 
     /// Applies a crash to the host's image files.
@@ -61,7 +65,9 @@ extension World {
         // A power failure may undo bytes that were never synced, whatever was in progress.
         if !loss.isPowerLoss || hosts[host].images.isShared { checkPreserved(intact, host) }
         shareImageFiles(of: host)
-        if !imageChecks.clients.isEmpty, fails(.imageLoss, host) { deleteImageFiles(host) }
+        guard !imageChecks.clients.isEmpty else { return }
+        if fails(.imageLoss, host) { deleteImageFiles(host) }
+        misplaceImageVolume(host, chance: 32_768)
     }
 
     private mutating func shareImageFiles(of host: Int) {
@@ -128,7 +134,7 @@ extension World {
     }
 
     /// The complete images of which all of at least three hosts have a copy that was never damaged.
-    private func fullyReplicatedImages() -> [TextKey] {
+    func fullyReplicatedImages() -> [TextKey] {
         guard hosts.count >= 3, !options.sharesImages else { return [] }
         return hosts[0].images.names.map(\.key).filter { key in
             hosts.allSatisfy { $0.images.names.contains(key) && !$0.hasLost(key.text) }
@@ -142,7 +148,7 @@ extension ImageFileStep {
         case .read(let id, let offset, let count), .hash(let id, let offset, let count):
             (id, offset..<offset + count)
         case .readPart(let id, _, let piece, let start): (id, start..<start + piece.length)
-        case .write, .assignName, .remove, .list, .probe, .digest, .testWrite: nil
+        case .write, .assignName, .remove, .list, .probe, .digest, .testWrite, .inspect, .claim: nil
         }
     }
 
@@ -151,7 +157,7 @@ extension ImageFileStep {
         case .write: .imageWrite
         case .read, .readPart, .hash: .imageRead
         case .assignName: .imageName
-        case .remove, .list, .probe, .digest, .testWrite: nil
+        case .remove, .list, .probe, .digest, .testWrite, .inspect, .claim: nil
         }
     }
 }

@@ -135,6 +135,7 @@ extension World {
             if hosts[host].packs.isIncomplete, case .raft(let message) = message {
                 checkAbstention(message, host)
             }
+            if case .images(.lacking(let id, _)) = message { checkLacking(id, host) }
             if case .images(.stored(let id, _, let count, _)) = message {
                 checkStored(count, of: id, host)
             }

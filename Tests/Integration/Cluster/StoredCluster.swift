@@ -124,6 +124,9 @@ struct StoredCluster {
         case .saveSnapshot(let snapshot, let token):
             try perform(directories[host].writer.plan(saving: snapshot, token), host)
         case .storage(let request): try perform(directories[host].writer.plan(request), host)
+        case .imageFile(let number, .inspect):
+            events.append((host, .imageFile(number, .inspected(ImageDirectoryContents()))))
+        case .imageFile(let number, .claim): events.append((host, .imageFile(number, .done)))
         case .imageFile(let number, let step):
             let result: ImageFileResult = step == .list ? .names([], unnamed: []) : .failed
             events.append((host, .imageFile(number, result)))

@@ -294,13 +294,10 @@ struct BaseStorageTests {
     }
 
     @Test("image file operations complete in order, even when some fail")
-    func imageOperations() throws {
+    func imageOperations() {
         let loop = Loop()
         var results: [(UInt64, ImageFileResult)] = []
-        let user = DirectorySharer(node: NodeID(1), boot: Boot(1))
-        let store = try ImageStore(
-            loop: loop, path: path, dataPath: path, user: user, onFailure: { _ in }
-        ) {
+        let store = ImageStore(loop: loop, path: path, dataPath: path, onFailure: { _ in }) {
             results.append(($0, $1))
         }
         for number in UInt64(0)..<200 {

@@ -10,11 +10,8 @@ struct SharedImageDirectoryTests {
     private let directory = TemporaryDirectory()
 
     /// Runs `body` with two nodes' views of the directory.
-    private func withNodes(_ body: (ImageDirectory, ImageDirectory) -> Void) throws {
-        let nodes = try [UInt32(1), 2].map {
-            try ImageDirectory(
-                path: directory.path, user: DirectorySharer(node: NodeID($0), boot: Boot(1)))
-        }
+    private func withNodes(_ body: (ImageDirectory, ImageDirectory) -> Void) {
+        let nodes = (0..<2).map { _ in ImageDirectory(path: directory.path, mayBeShared: true) }
         body(nodes[0], nodes[1])
         for node in nodes {
             _ = node.sync()
@@ -32,8 +29,8 @@ struct SharedImageDirectoryTests {
     }
 
     @Test("a write under an older lease changes nothing, and succeeds only with the same bytes")
-    func lateWrite() throws {
-        try withNodes { late, prompt in
+    func lateWrite() {
+        withNodes { late, prompt in
             #expect(late.perform(write([9, 9], lease: 5)) == .done)
             #expect(prompt.perform(write([1, 2], lease: 6)) == .done)
             #expect(late.perform(write([9, 9], lease: 5)) == .fenced)
@@ -43,8 +40,8 @@ struct SharedImageDirectoryTests {
     }
 
     @Test("a late node spares a new image with the ID of a removed one")
-    func reusedID() throws {
-        try withNodes { late, prompt in
+    func reusedID() {
+        withNodes { late, prompt in
             #expect(late.perform(write([9, 9], lease: 5)) == .done)
             _ = prompt.perform(.remove(id: "a", absentAt: 6))
             #expect(content(prompt) == nil)

@@ -269,8 +269,9 @@ extension Live {
             try eventually("the removed image is gone everywhere") {
                 try cluster.nodes.allSatisfy {
                     try FileManager.default.contentsOfDirectory(
-                        atPath: "\($0.dataDirectory)/images")
-                        == ["holiday_1.jpg"]
+                        atPath: "\($0.dataDirectory)/images"
+                    )
+                    .sorted() == [".cluster", "holiday_1.jpg"]
                 }
             }
         }

@@ -58,6 +58,20 @@ SLOW_DISK = """
 #include <unistd.h>
 int fdatasync(int file) { usleep(DELAY_MS * 1000); return syscall(SYS_fdatasync, file); }
 """
+#: Fails each sync of a file in the image directory.
+FAILING_IMAGE_DISK = """
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int fdatasync(int file) {
+    char link[32], path[4096] = {0};
+    snprintf(link, sizeof link, "/proc/self/fd/%d", file);
+    readlink(link, path, sizeof path - 1);
+    return strstr(path, "/images/") ? (errno = EIO, -1) : syscall(SYS_fdatasync, file);
+}
+"""
 
 
 @contextlib.contextmanager
@@ -225,11 +239,14 @@ def test_a_clone_of_a_member_pages(own_cluster: Cluster, tmp_path: Path) -> None
 
 def test_a_node_that_cannot_write_images_reports_those_that_it_lacks(own_cluster: Cluster) -> None:
     nodes = own_cluster
-    upload(nodes)
-    nodes.pause(2)
-    shutil.rmtree(directory(nodes, 2))
-    directory(nodes, 2).touch()
-    nodes.resume(2)
+    image = upload(nodes)
+    nodes.stop(2)
+    for name in list(directory(nodes, 2).glob(f"*{image}*")):
+        name.unlink()
+    library = nodes.settings["LD_PRELOAD"] = str(nodes.directory / "failing.so")
+    compiler = ["clang", "-shared", "-fPIC", "-o", library, "-xc", "-"]
+    subprocess.run(compiler, input=FAILING_IMAGE_DISK, text=True, check=True)
+    nodes.start(2)
     assert_finding(nodes, "damaged_images", "warning", node=2)
     assert begin(nodes, nodes.access, name="b.png")[0] == 201
     assert_finding(nodes, "missing_images", "notice", node=2)

@@ -1,6 +1,5 @@
 """Images that are damaged or deleted, and members that leave with the last good copy."""
 
-import os
 import shutil
 import subprocess
 from collections.abc import Iterator
@@ -66,7 +65,7 @@ def test_a_deleted_directory_and_deleted_names_return_without_a_read(nodes: Clus
         name.unlink()
     until(lambda: metric(nodes, 2, "image_repairs_total") == 3, "the repairs")
     assert all(is_intact(nodes, image, 2) for image in images)
-    until(lambda: all(len(os.listdir(directory(nodes, n))) == 6 for n in NODES), "the names")
+    until(lambda: all(len(list(directory(nodes, n).glob("*_*"))) == 3 for n in NODES), "the names")
 
 
 def test_a_lost_image_is_named_and_needs_its_own_option(tmp_path: Path) -> None:
@@ -96,7 +95,7 @@ def test_a_lost_image_is_named_and_needs_its_own_option(tmp_path: Path) -> None:
 def test_an_original_in_one_directory_repairs_all_nodes(nodes: Cluster) -> None:
     image = upload(nodes)
     for node in NODES:
-        for name in list(directory(nodes, node).iterdir()):
+        for name in list(directory(nodes, node).glob(f"*{image}*")):
             name.unlink()
     assert "1 unrecoverable" in failure(nodes, "blocks", "verify")
     file(nodes, 2, image).write_bytes(b"hello")
@@ -155,7 +154,7 @@ def test_a_shared_directory_counts_as_one_copy_but_a_copy_of_it_does_not(tmp_pat
             return list(nodes.call("GET", "/blocks", node=node)["shares_images_with"])
 
         image = upload(nodes)
-        until(lambda: all(len(sharers(node)) == 2 for node in NODES), "the markers")
+        until(lambda: all(len(sharers(node)) == 2 for node in NODES), "the marks")
         nodes.kill(3)
         shutil.copytree(shared, tmp_path / "copy")
         damage(nodes, image, 1)

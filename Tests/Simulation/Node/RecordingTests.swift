@@ -129,7 +129,13 @@ struct RecordingTests {
                         index: LogIndex(3), term: Term(2), stamp: .zero, kind: .command,
                         payload: [7])
                 ])),
-            .imageFile(0, .failed),
+            .imageFile(0, .failed), .imageFile(0, .detached), .adoptImageDirectory,
+            .imageFile(
+                1,
+                .inspected(
+                    ImageDirectoryContents(
+                        marks: [.init(cluster: ClusterID(.max), node: node(2), boot: Boot(7))],
+                        images: ["a"], wasErased: true))),
             .imageFile(.max, .bytes([1], hash: [])),
             .imageFile(2, .names(["a", ""], unnamed: ["a"])),
         ] + calls.map { .request(connection, .chat(.call($0, CallContext()))) }

@@ -15,8 +15,8 @@ import Glibc
 final class ImageDirectory {
     private let path: String
     private var descriptor: Int32
+    private var marks: DirectoryMarks
     /// Nil if no other node can be using the directory.
-    private let markers: SharerMarkers?
     private let fence: LeaseFence?
     /// The images that have files, each with the name of its human-readable link if it has one.
     private var names: [String: String?] = [:]
@@ -31,19 +31,22 @@ final class ImageDirectory {
 
     private static let maxUnsyncedFiles = 16
 
-    /// Opens the directory, creating it if necessary.
-    ///
-    /// - Parameter user: This node, if others may share the directory.
-    init(path: String, user: DirectorySharer?) throws(StartError) {
+    /// Opens the directory, creating it if necessary. If that fails, so does its inspection.
+    init(path: String, mayBeShared: Bool) {
         descriptor = Self.open(path)
-        guard descriptor >= 0, access(path, R_OK | W_OK | X_OK) == 0 else {
-            let reason = errnoMessage(errno)
-            if descriptor >= 0 { Glibc.close(descriptor) }
-            throw StartError("the image directory \(path) cannot be used: \(reason) (SHARED_DIR)")
-        }
         self.path = path
-        markers = user.map { SharerMarkers(in: path, own: $0) }
-        fence = user == nil ? nil : LeaseFence(in: path)
+        marks = DirectoryMarks(in: path)
+        fence = mayBeShared ? LeaseFence(in: path) : nil
+    }
+
+    /// Creates the directory if necessary, and throws unless the node can use it.
+    static func requireUsable(_ path: String) throws(StartError) {
+        let descriptor = open(path)
+        defer { if descriptor >= 0 { Glibc.close(descriptor) } }
+        guard descriptor >= 0, access(path, R_OK | W_OK | X_OK) == 0 else {
+            throw StartError(
+                "the image directory \(path) cannot be used: \(errnoMessage(errno)) (SHARED_DIR)")
+        }
     }
 
     private static func open(_ path: String) -> Int32 {
@@ -52,11 +55,38 @@ final class ImageDirectory {
         return Glibc.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     }
 
-    func close() { Glibc.close(descriptor) }
+    func close() {
+        marks.close()
+        Glibc.close(descriptor)
+    }
 
     /// A write is durable only after the next `sync`. If it fails, `errno` says why.
     func perform(_ step: ImageFileStep) -> ImageFileResult {
         switch step {
+        case .inspect, .claim: return performAnywhere(step)
+        case .read, .readPart, .hash:
+            // Bytes are verified against their hashes, wherever they come from.
+            let result = performAnywhere(step)
+            return result == .failed && !marks.isAttached ? .detached : result
+        default:
+            guard marks.isAttached else { return .detached }
+            let result = performAnywhere(step)
+            let error = errno
+            defer { errno = error }
+            // The volume may have gone during the step.
+            return marks.isAttached ? result : .detached
+        }
+    }
+
+    private func performAnywhere(_ step: ImageFileStep) -> ImageFileResult {
+        switch step {
+        case .inspect:
+            let isListed = findFiles()
+            guard var contents = marks.inspect(), isListed else { return .failed }
+            // Any file may have a name such as `notes_1.txt`, but not with an ID of ours.
+            contents.images = Array(names.keys) + separateFiles.keys.filter(ImageName.isGenerated)
+            return .inspected(contents)
+        case .claim(let mark, let outdated): return marks.claim(mark, replacing: outdated)
         case .write(let id, let offset, let bytes, let lease, let isRepair):
             return write(bytes, to: id, at: Int(offset), under: lease, isRepair: isRepair)
         case .read(let id, let offset, let count):
@@ -79,7 +109,7 @@ final class ImageDirectory {
             let isPresent = status(of: file(of: id)).map { $0.st_size >= length } ?? false
             let hasLostName = (names[id] ?? nil).map { status(of: "\(path)/\($0)") == nil } ?? false
             return .probed(
-                isPresent: isPresent, hasLostName: hasLostName, sharers: markers?.others() ?? [])
+                isPresent: isPresent, hasLostName: hasLostName, marks: marks.read() ?? [])
         case .assignName(let id, let name): return assignName(id, name) ? .done : .failed
         case .remove(let id, let position):
             remove(id, absentAt: position)

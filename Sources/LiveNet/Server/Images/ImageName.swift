@@ -9,6 +9,11 @@ public enum ImageName {
             ? String(name.dropFirst().dropLast(6)) : nil
     }
 
+    /// True for an ID of the form that nodes give to images.
+    static func isGenerated(_ id: String) -> Bool {
+        id.utf8.count == 32 && id.allSatisfy(\.isHexDigit)
+    }
+
     /// The human-readable name, such as `3f2a_cat.png`. `start` is a prefix of the content.
     static func file(of id: String, _ name: String, startingWith start: [UInt8]) -> String {
         "\(id)_\(sanitized(name, startingWith: Array(start.prefix(12))))"

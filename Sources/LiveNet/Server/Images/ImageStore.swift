@@ -36,12 +36,11 @@ final class ImageStore: @unchecked Sendable {
 
     /// Opens the directory, creating it if necessary. The closures are called on the loop's thread.
     init(
-        loop: Loop, path: String, dataPath: String, user: DirectorySharer,
+        loop: Loop, path: String, dataPath: String,
         onFailure: @escaping (String) -> Void,
         onResult: @escaping (UInt64, ImageFileResult) -> Void
-    ) throws(StartError) {
-        let isPrivate = Self.isPrivate(path, to: dataPath)
-        directory = try ImageDirectory(path: path, user: isPrivate ? nil : user)
+    ) {
+        directory = ImageDirectory(path: path, mayBeShared: !Self.isPrivate(path, to: dataPath))
         var own = stat()
         var data = stat()
         sharesDataDisk =

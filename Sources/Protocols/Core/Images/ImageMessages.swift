@@ -189,6 +189,9 @@ public struct UploadProgress: Wire {
 /// Nodes may share a directory, and a node may pause for any time before or during an operation. So
 /// the directory remembers the newest upload lease that has written to each file, and *fences* the
 /// changes that were decided without knowledge of that lease.
+///
+/// From `inspect` until `claim`, and once the claimed directory is no longer at its path, nothing is
+/// changed, and the result of every other operation is `detached`, unless it has read bytes.
 public enum ImageFileStep: Writable {
     /// Write these bytes at the offset and make them durable. Creates the file if necessary.
     ///
@@ -218,6 +221,11 @@ public enum ImageFileStep: Writable {
     case digest([UInt8])
     /// Check that a new file of this many bytes can be made durable. No file remains.
     case testWrite(count: Int)
+    /// Give up the claim, and look at what is at the directory's path. The result is `inspected`.
+    case inspect
+    /// Put this mark in the place of those, durably, and lock it. The result is `detached` if the
+    /// directory is not the inspected one, or has another cluster's mark afterward.
+    indirect case claim(DirectoryMark, replacing: [DirectoryMark])
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -235,6 +243,8 @@ public enum ImageFileStep: Writable {
             writer.write(fields: piece, start)
         case .digest(let bytes): writer.write(kind: 8, bytes)
         case .testWrite(let count): writer.write(kind: 9, count)
+        case .inspect: writer.write(byte: 20)
+        case .claim(let mark, let outdated): writer.write(kind: 21, mark, outdated)
         }
     }
 }
@@ -249,10 +259,12 @@ public enum ImageFileResult: Wire {
     case names([String], unnamed: [String])
     /// The disk is full, or reading or writing failed.
     case failed
-    /// `sharers` are the other nodes that have been seen to use the same directory.
-    case probed(isPresent: Bool, hasLostName: Bool, sharers: [DirectorySharer])
+    case probed(isPresent: Bool, hasLostName: Bool, marks: [DirectoryMark])
     /// Nothing was written, because another node's write to the shared file takes precedence.
     case fenced
+    indirect case inspected(ImageDirectoryContents)
+    /// The directory is not the one that the node has claimed.
+    case detached
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -260,9 +272,11 @@ public enum ImageFileResult: Wire {
         case .bytes(let bytes, let hash): writer.write(kind: 1, bytes, hash)
         case .names(let names, let unnamed): writer.write(kind: 2, names, unnamed)
         case .failed: writer.write(byte: 3)
-        case .probed(let isPresent, let hasLostName, let sharers):
-            writer.write(kind: 4, isPresent, hasLostName, sharers)
+        case .probed(let isPresent, let hasLostName, let marks):
+            writer.write(kind: 4, isPresent, hasLostName, marks)
         case .fenced: writer.write(byte: 5)
+        case .inspected(let contents): writer.write(kind: 6, contents)
+        case .detached: writer.write(byte: 7)
         }
     }
 
@@ -274,25 +288,10 @@ public enum ImageFileResult: Wire {
         case 3: self = .failed
         case 4: self = try reader.read(Self.probed)
         case 5: self = .fenced
+        case 6: self = .inspected(try reader.read())
+        case 7: self = .detached
         default: throw .malformed
         }
-    }
-}
-
-/// A node that has used an image directory during this boot.
-public struct DirectorySharer: Wire {
-    package let node: NodeID
-    package let boot: Boot
-
-    package init(node: NodeID, boot: Boot) {
-        self.node = node
-        self.boot = boot
-    }
-
-    public func write(to writer: inout ByteWriter) { writer.write(fields: node, boot) }
-
-    public init(from reader: inout ByteReader) throws(DecodeError) {
-        self = try reader.read(Self.init)
     }
 }
 

@@ -57,6 +57,9 @@ public enum NodeEvent: Equatable, Sendable {
     /// The operator accepts the loss of these images. The node ignores those of which any member may
     /// still have a copy.
     case giveUpImages([String])
+    /// The operator says that the image directory is the right one, for example on a new disk. The
+    /// node ignores that if the directory is another cluster's.
+    case adoptImageDirectory
     /// This machine's TZif file for a time zone that a schedule uses. Without this event, a
     /// schedule follows the rules with which it was defined.
     indirect case timeZone(String, tzif: [UInt8])

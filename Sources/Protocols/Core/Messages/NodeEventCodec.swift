@@ -52,6 +52,7 @@ extension NodeEvent: Wire {
         case .giveUpBlocks(let names): writer.write(kind: 51, names)
         case .verifyImages: writer.write(kind: 52)
         case .giveUpImages(let ids): writer.write(kind: 53, ids)
+        case .adoptImageDirectory: writer.write(kind: 63)
         }
     }
 
@@ -85,6 +86,7 @@ extension NodeEvent: Wire {
         case 51: self = .giveUpBlocks(try reader.read())
         case 52: self = .verifyImages
         case 53: self = .giveUpImages(try reader.read())
+        case 63: self = .adoptImageDirectory
         default: throw .malformed
         }
     }

@@ -28,6 +28,7 @@ package struct Finding: Equatable, Sendable {
         case unavailableImages = "unavailable_images"
         case unrecoverableImages = "unrecoverable_images"
         case missingImages = "missing_images"
+        case imageDirectoryRefused = "image_directory_refused"
         case sourceSkipping = "source_skipping"
         case deadLetters = "dead_letters"
         case redisUnreachable = "redis_unreachable"

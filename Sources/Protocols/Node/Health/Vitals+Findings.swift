@@ -202,7 +202,7 @@ extension Vitals {
     }
 
     private var imageFindings: [Finding] {
-        var found: [Finding] = []
+        var found = imageDirectoryFindings
         if images.unrecoverable > 0 {
             found.append(
                 Finding(

@@ -17,6 +17,7 @@ package struct Vitals: Sendable {
     /// Each count includes the next one.
     package var blocks = (damaged: 0, unrecoverable: 0)
     package var images = (damaged: 0, unavailable: 0, unrecoverable: 0)
+    package var imageDirectory = ImageDirectoryStatus.own
     package var stalledEntry: LogIndex?
     /// The images that the log does not list for this node.
     package var missingImages = 0
@@ -66,6 +67,7 @@ extension Node {
         vitals.stalledEntry = core.stalledEntry
         let images = imageReport(limit: 0)
         vitals.images = (images.damagedCount, images.unavailableCount, images.unrecoverableCount)
+        vitals.imageDirectory = images.directory
         vitals.missingImages = missingImages.first { $0.id == configuration.id }?.count ?? 0
         vitals.imageDisk = imageDiskReport
         if case let room = core.storage.imageQuota(configured: 0), room > 0 {

@@ -37,7 +37,7 @@ extension Promises {
         freshness: No client reads a value that was replaced or removed before the read began.
         groups: The jobs of a group are delivered in order, and no two of them are leased at once, even if the first is canceled or purged while its worker runs.
         halt: A node stops only for a cause, such as a lost disk or its removal.
-        images: An image keeps the bytes that a client was told are safe, and grows only through entries from the coordinator that was valid at that point in the log. No client learns of an image whose room does not exist.
+        images: An image keeps the bytes that a client was told are safe, and grows only through entries from the coordinator that was valid at that point in the log. No client learns of an image whose room does not exist. A node takes neither a mount point nor another cluster's directory for its own.
         invariant: The invariants that the machines state in their `checkInvariants` methods hold between steps.
         isolation: Authenticated callers do not interfere with each other.
         job-proposals: What a node decides about jobs before it writes to the log is right.

@@ -95,7 +95,7 @@ public struct FlightNode: Sendable {
         case .storage(let result):
             if let index = partResults.firstIndex(of: result) { partResults.remove(at: index) }
         case .tick, .peer, .request, .backlog, .drain, .transfer, .called, .imageFile, .found,
-            .verifyBlocks, .giveUpBlocks, .verifyImages, .giveUpImages,
+            .verifyBlocks, .giveUpBlocks, .verifyImages, .giveUpImages, .adoptImageDirectory,
             .access, .job, .timeZone, .diskUsage, .paused:
             break
         }

@@ -48,7 +48,8 @@ extension World {
             let recipient = target.map { "\($0)" } ?? "the best member"
             recording.record(host, .told, "is to hand over to \(recipient)", at: now)
         case .tick, .peer, .called, .connected, .disconnected, .backlog, .wallClock, .imageFile,
-            .found, .verifyBlocks, .giveUpBlocks, .verifyImages, .giveUpImages, .access, .job,
+            .found, .verifyBlocks, .giveUpBlocks, .verifyImages, .giveUpImages,
+            .adoptImageDirectory, .access, .job,
             .timeZone, .storage, .diskUsage,
             .paused:
             break

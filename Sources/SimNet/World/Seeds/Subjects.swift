@@ -345,6 +345,18 @@ extension Subject {
                 25% @failing-images
                 """),
         Subject(
+            "image-volumes", "Image directories are unmounted, copied, or another cluster's.",
+            weight: 3, mixes: [.swarm, .bytes, .disk],
+            partners: "images",
+            reaches: "restart stepFailed",
+            draws: """
+                nodes 1/3/3/3; @restarts; for 10s
+                failing +image-unmounted | failing +image-unmounted | failing +image-foreign
+                50% failing +image-copied
+                33% failing +image-last-copy
+                25% @failing-images
+                """),
+        Subject(
             "lost-images",
             "Images are damaged on most nodes or on all, and the operator gives them up.",
             weight: 2, mixes: [.swarm, .bytes, .disk],

@@ -72,6 +72,7 @@ package enum Trace {
         case .found: "found a cluster"
         case .verifyBlocks: "verify all blocks"
         case .giveUpBlocks(let names): "give up blocks \(names)"
+        case .adoptImageDirectory: "adopt the image directory"
         case .verifyImages: "verify all images"
         case .giveUpImages(let ids): "give up images \(ids)"
         case .diskUsage(let usage): "\(usage.free) bytes of disk are free"
@@ -116,6 +117,8 @@ package enum Trace {
         case .assignName(let id, let name): "keep \(id) as \(name)"
         case .remove(let id, _): "remove \(id)"
         case .list: "list"
+        case .inspect: "inspect the directory"
+        case .claim: "claim the directory"
         case .hash(let id, let offset, let count): "hash \(count) bytes of \(id) at \(offset)"
         case .probe(let id, _): "probe \(id)"
         case .readPart(let id, let part, _, _):

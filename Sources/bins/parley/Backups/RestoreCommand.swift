@@ -137,7 +137,7 @@ enum RestoreCommand {
         let target: RestoreTarget
         do { target = try RestoreTarget(directory) } catch { throw BackupError("\(error)") }
         do {
-            let images = RestoredImages(directory: options.images ?? directory + "/images")
+            let images = try RestoredImages(directory: options.images ?? directory + "/images")
             let content = try read(source, options, target.packs, images)
             try images.finish()
             try target.packs.close()

@@ -10,13 +10,21 @@ final class RestoredImages {
     private var file: PendingFile?
     private var hasDirectory = false
 
-    init(directory: String?) { self.directory = directory }
+    /// Refuses a directory that a cluster has used, which may have newer images.
+    init(directory: String?) throws(BackupError) {
+        self.directory = directory
+        guard let directory, DirectoryMarks(in: directory).isUsed else { return }
+        throw BackupError(
+            "\(directory) has been used by a cluster, and may have newer images. Give --images a new "
+                + "directory. If that cluster has stopped for good, you can move this one aside first"
+        )
+    }
 
     /// Appends a verified piece. An image whose last piece never comes leaves no file.
     func add(to id: String, _ bytes: [UInt8], isLast: Bool) throws {
         guard let path = path(of: id) else { return }
         let file =
-            if let file, file.path == path { file } else { try PendingFile(path, mode: 0o666) }
+            if let file, file.path == path { file } else { try PendingFile(path, mode: 0o640) }
         self.file = isLast ? nil : file
         try BackupFiles.write(bytes, to: file.descriptor, path)
         if isLast { try file.finish() }
@@ -38,11 +46,14 @@ final class RestoredImages {
             .flatMap { sha256($0) == pieces[index].hash ? $0 : nil }
         }
         guard pieces.indices.allSatisfy({ piece($0) != nil }) else { return false }
-        guard let path = path(of: id), link(source, path) != 0 else { return true }
+        guard let path = path(of: id) else { return true }
         var found = stat()
         var wanted = stat()
-        if stat(path, &found) == 0, fstat(input, &wanted) == 0,
-            (found.st_dev, found.st_ino) == (wanted.st_dev, wanted.st_ino)
+        // A link has the permissions of its source.
+        if fstat(input, &wanted) == 0, wanted.st_mode & S_IRWXO == 0,
+            link(source, path) == 0
+                || stat(path, &found) == 0
+                    && (found.st_dev, found.st_ino) == (wanted.st_dev, wanted.st_ino)
         {
             return true
         }

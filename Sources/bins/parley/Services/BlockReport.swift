@@ -23,6 +23,7 @@ struct BlockReport {
         /// The first unavailable ones. Their names are their IDs.
         var listed: [Item] = []
         var sharers: [String] = []
+        var directory = ImageDirectoryStatus.own
     }
 
     let node: String
@@ -65,6 +66,8 @@ struct BlockReport {
         images.missing = reader.int64("missing_images") ?? 0
         images.pendingPieces = reader.int64("pending_pieces") ?? 0
         images.sharers = reader.strings("shares_images_with") ?? []
+        images.directory =
+            reader.string("image_directory").flatMap(ImageDirectoryStatus.init) ?? .own
         images.listed = Self.items("images", named: "id", reader)
     }
 
@@ -92,12 +95,15 @@ struct BlockReport {
     }
 
     var isVerifying: Bool { verified != nil || images.verified != nil }
-    var hasDamage: Bool { damaged + images.damaged > 0 || !damagedFiles.isEmpty }
+    var hasDamage: Bool {
+        damaged + images.damaged > 0 || !damagedFiles.isEmpty || images.directory.isRefused
+    }
     var lacksCopies: Bool { isIncomplete || images.missing > 0 }
 
     /// What the node has yet to fetch or replace. It falls as the node makes progress.
     var pendingCount: Int {
-        let fetched = (votes ? images.missing : 0) + (isIncomplete ? 1 : 0)
+        let fetched =
+            (votes && !images.directory.isRefused ? images.missing : 0) + (isIncomplete ? 1 : 0)
         return Int(damaged - unrecoverable + images.pendingPieces + fetched) + damagedFiles.count
     }
 

@@ -9,6 +9,7 @@ enum BlocksCommand {
         usage: parley blocks list
                parley blocks verify
                parley blocks give-up [--accept-loss] [--accept-image-loss]
+               parley blocks adopt NODE...
 
         Nodes store old chat history and job backlogs in blocks, and images in files. They repair
         damage from another member. These commands act on all members, or on those that --node lists.
@@ -19,6 +20,8 @@ enum BlocksCommand {
                    good: their messages become gaps, and their jobs dead letters. With
                    --accept-image-loss, delete such images. Refused while a member that may have a
                    copy has not answered
+        adopt      tell nodes that refuse their image directories that the disks are new. They then
+                   fetch the images from the other members
 
         Each exits with 1 if damage remains. verify also exits with 1 if a node lacks a copy, and with 3
         if a member has not verified everything.
@@ -43,14 +46,22 @@ enum BlocksCommand {
 
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         let action = arguments.next() ?? ""
-        guard ["list", "verify", "give-up"].contains(action) else {
-            throw UsageError("blocks expects list, verify or give-up")
+        guard ["list", "verify", "give-up", "adopt"].contains(action) else {
+            throw UsageError("blocks expects list, verify, give-up or adopt")
         }
         var accepted: [Kind] = []
+        var adopters: [String] = []
         let all = try NodeClient(&arguments) { argument, _ throws(UsageError) in
+            if action == "adopt", NodeID(name: argument) != nil {
+                adopters.append(argument)
+                return true
+            }
             guard action == "give-up", let kind = Kind(rawValue: argument) else { return false }
             accepted.append(kind)
             return true
+        }
+        guard action != "adopt" || !adopters.isEmpty else {
+            throw UsageError("blocks adopt expects the name of a node, such as node2")
         }
         var nodes: [NodeClient] = []
         let survey = try all.nodes.isEmpty ? MemberSurvey(all) : nil
@@ -70,6 +81,7 @@ enum BlocksCommand {
             }
         }
         guard !nodes.isEmpty else { return 3 }
+        if action == "adopt" { return try adoptDirectories(of: adopters, among: nodes) }
         let hasAskedAll = survey?.unasked.isEmpty ?? true
         let isVerified = try action != "verify" || (verify(nodes) && hasAskedAll)
         for kind in accepted {
@@ -109,7 +121,7 @@ enum BlocksCommand {
         return survey.answers.map(\.server)
     }
 
-    private static func report(of node: NodeClient) throws -> BlockReport {
+    static func report(of node: NodeClient) throws -> BlockReport {
         try BlockReport(node.request("GET", "/blocks"))
     }
 
@@ -122,7 +134,9 @@ enum BlocksCommand {
         lines += describe(report.blocks, of: report.damaged)
         if report.isIncomplete { lines.append("  \(report.node) lacks blocks of its snapshot") }
         lines += report.damagedFiles.map { "  the file \($0) of \(report.node) is damaged" }
-        if images.stored > 0 {
+        if let advice = images.directory.advice {
+            lines.append("\(report.node): its image directory \(advice.problem); see parley doctor")
+        } else if images.stored > 0 {
             let sharers = images.sharers.joined(separator: ", ")
             lines.append(
                 "\(report.node): \(images.stored) images, \(images.damaged) damaged, "
@@ -199,7 +213,7 @@ enum BlocksCommand {
     }
 
     /// Polls until `remaining` is zero, or has not changed for the timeout.
-    private static func wait(at node: NodeClient, remaining: (BlockReport) -> Int) throws
+    static func wait(at node: NodeClient, remaining: (BlockReport) -> Int) throws
         -> BlockReport
     {
         var last = 0
@@ -244,7 +258,7 @@ enum BlocksCommand {
         let description: String
     }
 
-    private static func post(_ path: String, to node: NodeClient) throws {
+    static func post(_ path: String, to node: NodeClient) throws {
         let response = try node.request("POST", path)
         guard response.status == .accepted else { throw Refused(description: response.detail) }
     }
