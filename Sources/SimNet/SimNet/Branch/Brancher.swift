@@ -161,7 +161,9 @@ extension Plan {
         var other = draw(futureSeed)
         // Many subjects script their faults, and a future takes only the random ones.
         if other.meanIntervals.allSatisfy({ $0 == .zero }) { other = draw(~futureSeed) }
-        drawn.meanIntervals = other.meanIntervals
+        // Restores suit only the clients and faults of their own subject.
+        other[.backupRestored] = .zero
+        if options[.backupRestored] == .zero { drawn.meanIntervals = other.meanIntervals }
         drawn.pause = other.pause
         drawn.downtime = other.downtime
         drawn.cut = other.cut
