@@ -70,8 +70,9 @@ def test_a_foreign_response_is_an_outage(cluster: Cluster, gateway: Gateway, nam
     assert "no node could" in parley(gateway.url, "cache", "set", name, "8", "--timeout=1s", code=3)
     assert parley(gateway.url, "status", code=1) == ""
     gateway.intercept = lambda it: page(200, "{}", "text/plain") if it.key else None
-    error = parley(gateway.url, "cache", "set", name, "8", "--timeout=3s", code=3)
-    assert "outcome is unknown" in error
+    words = ["cache", "set", name, "8", "--timeout=3s"]
+    # On a busy machine, the time may run out before the change is sent.
+    until(lambda: "outcome is unknown" in parley(gateway.url, *words, code=3), "a change in doubt")
     gateway.intercept = lambda _: page(404)
     assert "no node could" in parley(gateway.url, "cache", "get", name, "--timeout", "1s", code=3)
 

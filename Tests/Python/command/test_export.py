@@ -234,6 +234,19 @@ def test_an_export_replaces_only_an_export_and_follows_no_link(
     assert contents(outside) == b"{}"
 
 
+def fail_at(room: str, cluster: Cluster, *words: object) -> str:
+    """Runs a command until it has failed at the room, and not earlier for its short timeout."""
+    with Gateway(cluster.url(1)) as gateway:
+        # A proxy's 404 does not mean that the room is gone.
+        gateway.intercept = lambda request: page(404) if room in request.path else None
+
+        def attempt() -> str | None:
+            said = run(cluster, *words, "--timeout=1s", nodes=gateway.url, code=3)
+            return said if any(room in request.path for request in gateway.requests) else None
+
+        return until(attempt, "a request about the room")
+
+
 def test_a_failed_export_leaves_the_earlier_one(closed: Cluster, name: str, tmp_path: Path) -> None:
     room = create_room(closed, name)
     say(closed, room, "ann", "x" * 5_000)
@@ -253,10 +266,7 @@ def test_a_failed_export_leaves_the_earlier_one(closed: Cluster, name: str, tmp_
     earlier = contents(tmp_path)
     say(closed, room, "ann", "later")
     fill_disk()
-    with Gateway(closed.url(1)) as gateway:
-        # A proxy's 404 does not mean that the room is gone.
-        gateway.intercept = lambda request: page(404) if room in request.path else None
-        assert "unfinished" in run(closed, *words, "--timeout=1s", nodes=gateway.url, code=3)
+    assert "unfinished" in fail_at(room, closed, *words)
     assert contents(tmp_path) == earlier
 
     with Gateway(closed.url(1)) as gateway:
@@ -291,9 +301,7 @@ def test_a_replacement_that_was_cut_short_is_completed(
     (draft / "messages.jsonl").replace(export / "messages.jsonl")
     draft.rename(export / "parley-export.unfinished")
 
-    with Gateway(closed.url(1)) as gateway:
-        gateway.intercept = lambda request: page(404) if room in request.path else None
-        run(closed, "export", export, "--rooms", name, "--timeout=1s", nodes=gateway.url, code=3)
+    fail_at(room, closed, "export", export, "--rooms", name)
     assert contents(export) == complete
 
 

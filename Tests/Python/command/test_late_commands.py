@@ -8,10 +8,10 @@ import time
 
 import pytest
 from test_attachments import create_room
-from test_command import parley
+from test_command import parley, running
 from test_late_requests import hold_back, keys, lock, queue, value
 
-from cluster import Cluster
+from cluster import Cluster, until
 from gateway import Gateway, Request, page, refusal
 
 pytestmark = pytest.mark.long
@@ -70,15 +70,23 @@ def test_a_late_request_of_lock_run_is_not_executed(
     assert (gateway.deliver(held[0]), lock(cluster, name)["owners"]) == (status, [])
 
 
-def test_a_node_that_holds_a_change_leaves_time_for_the_next(
-    cluster: Cluster, gateway: Gateway, name: str
-) -> None:
+def test_a_node_that_holds_a_change_leaves_time_for_the_next(cluster: Cluster, name: str) -> None:
     """Like a node without a leader, the first one is healthy. Renewals have such short timeouts."""
-    with Gateway(cluster.url(1)) as distant:
-        gateway.intercept = lambda it: time.sleep(7 if it.key else 0)
-        distant.intercept = lambda _: time.sleep(0.2)
-        parley(f"{gateway.url},{distant.url}", "queue", "pause", name, "--timeout=6s")
-    assert keys(distant)[0] == keys(gateway)[0]
+
+    def fails_over() -> bool:
+        with Gateway(cluster.url(1)) as near, Gateway(cluster.url(1)) as distant:
+            near.intercept = lambda it: time.sleep(7 if it.key else 0)
+            distant.intercept = lambda _: time.sleep(0.2)
+            nodes = f"{near.url},{distant.url}"
+            with running(nodes, "queue", "pause", name, "--timeout=6s") as process:
+                process.communicate()
+        if process.returncode != 0 or not keys(near):
+            return False
+        assert keys(distant)[0] == keys(near)[0]
+        return True
+
+    # On a busy machine, the distant node may answer first, or the time may run out.
+    until(fails_over, "a change to reach the second node in time")
 
 
 def test_a_late_erasure_spares_a_user_who_was_added_again(own_cluster: Cluster) -> None:

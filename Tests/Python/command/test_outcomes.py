@@ -39,6 +39,8 @@ def test_only_an_option_revokes_an_issuer(closed: Cluster, name: str) -> None:
 
     token = closed.token("--issuer", name, "--user", "ann", "--write", "cache*:")
     run(closed, "access", "revoke", "--issuer", name)
+    # After this read, node1 has applied the revocation too.
+    assert closed.call("GET", "/access/revoked", node=1)["revoked"]
     with Parley(closed.url(1), token=token) as ann, pytest.raises(ParleyError, match="401"):
         ann.cache.set(name, 1)
     run(closed, "access", "allow", "--issuer", name)

@@ -36,7 +36,12 @@ def send(
         finally:
             connection.close()
 
-    return served(f"{method} {path}", once)
+    def definite() -> tuple[int, email.message.Message, bytes] | None:
+        # An attempt that another one has overtaken gets 504 after only a second.
+        response = served(f"{method} {path}", once)
+        return None if response[0] == 504 and "Idempotency-Key" in headers else response
+
+    return until(definite, f"a definite response to {method} {path}")
 
 
 def begin(

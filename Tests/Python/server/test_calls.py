@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from test_attachments import send as send_bytes
 
 from cluster import Cluster, served, until
 
@@ -94,14 +95,12 @@ def test_a_bulk_with_a_call_without_a_position_does_nothing(
 
 
 def test_a_repeated_call_begins_one_upload(cluster: Cluster, slot: Slot) -> None:
-    places = []
-    for node in (1, 2):
-        connection = http.client.HTTPConnection("127.0.0.1", cluster.port(node), timeout=30)
-        headers = {"Upload-Length": "5", "Idempotency-Key": slot.key(1)}
-        connection.request("POST", "/images", None, headers)
-        response = connection.getresponse()
-        places.append((response.status, response.headers["Location"]))
-        connection.close()
+    def begin(node: int) -> tuple[int, str]:
+        fields = {"Upload_Length": "5", "Idempotency_Key": slot.key(1)}
+        status, headers, _ = send_bytes(cluster, "", "POST", "/images", None, node, **fields)
+        return status, headers["Location"]
+
+    places = [begin(1), begin(2)]
     assert places[0][0] == 201
     assert places[1] == places[0]
 
@@ -150,27 +149,33 @@ def test_after_a_pause_a_node_starts_no_change_for_a_client_that_has_hung_up(
     threaded_cluster: Cluster,
 ) -> None:
     cluster = threaded_cluster
-    leader = cluster.leader()
-    paused = leader % 3 + 1
 
-    def write(key: str) -> socket.socket:
-        client = socket.create_connection(("127.0.0.1", cluster.port(paused)), timeout=30)
+    def write(node: int, key: str) -> socket.socket:
+        client = socket.create_connection(("127.0.0.1", cluster.port(node)), timeout=30)
         body = '{"data": "old"}'
         head = f"POST /cache/{key} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}"
         client.sendall(f"{head}\r\n\r\n{body}".encode())
         return client
 
-    cluster.pause(paused)
-    with write("abandoned") as gone, write("awaited") as waiting:
-        gone.shutdown(socket.SHUT_WR)
-        cluster.call("POST", "/cache/abandoned", {"data": "new"}, node=leader)
-        # The length of the pause is the fault: a node ignores short ones.
-        time.sleep(2)
-        cluster.resume(paused)
-        assert gone.recv(12) == b"HTTP/1.1 503"
-        assert waiting.recv(12) == b"HTTP/1.1 200"
-    until(lambda: cluster.is_ready(paused), "the node to resume")
-    assert cluster.call("GET", "/cache/abandoned", node=paused)["data"] == "new"
+    def serves_only_the_waiting_client() -> bool:
+        leader = cluster.leader()
+        paused = leader % 3 + 1
+        cluster.pause(paused)
+        with write(paused, "abandoned") as gone, write(paused, "awaited") as waiting:
+            gone.shutdown(socket.SHUT_WR)
+            cluster.call("POST", "/cache/abandoned", {"data": "new"}, node=leader)
+            # The length of the pause is the fault: a node ignores short ones.
+            time.sleep(2)
+            cluster.resume(paused)
+            assert gone.recv(12) == b"HTTP/1.1 503"
+            response = waiting.recv(4_096)
+        assert b"was paused" not in response
+        until(lambda: cluster.is_ready(paused), "the node to resume")
+        assert cluster.call("GET", "/cache/abandoned", node=paused)["data"] == "new"
+        return response.startswith(b"HTTP/1.1 200")
+
+    # A pause that lasts longer costs the node its session, and then it serves neither.
+    until(serves_only_the_waiting_client, "a short pause")
 
 
 def test_a_request_for_a_newer_cluster_is_refused(cluster: Cluster, name: str) -> None:

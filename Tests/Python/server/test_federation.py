@@ -15,7 +15,8 @@ def closed_cluster(directory: Path, name: str) -> Cluster:
     command = "req -x509 -newkey ed25519 -nodes -subj /CN=localhost -keyout key -out certificate"
     subprocess.run(["openssl", *command.split()], cwd=directory, check=True)
     files = {"TLS_CERT": f"{directory}/certificate", "TLS_KEY": f"{directory}/key"}
-    return Cluster(directory, ACCESS="closed", FEDERATION_ID=name, HEARTBEAT_INTERVAL="1", **files)
+    heartbeats = {"HEARTBEAT_INTERVAL": "1", "HEARTBEAT_TIMEOUT": "60"}
+    return Cluster(directory, ACCESS="closed", FEDERATION_ID=name, **heartbeats, **files)
 
 
 def address(host: Cluster, machine: str = "localhost") -> str:
@@ -29,10 +30,10 @@ def test_a_guest_follows_a_shared_room_over_tls(tmp_path: Path) -> None:
         own.settings["FEDERATION_PEERS"] = f"{other.settings['FEDERATION_ID']}:{address(other)}"
         own.settings["FEDERATION_CA"] = other.settings["TLS_CERT"]
     with east, west, connect(west.url(1).replace("http", "ws"), proxy=None) as chat:
+        chat_request(chat, "authenticate", "authenticated", token=west.access)
         east.call("POST", "/rooms", {"room_name": "staff"})
         room = east.call("POST", "/rooms", {"room_name": "shared/tea"})["room_id"]
         east.call("POST", f"/rooms/{room}/messages", {"content": "secret"})
-        chat_request(chat, "authenticate", "authenticated", token=west.access)
         rooms = until(
             lambda: chat_request(chat, "discover_rooms", "global_rooms_list")["rooms"], "a room"
         )

@@ -87,7 +87,7 @@ def test_a_stray_setting_is_reported_and_opens_no_other_node(tmp_path: Path) -> 
 def test_closed_data_is_not_served_without_the_key(tmp_path: Path) -> None:
     with Cluster(tmp_path, ACCESS="closed") as nodes:
         restart(nodes, 1, access="")
-        until(lambda: mode(nodes, 1) == "closed", "node1 to close")
+        until(lambda: is_closed(nodes, 1), "node1 to close")
         for node in NODES:
             nodes.kill(node)
         nodes.settings["CLUSTER_KEY"] = ""

@@ -14,7 +14,7 @@ import pytest
 from test_attachments import BYTES, send
 from test_uploads import post
 
-from cluster import NODES, Cluster, until
+from cluster import NODES, Cluster, served, until
 
 pytestmark = pytest.mark.long
 
@@ -43,7 +43,11 @@ def connected(nodes: Cluster, node: int) -> list[str]:
 
 
 def patch(nodes: Cluster, node: int, place: str, body: bytes, intended: bytes) -> int:
-    """Makes one attempt, with the checksum of `intended`."""
+    """Sends the checksum of `intended`."""
+    return served(place, lambda: (patch_once(nodes, node, place, body, intended),))[0]
+
+
+def patch_once(nodes: Cluster, node: int, place: str, body: bytes, intended: bytes) -> int:
     fields = {"Upload-Offset": "0", "Content-Type": BYTES, "Upload-Checksum": checksum(intended)}
     connection = http.client.HTTPConnection(nodes.url(node)[7:], timeout=60)
     try:
@@ -132,7 +136,7 @@ def test_nothing_is_acknowledged_while_an_older_write_is_in_progress(nodes: Clus
     until(lambda: file(nodes, place).exists() and file(nodes, place).read_bytes(), "the piece")
     with file(nodes, place).open("rb") as paused_writer:
         fcntl.lockf(paused_writer, fcntl.LOCK_SH, 5)
-        assert patch(nodes, 2, place, b"hello", b"hello") == 503
+        assert patch_once(nodes, 2, place, b"hello", b"hello") == 503
         assert post(nodes, b"other", "meanwhile")[0] == 201
     assert patch(nodes, 2, place, b"hello", b"hello") == 204
     assert send(nodes, "", "GET", place)[2] == b"hello"

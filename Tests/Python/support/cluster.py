@@ -169,7 +169,10 @@ class Cluster:
         assert process.wait(60) == 0
 
     def pause(self, node: int) -> None:
-        self._processes[node].send_signal(signal.SIGSTOP)
+        process = self._processes[node]
+        process.send_signal(signal.SIGSTOP)
+        # Until one of its threads has taken the signal, the others go on serving.
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def resume(self, node: int) -> None:
         self._processes[node].send_signal(signal.SIGCONT)

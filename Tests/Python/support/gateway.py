@@ -19,6 +19,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 import openapi
 
+from cluster import served
 from parley._responses import parse_response
 
 
@@ -150,7 +151,7 @@ class Gateway:
 
         After `intercept` has answered it, this is a request that was held up on its way.
         """
-        return self._ask(request, 60)[0]
+        return served("a late request", lambda: self._ask(request, 60))[0]
 
     def _ask(self, request: Request, seconds: float) -> tuple[int, bytes]:
         """The status and the body of the node's response, over a connection of its own."""
