@@ -182,8 +182,9 @@ def test_downloads_have_a_lifetime_and_are_public_only_without_tokens(
             assert response.get_all("Cache-Control") == expected
         in_query = send(cluster, "", "GET", f"{place}?access_token={token or 'x'}")[1]
         assert in_query.get_all("Cache-Control") == expected
-        for path in (place, "/images/unknown"):
-            assert "Cache-Control" not in send(cluster, token, "GET", path, Range="bytes=9-")[1]
+        for path, caching in [(place, None), ("/images/unknown", "no-store")]:
+            refusal = send(cluster, token, "GET", path, Range="bytes=9-")[1]
+            assert refusal["Cache-Control"] == caching
 
 
 def test_damage_after_a_download_is_not_served(nodes: Cluster) -> None:

@@ -1,5 +1,6 @@
 import Protocols
 import SimNet
+import TestTiers
 import Testing
 
 @testable import ParleyImageAgent
@@ -29,7 +30,9 @@ struct ImageDiskTests {
 
     private func findings(_ net: NodeNet) -> [[String]] { net.nodes.map { findings($0.vitals) } }
 
-    @Test("a failing disk warns, is critical without a majority, and recovers without an upload")
+    @Test(
+        "a failing disk warns, is critical without a majority, and recovers without an upload",
+        .long)
     func failingDisks() {
         let (warning, critical) = (["image_disk_failing warning"], ["image_disk_failing critical"])
         var net = NodeNet.ready()
@@ -44,7 +47,7 @@ struct ImageDiskTests {
         net.run(12_000)
         #expect(findings(net) == [warning, [], []])
         net.isolate(2)
-        net.run(2_000)
+        net.step(1, .peerDown(NodeID(2)))
         #expect(findings(net)[0] == critical)
         net.images[0].fullUntil = 0
         net.run(6_000)
