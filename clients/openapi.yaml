@@ -2035,7 +2035,7 @@ paths:
       responses:
         "204": {description: "the bytes are stored", headers: {Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}, Upload-Expires: {description: "When the upload is deleted unless it continues.", schema: {type: string}}}}
         "404": {description: "there is no such upload", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "the upload is at another offset", headers: {Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}}, content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the upload is at another offset", headers: {Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}, Upload-Expires: {description: "When the upload is deleted unless it continues.", schema: {type: string}}}, content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "412": {description: "`Tus-Resumable` names another version", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "460": {description: "the checksum does not match; nothing is stored", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
