@@ -201,12 +201,16 @@ public struct LogWriter: Equatable, Sendable {
 
     /// The operations that append a part to an unfinished snapshot.
     public mutating func write(_ part: SnapshotPart) -> [FileOperation] {
+        let isReplacement = part.number == 0 && unfinished.contains { $0.source == part.source }
         if part.number == 0 {
             unfinished.removeAll { $0.source == part.source }
             unfinished.append(SnapshotFileWriter(part.source, part.point, incarnation: incarnation))
         }
         let position = position(of: part.source)
-        return unfinished[position].write(part)
+        var operations = unfinished[position].write(part)
+        // The new file may need the space of the old one, which is free only once that is durable.
+        if isReplacement { operations.insert(.syncDirectory, at: 1) }
+        return operations
     }
 
     /// Replaces the first chunk of the unfinished local snapshot when that is finished.

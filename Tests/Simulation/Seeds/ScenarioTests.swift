@@ -69,7 +69,7 @@ extension ScenarioRun {
         "stalled-disk-fills-with-log", "slow-candidate-leads-ready", "refused-messages-back-off",
         "repair-survives-restart", "unsaved-repair-needs-last-copy",
         "removed-member-proposes-nothing",
-        "outgrown-member-skips-deleted-data",
+        "outgrown-member-skips-deleted-data", "outgrown-member-restarts-transfer",
         "repeated-restore-is-no-member", "second-restore-continues-numbers",
         "restored-node-waits-for-silent-peers", "survivor-goes-on-by-command",
         "founders-need-the-same-backup", "restore-waits-for-empty-peers",
