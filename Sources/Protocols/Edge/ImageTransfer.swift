@@ -236,8 +236,9 @@ struct ImageTransfer: Equatable, Sendable {
         case (.upload, .notFound) where creation != nil && !mustStoreBody:
             return finish(.renewed(0, isComplete: false))
         case (.upload, .wrongOffset(let offset, let isComplete)):
+            let detail = "The upload continues at byte \(offset)."
             return end(
-                HTTPProblem(.conflict, "Wrong offset", "The upload continues at byte \(offset)."),
+                HTTPProblem(.conflict, "Wrong offset", detail),
                 .renewed(offset, isComplete: isComplete))
         case (.download(let start, let end, let head), .bytes(let bytes)):
             task = .download(from: start + UInt64(bytes.count), to: end, head: nil)

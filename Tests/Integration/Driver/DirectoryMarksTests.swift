@@ -27,7 +27,7 @@ struct DirectoryMarksTests {
     }
 
     @Test("a mark is locked while its node runs, and a copy of it is not")
-    func locks() {
+    func locks() throws {
         let directory = claimed(by: mark(1))
         #expect(DirectoryMarks(in: path).read() == [mark(1, isLocked: true)])
         let copy = root.path + "/copy"
@@ -36,7 +36,8 @@ struct DirectoryMarksTests {
         #expect(DirectoryMarks(in: copy).read() == [mark(1)])
         unlink(copy + "/.cluster/1_node1_1")
         directory.close()
-        #expect(DirectoryMarks(in: path).read() == [mark(1)])
+        // A process that another test is starting has the descriptor until its `exec`.
+        try eventually("the mark is unlocked") { DirectoryMarks(in: path).read() == [mark(1)] }
     }
 
     @Test("nothing is changed in a directory that has taken the place of the claimed one")
