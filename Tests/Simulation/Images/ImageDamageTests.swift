@@ -32,6 +32,33 @@ struct ImageDamageTests {
         #expect(net.marks.contains(.imageRepaired))
     }
 
+    @Test("a verification finds the damage that the cache hides from downloads")
+    func hidden() {
+        var net = cluster()
+        for index in 0..<3 { net.images[index].damage(TextKey("a"), at: 0, isHidden: true) }
+        let bytes = Array(NodeNet.imageBytes[..<50])
+        #expect(download(&net, at: 1) == [.reply(.images(.bytes(bytes)))])
+        #expect(!net.notes[0].contains(.imageDamaged("a")))
+        for id in UInt32(1)...3 { net.step(id, .verifyImages) }
+        net.run(1_000)
+        #expect(net.hasIntactImage("a", on: [1, 2, 3]))
+    }
+
+    @Test("a verification counts an image that the node has never been able to store")
+    func neverStored() {
+        var net = cluster()
+        net.images[2].fullUntil = .max
+        net.storeImages(["b"])
+        net.step(3, .verifyImages)
+        net.run(1_000)
+        let report = net[3].imageReport(limit: 9)
+        #expect(report.missingCount + report.damagedCount == 1)
+        net.images[2].fullUntil = 0
+        net.run(7_000)
+        #expect(net[3].imageReport(limit: 9).missingCount == 0)
+        #expect(net.hasIntactImage("b", on: [3]))
+    }
+
     @Test("an image is repaired if each of its pieces has a good copy somewhere")
     func piecesAddUp() {
         var net = cluster()

@@ -75,7 +75,9 @@ struct StorageBlockTests {
         node.expect(reply(1), [.write(damaged: true)])
         node.expect(.endOfStep, [.saveIndex])
         node.expect(.written, [])
+        #expect(node.storage.unsavedRepairCount == 1)
         node.expect(.written, [.note(.blockRepaired(block.name))])
+        #expect(node.storage.unsavedRepairCount == 0)
 
         node.expect(.endOfStep, [.read()])
         node.expect(.readFailed(), [.note(.blockDamaged(block.name))])
@@ -108,6 +110,26 @@ struct StorageBlockTests {
             .disk(.blocks(.scanned(damaged: [block.name], isLast: true))),
             [.note(.blockDamaged(block.name)), .resume(at: node.now)])
         node.expect(.tick, [.disk(.closeSegment), .proposeEntry])
+    }
+
+    @Test("a damaged file causes a new snapshot, and is repaired once a scan finds no damage")
+    func damagedFile() {
+        var node = StorageHarness()
+        func scanned(_ damaged: [String] = [], isLast: Bool) -> NodeStorage.Event {
+            .disk(.blocks(.filesScanned(damaged: damaged, bytes: 0, isLast: isLast)))
+        }
+        let rewind = NodeStorage.Effect.packs(.scanFiles(bytes: 0))
+        let read = NodeStorage.Effect.packs(.scanFiles(bytes: 4 << 20))
+        node.expect(.verifyBlocks, [rewind])
+        node.expect(scanned(isLast: false), [read])
+        node.expect(scanned(["log-1"], isLast: true), [.note(.fileDamaged("log-1"))])
+        node.expect(.tick, [.disk(.closeSegment), .proposeEntry])
+        let compaction = StorageRequest.compact(through: applied, keeping: [])
+        node.expect(.raftRequest(compaction), [.disk(compaction), rewind])
+        node.expect(scanned(isLast: false), [read])
+        #expect(node.storage.damagedFiles == ["log-1"])
+        node.expect(scanned(isLast: true), [.note(.filesRepaired)])
+        #expect(node.storage.damagedFiles == [])
     }
 
     @Test("a member has one read at a time, which ends even if the member has disconnected")
