@@ -3515,7 +3515,7 @@ paths:
       x-retry: never
       responses:
         "200": {description: "it is created", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["created"]}}}}}}
-        "409": {description: "there is a cluster", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "there is a cluster, or a restore waits for its founders", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -3535,7 +3535,7 @@ paths:
       x-retry: repeat
       x-ignores-body: true
       responses:
-        "200": {description: "what the node has found so far", content: {"application/json": {schema: {type: object, required: [node, stored, verified, damaged, unrecoverable, stalled_entry, blocks, stored_images, verified_images, damaged_images, unavailable_images, unrecoverable_images, pending_pieces, images, shares_images_with], properties: {node: {description: "The name of this node.", type: string}, stored: {description: "The number of blocks in its packs.", type: integer, format: int64}, verified: {description: "How many of them a verification in progress has read.", type: [integer, "null"], format: int64}, damaged: {description: "How many it knows to be damaged.", type: integer, format: int64}, unrecoverable: {description: "How many of those are damaged on all members.", type: integer, format: int64}, stalled_entry: {description: "The log entry that waits for a damaged block.", type: [integer, "null"], format: int64}, blocks: {description: "Up to 100 damaged blocks, the unrecoverable ones first.", type: array, items: {type: object, required: [name, contents, possible_holders], properties: {name: {description: "The name of the block on this node.", type: string}, contents: {description: "What it holds, in words.", type: string}, room_id: {description: "The room whose messages it holds.", type: string}, first: {description: "The sequence number of the first message.", type: integer, format: int64}, last: {description: "That of the last message.", type: integer, format: int64}, queue: {description: "The queue whose bodies or results it holds.", type: string}, jobs: {description: "The IDs of those jobs.", type: array, items: {type: string}}, possible_holders: {description: "The members that may have a copy; empty if the block is unrecoverable.", type: array, items: {type: string}}}}}, stored_images: {description: "The number of images and unfinished uploads.", type: integer, format: int64}, verified_images: {description: "How many of them a verification in progress has read.", type: [integer, "null"], format: int64}, damaged_images: {description: "How many of their files it knows to be damaged or gone.", type: integer, format: int64}, unavailable_images: {description: "How many of those no connected member has supplied.", type: integer, format: int64}, unrecoverable_images: {description: "How many of those no member has.", type: integer, format: int64}, pending_pieces: {description: "About how many pieces of the other images it is repairing.", type: integer, format: int64}, images: {description: "Up to 100 unavailable images, the unrecoverable ones first.", type: array, items: {type: object, required: [id, contents, possible_holders], properties: {id: {description: "The ID of the image.", type: string}, contents: {description: "The image, in words.", type: string}, name: {description: "Its file name, if you may list all images.", type: string}, owner: {description: "Its owner, if you may list all images.", type: string}, room_id: {description: "Its room, if you may list all images.", type: string}, possible_holders: {description: "The members that may have a copy; empty if the image is unrecoverable.", type: array, items: {type: string}}}}}, shares_images_with: {description: "The nodes that use the same image directory.", type: array, items: {type: string}}}}}}}
+        "200": {description: "what the node has found so far", content: {"application/json": {schema: {type: object, required: [node, boot, votes, incomplete, damaged_files, stored, verified, damaged, unrecoverable, stalled_entry, blocks, stored_images, verified_images, missing_images, damaged_images, unavailable_images, unrecoverable_images, pending_pieces, images, image_directory, shares_images_with], properties: {node: {description: "The name of this node.", type: string}, boot: {description: "How often it has started. A restart ends a verification.", type: integer, format: int64}, votes: {description: "False for a learner, which neither fetches nor verifies images.", type: boolean}, incomplete: {description: "True while it lacks blocks of its snapshot.", type: boolean}, damaged_files: {description: "Its damaged log segments, snapshot, index or identity file.", type: array, items: {type: string}}, stored: {description: "The number of blocks in its packs.", type: integer, format: int64}, verified: {description: "How many of them a verification in progress has read.", type: [integer, "null"], format: int64}, damaged: {description: "How many it knows to be damaged, until their repair is durable.", type: integer, format: int64}, unrecoverable: {description: "How many of those are damaged on all members.", type: integer, format: int64}, stalled_entry: {description: "The log entry that waits for a damaged block.", type: [integer, "null"], format: int64}, blocks: {description: "Up to 100 damaged blocks, the unrecoverable ones first.", type: array, items: {type: object, required: [name, contents, possible_holders], properties: {name: {description: "The name of the block on this node.", type: string}, contents: {description: "What it holds, in words.", type: string}, room_id: {description: "The room whose messages it holds.", type: string}, first: {description: "The sequence number of the first message.", type: integer, format: int64}, last: {description: "That of the last message.", type: integer, format: int64}, queue: {description: "The queue whose bodies or results it holds.", type: string}, jobs: {description: "The IDs of those jobs.", type: array, items: {type: string}}, possible_holders: {description: "The members that may have a copy; empty if the block is unrecoverable.", type: array, items: {type: string}}}}}, stored_images: {description: "The number of images and unfinished uploads.", type: integer, format: int64}, verified_images: {description: "How many of them a verification in progress has read.", type: [integer, "null"], format: int64}, missing_images: {description: "How many it lacked at its last verification, and still does.", type: integer, format: int64}, damaged_images: {description: "How many of their files it knows to be damaged or gone.", type: integer, format: int64}, unavailable_images: {description: "How many of those no connected member has supplied.", type: integer, format: int64}, unrecoverable_images: {description: "How many of those no member has.", type: integer, format: int64}, pending_pieces: {description: "About how many pieces of the other images it is repairing.", type: integer, format: int64}, images: {description: "Up to 100 unavailable images, the unrecoverable ones first.", type: array, items: {type: object, required: [id, contents, possible_holders], properties: {id: {description: "The ID of the image.", type: string}, contents: {description: "The image, in words.", type: string}, name: {description: "Its file name, if you may list all images.", type: string}, owner: {description: "Its owner, if you may list all images.", type: string}, room_id: {description: "Its room, if you may list all images.", type: string}, possible_holders: {description: "The members that may have a copy; empty if the image is unrecoverable.", type: array, items: {type: string}}}}}, image_directory: {description: "`own`, `unknown` so far, or why the node refuses it: `missing`, `unmarked`, `foreign` or `unusable`.", type: string}, shares_images_with: {description: "The nodes that use the same image directory.", type: array, items: {type: string}}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -3551,7 +3551,7 @@ paths:
   /blocks/verify:
     post:
       operationId: block.verify
-      summary: "Verify all blocks and images of this node now"
+      summary: "Verify all stored data of this node now"
       x-retry: never
       responses:
         "202": {description: "it will be done; GET /blocks shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
@@ -3570,13 +3570,13 @@ paths:
   /blocks/give-up:
     post:
       operationId: block.give_up
-      summary: "Give up an unrecoverable block on all members, and lose its contents"
+      summary: "Give up unrecoverable blocks on all members, and lose their contents"
       x-retry: never
       parameters:
         - name: block
           in: query
           required: true
-          description: "Its name in this node's `GET /blocks`. A block that is not listed there stays as it is."
+          description: "Their names in this node's `GET /blocks`, separated by commas. A block that is not listed there stays as it is."
           schema: {type: string, examples: ["9f3c52d1e07a44b8-65210"]}
       responses:
         "202": {description: "it will be done; GET /blocks shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
@@ -3596,17 +3596,37 @@ paths:
   /blocks/give-up-image:
     post:
       operationId: block.give_up_image
-      summary: "Give up an unrecoverable image, which deletes it on all members"
+      summary: "Give up unrecoverable images, which deletes them on all members"
       x-retry: never
       parameters:
         - name: image
           in: query
           required: true
-          description: "Its ID in this node's `GET /blocks`. An image that is not listed there stays as it is."
+          description: "Their IDs in this node's `GET /blocks`, separated by commas. An image that is not listed there stays as it is."
           schema: {type: string, examples: ["3f2a1b4c5d6e7f8a3f2a1b4c5d6e7f8a"]}
       responses:
         "202": {description: "it will be done; GET /blocks shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
         "409": {description: "a member may still have a copy, or it cannot be done now", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "428": {$ref: "#/components/responses/NoPosition"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /blocks/adopt-directory:
+    post:
+      operationId: block.adopt_directory
+      summary: "Let this node use the image directory that it refuses, for example on a new disk"
+      x-retry: never
+      responses:
+        "202": {description: "it will be done; GET /blocks shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
+        "409": {description: "the directory belongs to another cluster", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}

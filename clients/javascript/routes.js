@@ -503,6 +503,11 @@ export const routes = {
     query: ["image"],
     headers: [], retry: "never", isShareable: false,
   },
+  "block.adopt_directory": {
+    method: "POST", path: "/blocks/adopt-directory",
+    query: [],
+    headers: [], retry: "never", isShareable: false,
+  },
   "node.metrics": {
     method: "GET", path: "/metrics",
     query: [],

@@ -413,6 +413,10 @@ ROUTES: dict[str, Route] = {
         "POST", "/blocks/give-up-image",
         ["image"],
         [], "never", False),
+    "block.adopt_directory": Route(
+        "POST", "/blocks/adopt-directory",
+        [],
+        [], "never", False),
     "node.metrics": Route(
         "GET", "/metrics",
         [],

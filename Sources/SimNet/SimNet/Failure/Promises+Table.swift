@@ -37,7 +37,7 @@ extension Promises {
         freshness: No client reads a value that was replaced or removed before the read began.
         groups: The jobs of a group are delivered in order, and no two of them are leased at once, even if the first is canceled or purged while its worker runs.
         halt: A node stops only for a cause, such as a lost disk or its removal.
-        images: An image keeps the bytes that a client was told are safe, and grows only through entries from the coordinator that was valid at that point in the log. No client learns of an image whose room does not exist. A node takes neither a mount point nor another cluster's directory for its own.
+        images: An image keeps the bytes that a client was told are safe, and grows only through entries from the coordinator that was valid at that point in the log. No client learns of an image whose room does not exist.
         invariant: The invariants that the machines state in their `checkInvariants` methods hold between steps.
         isolation: Authenticated callers do not interfere with each other.
         job-proposals: What a node decides about jobs before it writes to the log is right.
@@ -72,6 +72,7 @@ extension Promises {
         throttle: A paused queue delivers nothing, and a queue with a rate limit no more than that in any period.
         unready: A node that is unable to serve for some time refuses requests that it could only answer much later, and keeps no client waiting for a lock or a message.
         upload-jobs: Each finished upload gets exactly one job from a source that follows uploads, or else is covered by a gap.
+        verification: A node says "verified" or "repaired" only of what is on its disk, whatever its cache holds.
         waiting: No client waits for an available lock or message, locks are granted in request order, and no work is kept for disconnected clients.
         """#
 }

@@ -415,6 +415,10 @@ struct Route: Sendable {
             method: "POST", path: "/blocks/give-up-image",
             query: ["image"],
             headers: [], retry: .never, isShareable: false),
+        "block.adopt_directory": Route(
+            method: "POST", path: "/blocks/adopt-directory",
+            query: [],
+            headers: [], retry: .never, isShareable: false),
         "node.metrics": Route(
             method: "GET", path: "/metrics",
             query: [],
