@@ -40,10 +40,10 @@ extension World {
     mutating func checkPreserved(_ before: IntactPieces?, _ host: Int) {
         guard let before, let first = before.pieces.first else { return }
         let disk = hosts[host].images
-        let (node, id) = (hosts[host].id, before.key.text)
-        if let lost = before.pieces.first(where: {
-            !disk.has($0.piece, at: $0.start, of: before.key)
-        }) {
+        let node = hosts[host].id
+        let id = before.key.text
+        let lost = before.pieces.first { !disk.has($0.piece, at: $0.start, of: before.key) }
+        if let lost {
             failImages("\(node) has destroyed the intact piece of \(id) at \(lost.start)")
         } else if disk.hasFaultyCopy(of: before.key), disk.writtenBytes > before.writtenBytes {
             failImages("\(node) writes the intact piece of \(id) at \(first.start) again")

@@ -92,6 +92,48 @@ def test_a_lost_image_is_named_and_needs_its_own_option(tmp_path: Path) -> None:
         assert send(nodes, operator, "GET", f"/images/{image}")[0] == 404
 
 
+def test_a_backup_names_a_lost_image_before_it_downloads_any(
+    nodes: Cluster, tmp_path: Path
+) -> None:
+    image = upload(nodes)
+    damage(nodes, image, *NODES)
+    assert "1 unrecoverable" in failure(nodes, "blocks", "verify")
+    said = failure(nodes, "backup", str(tmp_path / "backup"))
+    assert f"image {image} (a.png) is lost" in said and "give-up --accept-image-loss" in said
+    parley(nodes, "blocks", "give-up", "--accept-image-loss")
+    parley(nodes, "backup", tmp_path / "backup")
+
+
+def test_lost_images_are_given_up_many_at_a_time(nodes: Cluster) -> None:
+    images = [begin(nodes, "")[1].rpartition("/")[2] for _ in range(110)]
+    until(lambda: not nodes.call("GET", "/cluster")["missing_images"], "all holders")
+    for node in NODES:
+        nodes.stop(node)
+    for image in images:
+        for node in NODES:
+            file(nodes, node, image).write_bytes(b"jello")
+    nodes.start(*NODES)
+    nodes.call("POST", "/blocks/verify", node=1)
+    until(lambda: metric(nodes, 1, "unrecoverable_images") == 110, "the loss to be found")
+
+    def give_up_three() -> bool:
+        path = "/blocks/give-up-image?image=" + ",".join(sorted(images)[:3])
+        nodes.request_once("POST", path, node=1)
+        return bool(nodes.call("GET", "/blocks", node=1)["stored_images"] == 107)
+
+    until(give_up_three, "three images to go")
+    parley(nodes, "blocks", "give-up", "--accept-image-loss", "--timeout", "60s")
+    assert nodes.call("GET", "/blocks", node=1)["stored_images"] == 0
+
+
+def test_the_address_of_a_removed_server_fails_no_command(nodes: Cluster) -> None:
+    nodes.stop(3)
+    assert "node1: 0 blocks" in failure(nodes, "blocks", "list")
+    parley(nodes, "cluster", "remove", "node3", "--accept-loss", "--timeout", "60s")
+    for action in ["list", "verify", "give-up"]:
+        parley(nodes, "blocks", action)
+
+
 def test_an_original_in_one_directory_repairs_all_nodes(nodes: Cluster) -> None:
     image = upload(nodes)
     for node in NODES:

@@ -59,6 +59,21 @@ struct ImageDamageTests {
         #expect(net.hasIntactImage("b", on: [3]))
     }
 
+    @Test("a repair writes only the damaged piece, also after a restart", arguments: [false, true])
+    func onlyDamagedPiece(restarts: Bool) {
+        var net = cluster()
+        net.damageImage("a", on: [1, 2, 3])
+        net.step(1, .verifyImages)
+        net.run(1_000)
+        if restarts { net.restart(1) }
+        let before = net.images[0].writtenBytes
+        net.images[1].files[TextKey("a")] = NodeNet.imageBytes
+        net.run(6_000)
+        #expect(net.hasIntactImage("a", on: [1]))
+        #expect(net[1].state.images["a"]?.holders[node(1)] == 100)
+        #expect(net.images[0].writtenBytes - before == 50)
+    }
+
     @Test("an image is repaired if each of its pieces has a good copy somewhere")
     func piecesAddUp() {
         var net = cluster()

@@ -103,6 +103,19 @@ struct StorageBlockTests {
         node.expect(.giveUpBlocks([block.name]), [])
     }
 
+    @Test("a block that was given up stops counting as damaged without another lap")
+    func givenUp() {
+        var node = damaged(for: .read(1))
+        node.expect(lack(1, at: node2), [.repairRequest(2, to: node3)])
+        node.expect(lack(2, at: node3), [.read(for: node1)])
+        node.expect(.readFailed(for: node1), [.note(.blockUnrecoverable(block.name))])
+        #expect(node.storage.unrecoverableBlockCount(node.state) == 1)
+        node.state.location = .nowhere
+        #expect(node.storage.unrecoverableBlockCount(node.state) == 0)
+        node.storage.damage.forgetGivenUp(among: node.storage.copyHolders, node.state)
+        #expect(node.storage.damagedBlockCount == 0)
+    }
+
     @Test("a damaged block that the state no longer uses causes a new snapshot, not a repair")
     func unusedBlock() {
         var node = StorageHarness()
