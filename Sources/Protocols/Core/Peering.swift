@@ -10,7 +10,7 @@
 ///
 /// A restored directory waits in the same way. It names its founders, which must have the same
 /// state, and all other configured members must be empty. It never becomes a newcomer, because that
-/// would discard its data.
+/// would discard its data (decision 0054).
 package struct Peering: Equatable, Sendable {
     /// The result of a hello.
     enum Verdict: Equatable, Sendable {

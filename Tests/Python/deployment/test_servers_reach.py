@@ -185,7 +185,7 @@ def test_a_backup_that_is_restored_beside_the_cluster_misleads_nobody(network: S
     restore = """cd /var/lib/parley; rm -r node1
         parley restore - --data-dir node1; chown -R parley: node1"""
     network.run(f"{systemctl('stop', 1)}{on(1, restore)} <nightly\n{systemctl('start', 1)}")
-    command = advice(network, r"node1 .* not ready(?=\n.*another cluster is live)")
+    command = advice(network, r"node1 .* not ready(?=\n.*there is another cluster)")
     diagnosis(network, r"node1 .* belongs to another cluster\n.*\nwarning +2 of 3 members are up")
     status = network.run(OPERATOR + "parley cluster status", code=1)
     assert "node1 belongs to another cluster" in status and "node1 leads" not in status

@@ -78,6 +78,9 @@ struct EvictedHistoryTests {
         let index = isCompacted ? erasure : erasure.previous
         var out = Outbox<NodeEffect>()
         started.step(.storage(.compacted(through: index)), at: .zero, into: &out)
+        for case .persist(_, let token) in out.effects {
+            started.step(.persisted(token), at: .zero, into: &out)
+        }
         started.step(.tick, at: .zero, into: &out)
         let purges = out.effects.contains(NodeEffect.storage(.closeSegment))
         #expect(purges != isCompacted)

@@ -115,12 +115,13 @@ struct MembershipView {
 }
 
 extension NodeReport {
-    /// True if this lone node does not serve, and another cluster is the one to ask. A node that was
-    /// restored beside its former cluster leads itself, and may have the highest index.
+    /// True if this restored node does not serve, and another cluster is the one to ask. It has no
+    /// cluster yet or leads itself, and may have the highest index.
     func isForeign(among reports: [NodeReport]) -> Bool {
-        guard !isReady, let cluster, !cluster.isEmpty, names("members").count == 1 else {
-            return false
-        }
+        let cluster = cluster ?? ""
+        let mayBeRestored =
+            cluster.isEmpty ? number("applied_index") ?? 0 > 0 : names("members").count == 1
+        guard !isReady, mayBeRestored else { return false }
         return reports.contains {
             ![nil, "", cluster].contains($0.cluster)
                 && ($0.isReady || $0.names("members").count > 1)
