@@ -27,16 +27,7 @@ extension World {
         swap(&out, &outbox)
         let applied = trace == nil ? .zero : nodes[host].core.state.applied.index
         let committed = checkers.lastCommitted
-        var violation: Violation?
-        do throws(Violation) {
-            environment.hosts[host].deadline =
-                try recovery == nil
-                ? World.stepAndCheck(
-                    &nodes[host], hosts[host].id, event, reading, now, &out, &checkers,
-                    connectionNames) : stepDuringRecovery(host, event, reading, &out)
-        } catch {
-            violation = error
-        }
+        var violation = stepNode(host, event, reading, &out)
         if violation == nil { violation = checkInvariants(host) }
         if violation == nil { violation = checkLeases(host, since: committed) }
         shrinkBlocks(host)
@@ -73,6 +64,22 @@ extension World {
             crashMidStep(host)
         } else {
             endStep(host, at: reading, deferred: deferred)
+        }
+    }
+
+    /// Steps the node under the checkers of its cluster, and notes its deadline.
+    private mutating func stepNode(
+        _ host: Int, _ event: NodeEvent, _ reading: Instant, _ out: inout Outbox<NodeEffect>
+    ) -> Violation? {
+        do throws(Violation) {
+            environment.hosts[host].deadline =
+                try recovery == nil
+                ? World.stepAndCheck(
+                    &nodes[host], hosts[host].id, event, reading, now, &out, &checkers,
+                    connectionNames) : stepDuringRecovery(host, event, reading, &out)
+            return nil
+        } catch {
+            return error
         }
     }
 
