@@ -159,12 +159,13 @@ struct FileScanTests {
     func seededRuns() throws {
         var scenario = try Scenario.parse(
             """
-            for 8s
-            clients all
-            snapshot-log 100000
+            for 7s
+            settling 1s
             log-tail 1024
             block-cache 512
             hides-damage yes
+            2.000 client0 at node1
+            2.100 client0 write r0 A
             3.000 rot node2
             5.000 crash node2 power for 100ms
             """)
