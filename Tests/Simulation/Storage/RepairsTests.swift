@@ -65,6 +65,14 @@ struct RepairsTests {
         #expect(counts[600...].reduce(0, +) == 2 * 500)
     }
 
+    @Test("items that are found after a lap postpone the next one")
+    func laterItems() {
+        var repairs = lost(1, among: everyone)
+        for name in 1...500 { repairs.add(name, at: 0) }
+        #expect(search(&repairs, among: everyone, at: .zero + .seconds(1)) == 500)
+        #expect(search(&repairs, among: everyone, at: .zero + .seconds(6)) == 501)
+    }
+
     @Test("the counts follow the members' answers and links")
     func counts() {
         var repairs = lost(5, among: everyone)

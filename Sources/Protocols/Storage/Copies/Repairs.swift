@@ -57,7 +57,10 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
     private var preferredSource: NodeID?
     /// Where the lap over all records continues; nil between two laps.
     private var cursor: Name?
+    /// Zero if the next lap is due at once.
     private var lapAt = Instant.zero
+    /// How many records the pause until then accounts for.
+    private var lapCount = 0
     /// How many laps have begun since anything gave hope that another one could succeed.
     private var vainLaps = 0
     private var retry = Retry.none
@@ -133,11 +136,12 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
         limit: Int, at now: Instant, select: ([Name]) -> [Name] = { $0 }
     ) -> [Name] {
         guard untried.isEmpty else { return select(untried.prefix(limit).map(\.key)) }
-        if cursor == nil, lapAt <= now, let first = records.first?.key {
+        if cursor == nil, isLapDue(at: now), let first = records.first?.key {
             cursor = first
             // What nobody has must not keep the disks busy.
             let pause = Interval.milliseconds(Int64(500 + 10 * records.count))
             lapAt = now + pause * (1 << Int64(min(vainLaps, 6)))
+            lapCount = records.count
             vainLaps += 1
             retry = retry == .requested ? .running : .none
         }
@@ -148,6 +152,12 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
         let names = select(Array(candidates.prefix(limit)))
         cursor = candidates.dropFirst(names.count).first
         return names
+    }
+
+    /// The items that were added since the last lap lengthen the pause too.
+    private func isLapDue(at now: Instant) -> Bool {
+        let added = max(0, records.count - lapCount)
+        return lapAt == .zero || lapAt + Interval.milliseconds(Int64(10 * added)) <= now
     }
 
     /// - Parameter first: These sources are asked before the others, and this node before them all.
