@@ -170,7 +170,8 @@ extension NodeStorage {
     private func spaceForSnapshots(_ usage: DiskUsage, _ state: some StoredState) -> Int {
         let budget = disk.reports[configuration.id]?.budget.without(
             blockBytes: summary.blocks.stored)
-        let largest = (budget?.room(imageBytes: state.imageBytes.reserved) ?? 0) / 3
+        let room = budget?.room(imageBytes: state.imageBytes.reserved) ?? 0
+        let largest = peers.logged.count == 1 ? 0 : room / 3
         guard isWritingSnapshot else { return max(snapshotSizeBound, largest) }
         let next = disk.isSnapshotOptional ? nextSnapshotBytes : 0
         return max(max(snapshotReserve, largest) - usage.unfinished, 0) + next
