@@ -28,7 +28,9 @@ extension NodeCore {
         let isCountable = raft.log.lastIndex - applied <= 4_096
         storage.log.unappliedBytes = isCountable ? raft.log.bytes(after: applied) : nil
         storage.log.unwrittenBytes = raft.log.bytes(after: raft.durableIndex)
+        let wasClosed = storage.isLogClosed
         stepStorage(.diskUsage(usage))
+        if wasClosed, !storage.isLogClosed, raft.role == .leader { maintenance.mustPropose = true }
     }
 
     /// False if this node leads, and its log has no space for the proposal.

@@ -326,7 +326,7 @@ extension NodeStorage {
     /// than it takes.
     private func hasSpaceForOptionalSnapshot(_ usage: DiskUsage) -> Bool {
         usage.available >= 2 * (nextSnapshotBytes + usage.logBallast)
-            && snapshotGrowth <= max(disk.log.room, snapshots.logBytes / 4)
+            && snapshotGrowth <= max(roomForEntries, snapshots.logBytes / 4)
     }
 
     var isWritingSnapshot: Bool {

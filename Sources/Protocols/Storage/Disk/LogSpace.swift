@@ -12,8 +12,9 @@
 /// the deletion that makes room. A refused entry is like a lost message, so Raft's safety does not
 /// depend on any of this.
 struct LogSpace: Equatable, Sendable {
-    /// What further entries may `cost`.
-    fileprivate(set) var room = DiskUsage.maxBytes
+    /// What further entries may `cost`, if the data still has the size `measuredData`.
+    fileprivate var room = DiskUsage.maxBytes
+    fileprivate var measuredData = 0
     /// The same at the last measurement, without the entries that were not written or applied yet.
     fileprivate var settledRoom = DiskUsage.maxBytes
     /// The last measurement has seen all entries that the node can write and apply.
@@ -25,7 +26,7 @@ struct LogSpace: Equatable, Sendable {
     /// The applied index, and when it last advanced or was the end of the log.
     fileprivate var applied = LogIndex.zero, appliedAt = Instant.zero
     /// The size of the entries that were applied since the last compaction; at first, unknown.
-    var appliedBytes = DiskUsage.maxBytes
+    fileprivate var appliedBytes = DiskUsage.maxBytes
     var compaction: Compaction?
     /// When a follower may next ask for a snapshot, which one it had then, and how many it has needed.
     fileprivate var requestAt = Instant.zero, requestBase = LogIndex.zero, requestCount = 0
@@ -41,6 +42,12 @@ struct LogSpace: Equatable, Sendable {
     fileprivate static func cost(bytes: Int) -> Int { 2 * bytes + bytes / 16 }
     /// Entries that are not applied for this long wait for something that may never come.
     fileprivate static let applyTimeout = Interval.seconds(5)
+
+    /// The state now shows what the entry has added to it.
+    mutating func recordApplied(bytes: Int) {
+        appliedBytes += bytes
+        room += bytes
+    }
 
     /// An optional snapshot may free nothing.
     mutating func reserve(bytes: Int) { room -= bytes }
@@ -60,6 +67,12 @@ struct LogSpace: Equatable, Sendable {
 extension NodeStorage {
     // MARK: Judging entries
 
+    /// True while entries wait for space.
+    package var isLogClosed: Bool { disk.log.refusedCost != nil }
+
+    var roomForEntries: Int { disk.log.room - max(dataBytes - disk.log.measuredData, 0) }
+    private var dataBytes: Int { nextSnapshotBytes + summary.blocks.stored }
+
     /// False if a leader must drop the proposal. Otherwise counts it.
     package mutating func admitsProposal(payloadBytes: Int, at now: Instant) -> Bool {
         let isHandingOver = disk.isFull && peersHaveRoom
@@ -72,7 +85,7 @@ extension NodeStorage {
         guard request.previous.index <= log.lastIndex, !condition.isIncomplete else { return true }
         let bytes = request.entries.reduce(0) { $0 + ($1.index > log.commitIndex ? $1.size : 0) }
         guard bytes > 0 else { return true }
-        let fits = LogSpace.cost(bytes: bytes) <= disk.log.room
+        let fits = LogSpace.cost(bytes: bytes) <= roomForEntries
         return admits(bytes: bytes, isNeeded: fits || !canSkip(request), now)
     }
 
@@ -89,7 +102,7 @@ extension NodeStorage {
         if let refused = disk.log.refusedCost, gainsByWaiting(for: refused, usage, now) {
             return false
         }
-        guard cost <= disk.log.room || isNeeded && !gainsByWaiting(for: cost, usage, now) else {
+        guard cost <= roomForEntries || isNeeded && !gainsByWaiting(for: cost, usage, now) else {
             disk.log.refusedCost = cost
             return false
         }
@@ -161,8 +174,9 @@ extension NodeStorage {
         let isFinishing =
             usage.unfinished == 0 && !isTakingSnapshot
             && (isWritingSnapshot || now < disk.deletingUntil)
-        let earlier = min(disk.log.room, usable - log.unwrittenBytes)
+        let earlier = min(roomForEntries, usable - log.unwrittenBytes)
         disk.log.room = isFinishing ? max(room, earlier) : room
+        disk.log.measuredData = dataBytes
     }
 
     /// For the node's next snapshot, or for the leader's snapshot of any state that fits on this disk.

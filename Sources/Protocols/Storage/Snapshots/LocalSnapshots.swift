@@ -53,7 +53,7 @@ extension NodeStorage {
     /// Call it for each entry that is applied.
     package mutating func recordApplied(bytes: Int, changedKeys: Int) {
         snapshots.logBytes += bytes
-        disk.log.appliedBytes += bytes
+        disk.log.recordApplied(bytes: bytes)
         snapshots.changedKeys += changedKeys
     }
 
