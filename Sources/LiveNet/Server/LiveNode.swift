@@ -124,7 +124,7 @@ public final class LiveNode: PeerLinkOwner {
                 loop: loop, path: settings.imageDirectory, dataPath: settings.dataDirectory,
                 onFailure: { [unowned self] in
                     logRateLimited(
-                        .error, "images cannot be written: uploads are refused until this is fixed",
+                        .error, "images cannot be written: uploads fail unless a majority can",
                         ["directory": .text(settings.imageDirectory), "reason": .text($0)],
                         count: "failures")
                 },
