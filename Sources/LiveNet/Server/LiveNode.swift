@@ -489,8 +489,8 @@ public final class LiveNode: PeerLinkOwner {
 
     /// Explains why a node with leftover images refuses to bootstrap a new cluster.
     var leftoverImagesMessage: String {
-        "\(settings.dataDirectory) is new, but \(settings.imageDirectory) has images, which a new cluster "
-            + "would remove. Is the disk of DATA_DIR mounted? If the cluster runs elsewhere, list its members "
+        "\(settings.dataDirectory) is new, but \(settings.imageDirectory) has images of an earlier "
+            + "cluster. Is the disk of DATA_DIR mounted? If the cluster runs elsewhere, list its members "
             + "in PEERS. Otherwise restore a backup, or move the images away, and start the node again"
     }
 

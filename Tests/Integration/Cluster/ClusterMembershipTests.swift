@@ -66,7 +66,7 @@ extension Live {
                 try node.start()
             }
             try eventually("a node logs the reason\n\(cluster.logTails)") {
-                cluster.nodes.contains { $0.logged("a new cluster would remove") }
+                cluster.nodes.contains { $0.logged("has images of an earlier cluster") }
             }
             #expect(cluster.nodes.allSatisfy { !$0.logged("the cluster has begun") })
             #expect(images.allSatisfy { contents(of: $0) == [1] })

@@ -54,6 +54,11 @@ def test_neither_a_node_nor_a_restore_takes_another_clusters_directory(tmp_path:
         parley(owner, *restore, tmp_path / "restored")
         assert not (tmp_path / f"restored/.{image}.image").stat().st_mode & stat.S_IRWXO
 
+    # As release 1.3.0 has left it.
+    shutil.rmtree(directory(owner, 2) / ".cluster")
+    shutil.rmtree(tmp_path / "new")
+    assert "has been used" in failure(owner, *restore, str(directory(owner, 2)))
+
     with Cluster(second) as nodes:
         nodes.stop(1)
         nodes.settings["SHARED_DIR"] = str(directory(owner, 1))

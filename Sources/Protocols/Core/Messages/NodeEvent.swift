@@ -143,7 +143,7 @@ public enum HaltReason: Equatable, Sendable {
     case renamed(NodeID)
     /// An operator has removed this node from the cluster.
     case removed
-    /// Bootstrapping a new cluster would delete the images on this disk.
+    /// The images on this disk show that the node has had a cluster, so it bootstraps no new one.
     case hasImages
     /// The node is new and is not node1, but its settings name no members and no other clusters.
     case needsMemberList

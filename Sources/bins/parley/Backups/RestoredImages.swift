@@ -13,7 +13,10 @@ final class RestoredImages {
     /// Refuses a directory that a cluster has used, which may have newer images.
     init(directory: String?) throws(BackupError) {
         self.directory = directory
-        guard let directory, DirectoryMarks(in: directory).isUsed else { return }
+        guard let directory else { return }
+        // Release 1.3.0 has left no mark in the default directory.
+        let isInDataDirectory = access("\(directory)/../\(DataFile.identityName)", F_OK) == 0
+        guard isInDataDirectory || DirectoryMarks(in: directory).isUsed else { return }
         throw BackupError(
             "\(directory) has been used by a cluster, and may have newer images. Give --images a new "
                 + "directory. If that cluster has stopped for good, you can move this one aside first"
