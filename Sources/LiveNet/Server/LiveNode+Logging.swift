@@ -67,18 +67,7 @@ extension LiveNode {
             log.info(
                 "rooms taken over: their node is gone",
                 ["from": "\(member)", "rooms": .int(count)])
-        case .clusterAway(let name):
-            log.warning(
-                "another cluster does not answer: its users are removed from this cluster's rooms",
-                ["cluster": .text(name.text)])
-        case .clusterMisnamed(let name, let other):
-            // The node retries every second until the name is corrected, so rate-limit this line.
-            guard logLimiter.admit("misnamed \(name)", loop.now) != nil else { break }
-            log.warning(
-                "another cluster has an unexpected name: correct FEDERATION_PEERS here or FEDERATION_ID there",
-                ["expected": .text(name.text), "answers": .text(other.text)])
-        case .clusterBack(let name):
-            log.info("another cluster answers again", ["cluster": .text(name.text)])
+        case .clusterAway, .clusterMisnamed, .clusterBack: writeFederationNote(note)
         case .deletionDecided(let room, let isCommitted, let without):
             log.info(
                 isCommitted ? "room deleted" : "room not deleted: a vote against it",
@@ -105,6 +94,24 @@ extension LiveNode {
                 "remedy": .text(limit.info.remedy),
             ],
             count: "refused")
+    }
+
+    private func writeFederationNote(_ note: Note) {
+        switch note {
+        case .clusterAway(let name):
+            log.warning(
+                "another cluster does not answer: its users are removed from this cluster's rooms",
+                ["cluster": .text(name.text)])
+        case .clusterMisnamed(let name, let other):
+            // The node retries every second until the name is corrected, so rate-limit this line.
+            guard logLimiter.admit("misnamed \(name)", loop.now) != nil else { break }
+            log.warning(
+                "another cluster has an unexpected name: correct FEDERATION_PEERS here or FEDERATION_ID there",
+                ["expected": .text(name.text), "answers": .text(other.text)])
+        case .clusterBack(let name):
+            log.info("another cluster answers again", ["cluster": .text(name.text)])
+        default: preconditionFailure("\(note) is not about federation")
+        }
     }
 
     private func writeClusterNote(_ note: Note) {

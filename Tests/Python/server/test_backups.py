@@ -122,13 +122,13 @@ def test_a_damaged_directory_is_restored_only_if_the_loss_is_accepted(
     room.change(nodes, {50: "edited later"})
     old, new = nodes.directory / "node1", tmp_path / "new"
     until(lambda: any(b"edited later" in f.read_bytes() for f in old.glob("log-*")), "the log")
-    until(lambda: any(f.read_bytes() == IMAGE for f in old.glob("images/*")), "the image")
+    until(lambda: any(f.read_bytes() == IMAGE for f in old.glob("images/.*.image")), "the image")
     for node in NODES:
         nodes.kill(node)
     restore(old, "--check")
     for sequence in (3, 100):
         damage(packs(nodes, 1), room.marker(sequence))
-    damage(list(old.glob("images/*")), IMAGE[-5:])
+    damage(list(old.glob("images/.*.image")), IMAGE[-5:])
     refusal = restore(old, "--data-dir", new, code=1)
     assert "--accept-loss" in refusal and "tea" in refusal and "each batch" in refusal
     assert "--forget-images" in restore(old, "--check", "--accept-loss", code=1)
