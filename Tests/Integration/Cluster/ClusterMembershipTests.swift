@@ -20,6 +20,21 @@ extension Live {
             try cluster.waitUntilEqual()
         }
 
+        @Test("without a list, a new node2 exits, and an existing single node2 serves")
+        func withoutList() throws {
+            let directory = TemporaryDirectory()
+            let node = NodeProcess(2, in: directory.path)
+            defer { node.kill() }
+            try node.start()
+            #expect(try node.waitForExit() == .exited(2))
+            #expect(node.logged("set PEERS to all members"))
+            node.environment["PEERS"] = "2=127.0.0.1:\(node.ports.tcp)"
+            try node.startAndServe()
+            node.kill()
+            node.environment["PEERS"] = nil
+            try node.startAndServe()
+        }
+
         @Test("members that list only their peers reconnect after a link times out", .long)
         func cutLinks() throws {
             let cluster = try Cluster(starts: false)

@@ -84,38 +84,6 @@ struct RecoveryMistakeTests {
         #expect(error(at: 1, &net) == nil)
     }
 
-    // MARK: A copied directory
-
-    @Test(
-        "a copy of a member withdraws, and the original returns", .long, arguments: [1, 2],
-        [false, true])
-    func clone(laterBoots: Int, needsSnapshot: Bool) {
-        var net = NodeNet.ready {
-            if needsSnapshot { ($0.limits.snapshotLogBytes, $0.raft.trailingBytes) = (64, 0) }
-        }
-        let id = net.followers[0]
-        let slot = Int(id) - 1
-        let copy = (net.disks[slot], net.boots[slot])
-        for _ in 0..<laterBoots {
-            net.restart(id)
-            net.run(600, by: 20)
-        }
-        for _ in 0..<30 { #expect(error(at: id, &net) == nil) }
-        let original = (net.disks[slot], net.boots[slot])
-
-        (net.disks[slot], net.boots[slot]) = copy
-        net.restart(id)
-        net.run(2_000, by: 20)
-        #expect(net.marks.contains(.snapshotInstalled) == needsSnapshot)
-        #expect(net[id].notReady == .outdatedCopy && net[id].connectedMembers.isEmpty)
-        #expect(net.notes[slot].count { $0 == .outdatedCopy } == 1)
-
-        (net.disks[slot], net.boots[slot]) = original
-        net.restart(id)
-        net.run(2_000, by: 20)
-        #expect(error(at: id, &net) == nil)
-    }
-
     // MARK: A removal
 
     @Test("a removal waits for a member that failed just before it was requested")

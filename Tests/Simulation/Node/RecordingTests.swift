@@ -116,7 +116,7 @@ struct RecordingTests {
             .transfer(nil), .transfer(node(.max)), .found, .imageFile(1, .done),
             .timeZone("Europe/Berlin", tzif: [1, 2]),
             .storage(.snapshotWritten(.leader, bytes: 9)),
-            .storage(.segmentClosed(highest: LogIndex(4))),
+            .storage(.segmentClosed(highest: LogIndex(4))), .storage(.bootClaimed),
             .storage(.compacted(through: LogIndex(4))), .storage(.blocks(.written)),
             .storage(.blocks(.read([PeerCodecTests.block], damaged: [], for: node(2)))),
             .storage(.blocks(.missing([PeerCodecTests.block.name], ticket: 7))),
@@ -220,6 +220,7 @@ struct RecordingTests {
         fill(&configuration.federation, &number)
         configuration.versions = 3...31
         configuration.hasImages = true
+        configuration.bootRecord = BootRecord(claimed: Boot(299), isOutdated: true)
         configuration.access = .closed
         configuration.followsAccessRecord = true
         var writer = ByteWriter()

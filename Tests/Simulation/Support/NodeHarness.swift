@@ -58,6 +58,8 @@ struct NodeNet {
     private var received: [(node: UInt32, connection: ConnectionID, item: Received)] = []
     private var connections: UInt32 = 0
     var boots: [UInt64]
+    /// Nil unless a test sets it, so that nodes request their sessions without a claim.
+    var bootRecords: [BootRecord?]
     /// A node gets a new ID when its disk is replaced.
     private(set) var nodeIDs: [NodeID]
     private let configure: (inout NodeConfiguration) -> Void
@@ -71,6 +73,7 @@ struct NodeNet {
         disks = ids.map { _ in DurableState() }
         notes = ids.map { _ in [] }
         boots = ids.map { _ in 1 }
+        bootRecords = ids.map { _ in nil }
         images = ids.map { _ in ImageFiles() }
         nodeIDs = ids.map { node($0) }
         nodes = []
@@ -93,6 +96,7 @@ struct NodeNet {
             id: nodeIDs[Int(id) - 1], members: nodeIDs,
             incarnation: Incarnation(incarnation ?? UInt64(id) * 11),
             boot: Boot(boots[Int(id) - 1]), seed: UInt64(id) * 100 + boots[Int(id) - 1])
+        configuration.bootRecord = bootRecords[Int(id) - 1]
         configure(&configuration)
         guard
             let made = try? Node(configuration, durable: disks[Int(id) - 1], now: now)
@@ -178,6 +182,10 @@ struct NodeNet {
             case .halt(let reason):
                 if out.effects.last != .halt(reason) { hasEffectsAfterHalt = true }
             case .call, .abandonCall: remoteEffects.append((id, effect))
+            case .storage(.claimBoot):
+                bootRecords[slot]?.claimed = Boot(boots[slot])
+                completions.append(.storage(.bootClaimed))
+            case .storage(.markOutdated): bootRecords[slot]?.isOutdated = true
             case .compactLog, .storage: break
             case .imageFile(let number, let step):
                 completions.append(.imageFile(number, images[slot].perform(step)))

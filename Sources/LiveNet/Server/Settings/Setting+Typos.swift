@@ -3,7 +3,7 @@ import LiveCodecs
 /// Detects misspelled names of settings, which would otherwise be ignored silently.
 extension Setting {
     /// A warning for each name that looks like a misspelled critical setting. Without its member
-    /// list a node would bootstrap a cluster of its own, and without its key it could not connect
+    /// list node1 would bootstrap a cluster of its own, and without its key it could not connect
     /// to any peer.
     public static func typoWarnings(about names: some Sequence<String>) -> [String] {
         // Check only critical settings, because other programs have variables such as NODE_IP.
