@@ -1,5 +1,6 @@
-/// Only an operator's complete restore or explicit command starts another cluster. No acknowledged
-/// write is lost otherwise, and fences and versions rise across restores and stay below 2^53.
+/// Only an operator's complete restore or explicit command starts another cluster, and an outdated
+/// copy of a node never serves. No acknowledged write is lost otherwise, and fences and versions rise
+/// across restores and stay below 2^53.
 ///
 /// The checker knows what the operator has done to each data directory. From a node it takes only the
 /// ID of its cluster, as a label: two histories under one label fail the checkers of Raft, and two

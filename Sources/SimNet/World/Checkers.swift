@@ -121,6 +121,12 @@ public struct Checkers: Sendable {
     /// Ignores all further violations except `contradiction`, which the nodes themselves report.
     mutating func muteAll() { muted = MutedCheckers(Self.names.filter { $0 != "contradiction" }) }
 
+    /// Ignores all further violations, and drops the reference model; see `MistakeTrial`.
+    mutating func muteForTrial() {
+        muted = MutedCheckers(Self.names)
+        modelChecker = nil
+    }
+
     /// Enables the comparison with the reference model.
     mutating func enableModelChecker(_ limits: StateLimits, _ connectionIDs: ConnectionIDMap) {
         modelChecker = ModelChecker(limits: limits, connectionIDs: connectionIDs)

@@ -53,6 +53,10 @@ package struct Host: Sendable {
     var restoredFrom: LogIndex?
     /// The last backup of the directory.
     var backup: DiskBackup?
+    /// A copy of the disk that the operator may start by mistake.
+    var diskImage: Disk?
+    /// False if the list of members is missing from the node's settings.
+    var hasMemberList = true
     /// The directory was emptied, and the cluster has not accepted the new one as a member yet.
     var isWiped = false
     /// The operator has replaced the first directory during a recovery.

@@ -202,6 +202,7 @@ extension World {
             guard recovery?.hasLaterClusters != true else { return }
             try checkers.finished(loaded)
             try checkers.checkMemberships(clients, core.map { nodes[$0] })
+            try tryMistakes()
             if options.leaves, remoteClusters == nil { beginLeaving() }
         } catch {
             fail(error)

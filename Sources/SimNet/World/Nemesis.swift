@@ -152,6 +152,7 @@ extension World {
         hosts[host].packs = DamagedPacks()
         // The backup belongs to the old directory, which had another node ID.
         hosts[host].backup = nil
+        hosts[host].diskImage = nil
         hosts[host].images.wipe()
         if voters.ids.contains(hosts[host].id) { removals.recordLostDisk(at: now) }
         hosts[host].incarnation = Incarnation(hosts[host].incarnation.rawValue &* 5 &+ 1)

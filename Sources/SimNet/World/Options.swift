@@ -164,6 +164,8 @@ public struct Options: Equatable, Sendable {
     var blockLength = 0
     /// At the end all clients leave, and the nodes must free everything that belonged to them.
     public var leaves = false
+    /// At the end the operator starts an outdated copy, and drops lists of members; see `MistakeTrial`.
+    var makesMistakes = false
     public var load = Load()
     public var ablation = Ablation()
     /// The driver tells a node when it has not run for a while.
@@ -292,6 +294,7 @@ extension Options: CustomStringConvertible {
         if sealsJobs { parts.append("jobBlock=\(state.jobBlockBytes)") }
         if limits.blockCacheBytes > 0 { parts.append("blockCache=\(limits.blockCacheBytes)") }
         if leaves { parts.append("leaves") }
+        if makesMistakes { parts.append("mistakes") }
         if load.crowd > 0 { parts.append("crowd=\(load.crowd)") }
         if !load.focus.isEmpty { parts.append("focus=\(OptionField.text(of: load.focus))") }
         if !failingSteps.isEmpty { parts.append("failing=\(OptionField.text(of: failingSteps))") }

@@ -89,6 +89,10 @@ extension World: Driver {
         configuration.versions = NodeConfiguration.oldestVersion...hosts[host].version
         // A host moves to another address from time to time.
         configuration.address = "host\(host):\(identity.boot.rawValue / 4)"
+        if !hosts[host].hasMemberList {
+            configuration.members = [configuration.id]
+            configuration.address = ""
+        }
         configuration.bootRecord = recovered.bootRecord
         configuration.hasImages = !hosts[host].images.files.isEmpty
         if let remoteClusters { configuration.federation = remoteClusters.configuration }
@@ -305,6 +309,7 @@ extension World: Driver {
         push(.wallSecond, after: .seconds(1), host: host, epoch: event.epoch)
         if !imageChecks.clients.isEmpty { inspectImages() }
         checkRetention(host)
+        if options.makesMistakes { takeDiskImage(host) }
         arrive(.wallClock, host)
     }
 

@@ -269,6 +269,7 @@ extension World {
             hosts[host].version = NodeConfiguration.newestVersion
             crashAndRestart(host, .nothing)
         case .hasImages: fail("halt", "\(hosts[host].id) begins a second cluster")
+        case .needsMemberList where !hosts[host].hasMemberList: crash(host, .nothing)
         case .needsMemberList: fail("halt", "\(hosts[host].id) misses its list of members")
         case .snapshotUnreadable(let index):
             fail("halt", "\(hosts[host].id) cannot read the snapshot at \(index.rawValue)")

@@ -113,6 +113,8 @@ public struct World: Sendable {
     var leftovers: [RemainingWork]?
     /// The number of leftover checks that passed.
     var leftoverChecks = 0
+    /// How many promises the operator's mistakes have put to the test.
+    var mistakeChecks = 0
 
     /// The faults, each with its time.
     public package(set) var plan: Plan {
@@ -283,7 +285,8 @@ public struct World: Sendable {
             Statistics.Count(name: World.leftovers, count: UInt64(leftoverChecks)))
         statistics.checkers.append(
             Statistics.Count(
-                name: RecoveryChecker.name, count: UInt64(recovery?.checker.exercised ?? 0)))
+                name: RecoveryChecker.name,
+                count: UInt64(mistakeChecks + (recovery?.checker.exercised ?? 0))))
         var result = RunResult(
             seed: seed, options: options, verdict: verdict ?? .held,
             simulated: Interval(nanoseconds: now), digest: digest.value, statistics: statistics)

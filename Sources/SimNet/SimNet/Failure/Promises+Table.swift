@@ -57,7 +57,7 @@ extension Promises {
         peer-fault: A node accepts the messages of a correct member, and rejects forged ones.
         presence: Only members and watchers of a room receive its messages, and an idle member is removed once and not too early.
         ready: A load balancer can rely on what the nodes say about their readiness:
-        recovery: Only an operator's complete restore or explicit command starts another cluster. No acknowledged write is lost otherwise, and fences and versions rise across restores and stay below 2^53.
+        recovery: Only an operator's complete restore or explicit command starts another cluster, and an outdated copy of a node never serves. No acknowledged write is lost otherwise, and fences and versions rise across restores and stay below 2^53.
         redis-copy: The copy in Redis catches up with the queues, whatever happens to Redis, and preserves the lists of other programs.
         restored: A state that is restored from a snapshot equals the original.
         retention: Only a limit in a member's settings deletes history. The log's initial limits never do, and neither does a missing setting.

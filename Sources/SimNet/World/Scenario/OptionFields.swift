@@ -87,6 +87,7 @@ public struct OptionField: Sendable {
         OptionField("rollout", \.rolloutAt),
         OptionField("replacement", \.load.replacementAt),
         OptionField("leaves", \.leaves),
+        OptionField("mistakes", \.makesMistakes),
         OptionField("cramped", \.undersizedStateBytes),
         OptionField("cramped-rooms", \.undersizedRoomLimit),
         OptionField("cramped-members", \.undersizedMemberLimit),

@@ -289,6 +289,16 @@ extension Subject {
                 33% syncFailed 5s..20s
                 """),
         Subject(
+            "mistakes",
+            "The operator starts an outdated copy of a node, and drops lists of members.",
+            weight: 4, mixes: [.swarm, .bytes],
+            reaches: "recovery",
+            draws: """
+                nodes 3/3/3/4/5; mistakes yes
+                50% @restarts
+                50% @frequent-snapshots
+                """),
+        Subject(
             "rotten-logs", "Bits flip, writes go astray and directories are set back.",
             weight: 6, mixes: [.swarm, .bytes, .disk],
             reaches: "recoveryRefused repairEnded",
