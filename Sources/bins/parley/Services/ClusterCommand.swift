@@ -17,7 +17,8 @@ enum ClusterCommand {
         status     list the voters, the learners and the nodes that ask to join
         create     start a new cluster on this node without waiting for its PEERS, and add those
                    that are running. Only for the first start, or that of a restored node
-        add        make a node that asks to join a member, or cancel a member's removal
+        add        make a node that asks to join a member, or cancel a member's removal. No node is
+                   added while a member lists only itself in PEERS
         replace    let a node with a new data directory replace its earlier incarnation. Start
                    it first, then run, for example: parley cluster replace node3
         remove     remove a member permanently. It stops voting first, and leaves when the others
