@@ -229,7 +229,7 @@ struct RecordingTests {
         #expect(try NodeConfiguration(from: &reader) == configuration)
         #expect(reader.isAtEnd)
         // A new field must be added to the recording format and to this test.
-        #expect(Mirror(reflecting: configuration).children.count == 14)
+        #expect(Mirror(reflecting: configuration).children.count == 15)
         #expect(
             Mirror(reflecting: configuration.raft).children.count == RaftConfiguration.fields.count)
         #expect(Mirror(reflecting: configuration.state).children.count == StateLimits.fields.count)
