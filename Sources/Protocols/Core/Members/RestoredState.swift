@@ -36,7 +36,7 @@ extension RestoredState: Wire {
 
 extension ReplicatedState {
     /// This state as the content of a restored directory, which belongs to no cluster until these
-    /// nodes have founded one. Only images whose files exist are kept.
+    /// distinct nodes have founded one. Only images whose files exist are kept.
     public func restoredAsNewCluster(by founders: [NodeID], images: Set<String>) -> ReplicatedState
     {
         var state = self
@@ -45,7 +45,7 @@ extension ReplicatedState {
         state.clusterVersion = state.newestVersion
         state.founders = []
         // The founders learn each other's incarnations from their hellos.
-        state.members = Set(founders).sorted().map { Member(id: $0, incarnation: Incarnation(0)) }
+        state.members = founders.sorted().map { Member(id: $0, incarnation: Incarnation(0)) }
         state.learners = []
         state.sessions.resetIncarnations()
         state.services.change(Members.self) { $0 = $0.restored }

@@ -18,7 +18,8 @@ extension MistakeTrial {
                 && world.nodes[others[0]].core.desiredMembers?[world.hosts[emptied].id] != nil
         }
         let newID = world.hosts[emptied].id
-        let (lone, asked) = (others[0], others[prng.int(in: 0..<2)])
+        let lone = others[0]
+        let asked = others[prng.int(in: 0..<2)]
         let loneID = world.hosts[lone].id
         restart(lone, withList: false)
         try wait { world in

@@ -38,7 +38,8 @@ struct MistakeTrial {
         }
         guard members.count >= 3 else { throw .abandoned }
         world.environment.stopFaults()
-        let (members, voters) = (members, world.voters.ids)
+        let members = members
+        let voters = world.voters.ids
         try wait { world in members.allSatisfy(world.isServing) }
         guard world.voters.ids == voters else { throw .abandoned }
     }

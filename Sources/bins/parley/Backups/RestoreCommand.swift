@@ -75,7 +75,7 @@ enum RestoreCommand {
             guard directory != "", images != "" else {
                 throw UsageError("--data-dir and --images must not be empty")
             }
-            if members.isEmpty { members = [node] }
+            members = members.isEmpty ? [node] : Set(members).sorted()
             guard members.contains(node) else { throw UsageError("--members must include \(node)") }
         }
     }
