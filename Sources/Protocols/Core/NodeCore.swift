@@ -127,7 +127,12 @@ public struct NodeCore: Equatable, Sendable {
         swap(&self.out, &out)
     }
 
-    package mutating func emit(_ effect: consuming NodeEffect) { out.emit(effect) }
+    /// An outdated copy sends nothing to its peers.
+    package mutating func emit(_ effect: consuming NodeEffect) {
+        if copyGuard.isOutdated, case .send = copy effect { return }
+        out.emit(effect)
+    }
+
     var effectCount: Int { out.effects.count }
     /// Records that a named rare path was taken.
     package mutating func mark(_ mark: Mark) { out.mark(mark) }
