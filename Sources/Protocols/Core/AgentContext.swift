@@ -36,7 +36,9 @@ public struct AgentContext: InPlaceWrapper {
     package var founders: [Member] { core.peering.founders }
     package var members: [NodeID] { core.members }
     package var remainingMembers: [NodeID] { core.remainingMembers }
-    package var memberWithoutPeers: NodeID? { core.memberWithoutPeers }
+    package func memberWithoutPeers(adding newcomer: NodeID) -> NodeID? {
+        core.memberWithoutPeers(adding: newcomer)
+    }
     package var connectedPeers: [NodeID] { core.peering.accepted }
     package func hasQuorum(without leaver: NodeID) -> Bool {
         core.membershipView().hasQuorum(without: leaver)

@@ -25,11 +25,12 @@ extension NodeCore {
         state.learners.contains { $0.id == id } && desiredMembers?[id]?.desiredState == .leaves
     }
 
-    /// This node or a connected member, if its settings list no other member.
-    package var memberWithoutPeers: NodeID? {
+    /// This node, a connected member or the newcomer, if its settings list no other member.
+    package func memberWithoutPeers(adding newcomer: NodeID) -> NodeID? {
         if configuration.members.count == 1 { return configuration.id }
         return peering.accepted.first {
-            state.incarnation(of: $0) != nil && peering.hellos[$0]?.configured.count == 1
+            ($0 == newcomer || state.incarnation(of: $0) != nil)
+                && peering.hellos[$0]?.configured.count == 1
         }
     }
 

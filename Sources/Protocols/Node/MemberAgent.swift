@@ -25,13 +25,14 @@ extension MemberAgent: ServiceAgent {
     private func refusal(ofGrowth message: ServiceMessage, _ node: AgentContext) -> Rejection? {
         guard case .add? = message.command(to: Members.self),
             let newcomer = NodeID(name: message.key), node.state.incarnation(of: newcomer) == nil,
-            let member = node.memberWithoutPeers
+            let member = node.memberWithoutPeers(adding: newcomer)
         else { return nil }
         return Rejection(
             .majorityAtRisk,
             because:
                 "\(member) lists no other member, so it could found a second cluster if it lost "
-                + "its disk: list all members and \(newcomer) in its PEERS, and restart it first")
+                + "its disk: list all members, including \(newcomer), in its PEERS, and restart it first"
+        )
     }
 
     /// The remaining members must have a quorum.

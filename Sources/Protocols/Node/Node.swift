@@ -73,7 +73,7 @@ public struct Node: Machine {
         switch event {
         case .tick: onTick()
         case .peerUp(let peer):
-            if !core.copyGuard.isOutdated { core.emit(.send(peer, .hello(core.hello))) }
+            core.emit(.send(peer, .hello(core.hello)))
             agents.images.onLinkChanged(peer)
         case .peerDown(let peer):
             core.peering.forget(peer)

@@ -35,8 +35,10 @@ struct SecondClusterTests {
     private func clusterWithoutList() -> NodeNet {
         var net = NodeNet(3) { if $0.id == node(2), $0.boot == Boot(2) { $0.members = [$0.id] } }
         net.step(1, .found)
-        net.connectAll()
         net.run(1_000, by: 20)
+        net.connectAll()
+        net.run(3_000, by: 20)
+        #expect(net[1].newcomers == [node(2), node(3)])
         #expect(add(2, at: 1, &net) == nil)
         net.restart(2)
         net.run(2_000, by: 20)

@@ -22,6 +22,8 @@ extension MistakeTrial {
         let asked = others[prng.int(in: 0..<2)]
         let loneID = world.hosts[lone].id
         restart(lone, withList: false)
+        // Until the others notice a power failure, they go by the settings of the old process.
+        _ = run(for: .seconds(2)) { _, _ in false }
         try wait { world in
             world.isServing(lone) && world.isServing(asked)
                 && (asked == lone || world.nodes[asked].connectedMembers.contains(loneID))
@@ -40,7 +42,7 @@ extension MistakeTrial {
     }
 
     private mutating func request(_ message: ServiceMessage, at host: Int) {
-        let connection = ConnectionID(slot: 0, generation: .max)
+        let connection = ConnectionID(slot: 0, generation: 1 << 20)
         let token = Access(
             issuer: "web", user: "operator", expires: WallTime(milliseconds: .max),
             write: ["*"].compactMap { Scope($0) })
