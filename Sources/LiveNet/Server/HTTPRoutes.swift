@@ -176,6 +176,8 @@ extension LiveNode {
                 + "link to the leader, its disk and its CPU."
         case .noSession: "This node has no session with the leader yet."
         case .founding(let obstacle): text(of: obstacle)
+        case .checkingPeers:
+            "This restored node is checking that no peer belongs to a live cluster."
         case .secondCluster(let peers):
             "This node was restored from a backup, but another cluster is live on "
                 + "\(peers.map(\.description).joined(separator: ", ")). To rejoin that cluster, start "

@@ -17,8 +17,11 @@ extension ChatAgent {
             since = History.origin(of: last) + History.numberInEpoch(of: since)
         }
         // A number above the last one dates from before a restore from a backup, and is
-        // meaningless.
-        let predatesRestore = node.state.epoch > 0 && room.host == nil && since > last
+        // meaningless. A mirror may only be behind, unless the epoch differs.
+        let mayPredateRestore =
+            room.host == nil
+            ? node.state.epoch > 0 : History.origin(of: since) != History.origin(of: last)
+        let predatesRestore = mayPredateRestore && since > last
         var wanted = (predatesRestore ? 0 : min(since, last)) + 1
         // A number from an earlier epoch is below all current ones, so the client gets the entire
         // history.

@@ -102,6 +102,9 @@ public struct NodeCore: Equatable, Sendable {
         if peering.restored != nil {
             maintenance.mustBootstrap = founders.isEmpty && peering.foundingObstacle == nil
         }
+        if !founders.isEmpty, isRestoredAlone {
+            splitBrain.beginCheck(of: peering.missing, at: now)
+        }
         if configuration.followsAccessRecord { setAccess(state.accessRecord.mode) }
     }
 

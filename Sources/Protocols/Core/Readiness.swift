@@ -16,6 +16,8 @@ public enum NotReady: Equatable, Sendable {
     case entryStalled
     /// A cluster is to begin from restored directories, and cannot yet.
     case founding(FoundingObstacle)
+    /// It was restored as a cluster of its own, and has not heard from all peers since it restarted.
+    case checkingPeers
     /// It was restored as a cluster of its own, but these peers belong to another live cluster.
     case secondCluster([NodeID])
     /// Another process has used a copy of its data directory, so it may have forgotten votes and
@@ -39,8 +41,8 @@ public enum NotReady: Equatable, Sendable {
     public var lasts: Bool {
         switch self {
         case .waitingForMembers, .diskStalled, .contradicted, .waitingForRepair, .notAdded,
-            .fetchingBlocks, .entryStalled, .founding, .secondCluster, .outdatedCopy,
-            .retiring:
+            .fetchingBlocks, .entryStalled, .founding, .checkingPeers, .secondCluster,
+            .outdatedCopy, .retiring:
             true
         case .draining, .noLeader, .noSession, .diskFull, .behind: false
         }

@@ -115,10 +115,12 @@ package struct ImageVolume: Equatable, Sendable {
         guard let expectation else { return .unknown }
         let present = Set(found.images)
         let heldCount = expectation.held.count(where: present.contains)
-        if found.marks.isEmpty, !found.images.isEmpty {
-            if expectation.mayBeUnmarked {
+        if expectation.mayBeUnmarked {
+            // A member that shares the directory may have marked it first.
+            if !found.images.isEmpty, !found.marks.contains(where: { $0.node == own.node }) {
                 return heldCount > 0 || expectation.held.isEmpty ? .own : .missing
             }
+        } else if found.marks.isEmpty, !found.isPrivate {
             let hasOthers = !found.images.allSatisfy(expectation.isKnown)
             if expectation.isRestored
                 ? hasOthers || found.hasUnnamedUsers : hasOthers && heldCount == 0

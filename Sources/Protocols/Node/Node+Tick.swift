@@ -25,6 +25,7 @@ extension Node {
         guard core.maintenance.isDue(core.now) else { return }
         core.admission.removeIdleCallers(core.now)
         core.recordRaftDemand()
+        core.splitBrain.endCheckIfDue(core.now)
         core.reportFounding()
         core.sendClusterStatus()
         releaseWaiters()

@@ -235,7 +235,8 @@ struct GuestTests {
         #expect(numbers == [1, 2])
         #expect(
             received.contains { if case .messageSent(_, _, 2, _, _) = $0 { true } else { false } })
-        #expect(net.state(0).lastSequence(in: tea) == 1 << 40 + 2)
+        let epoch = net.state(0).epoch
+        #expect(epoch > 0 && net.state(0).lastSequence(in: tea) == epoch << 40 + 2)
     }
 
     @Test("a client with two pending joins stays joined when a snapshot brings the answer")

@@ -74,6 +74,19 @@ struct ImageVolumeTests {
         #expect(verdict(.init(images: ["a", "b", "x"]), isRestored: true) == .unmarked)
         let live = ImageDirectoryContents(images: ["a", "b"], hasUnnamedUsers: true)
         #expect(verdict(live, isRestored: true) == .unmarked)
+        #expect(verdict(.init(hasUnnamedUsers: true), holding: [], isRestored: true) == .unmarked)
+    }
+
+    @Test("a member that lacks a file adopts a shared directory that another has updated first")
+    func markedBySharer() {
+        let shared = ImageDirectoryContents(marks: [mark(2, boot: 3)], images: ["a"])
+        #expect(verdict(shared, isUpdating: true) == .own)
+        #expect(verdict(shared) == .missing)
+    }
+
+    @Test("a late founder keeps its own directory, although an image in it was deleted meanwhile")
+    func lateFounder() {
+        #expect(verdict(.init(images: ["a", "b", "x"], isPrivate: true), isRestored: true) == .own)
     }
 
     @Test("a member shares the directory from when it holds a lock until it runs without one")

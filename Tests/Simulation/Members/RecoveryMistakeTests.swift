@@ -51,6 +51,20 @@ struct RecoveryMistakeTests {
         #expect(net[1].copyAge(at: net.now) == nil)
     }
 
+    @Test("a node that was told to found alone gives its peers time to answer after a restart")
+    func restartedBesideCluster() {
+        var net = NodeNet.ready()
+        net.isolate(1)
+        net.restore(net[1].state)
+        net.step(1, .found)
+        net.run(2_000, by: 20)
+        net.restart(1, incarnation: net[1].configuration.incarnation.rawValue)
+        net.run(2_000, by: 20)
+        #expect(net[1].notReady == .checkingPeers)
+        net.run(3_000, by: 20)
+        #expect(error(at: 1, &net) == nil)
+    }
+
     @Test(
         "a node that was told to found alone serves beside a peer without a quorum, until that has one"
     )

@@ -85,6 +85,7 @@ final class ImageDirectory {
             guard var contents = marks.inspect(), isListed else { return .failed }
             // Any file may have a name such as `notes_1.txt`, but not with an ID of ours.
             contents.images = Array(names.keys) + separateFiles.keys.filter(ImageName.isGenerated)
+            contents.isPrivate = fence == nil
             return .inspected(contents)
         case .claim(let mark, let outdated): return marks.claim(mark, replacing: outdated)
         case .write(let id, let offset, let bytes, let lease, let isRepair):

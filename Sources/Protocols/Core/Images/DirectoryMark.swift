@@ -32,19 +32,22 @@ public struct ImageDirectoryContents: Wire {
     package var hasUnnamedUsers: Bool
     /// The mark that this process held has been deleted, and the path still leads to its file system.
     package var wasErased: Bool
+    /// It is inside the node's data directory, where no other cluster keeps images.
+    package var isPrivate: Bool
 
     package init(
         marks: [DirectoryMark] = [], images: [String] = [], hasUnnamedUsers: Bool = false,
-        wasErased: Bool = false
+        wasErased: Bool = false, isPrivate: Bool = false
     ) {
         self.marks = marks
         self.images = images
         self.hasUnnamedUsers = hasUnnamedUsers
         self.wasErased = wasErased
+        self.isPrivate = isPrivate
     }
 
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: marks, images, hasUnnamedUsers, wasErased)
+        writer.write(fields: marks, images, hasUnnamedUsers, wasErased, isPrivate)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {

@@ -11,9 +11,9 @@
 /// ```
 ///
 /// ## Function
-/// A node catches up, then claims its boot durably, and only then requests a session. So no number of
-/// restarts or crashes hides a copy, and it never ends the original's session. It also records the
-/// finding, so that it does not vote again before it has caught up.
+/// A node catches up, then claims its boot durably, and only then requests a session. So restarts do
+/// not hide a copy, unless it lacks a current `BootFile`. It also records the finding, so that it does
+/// not vote again before it has caught up.
 package struct CopyGuard: Equatable, Sendable {
     fileprivate enum Phase: Equatable, Sendable {
         case catchingUp

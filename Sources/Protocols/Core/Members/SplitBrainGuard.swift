@@ -6,19 +6,39 @@ package struct SplitBrainGuard: Equatable, Sendable {
     /// The numbers of the configured peers that belong to another live cluster. Silence does not
     /// remove one, because its cluster may go on behind a partition.
     fileprivate var livePeers: [NodeID] = []
+    /// The numbers of the configured peers that have not answered since the node restarted, and so
+    /// forgot `livePeers`.
+    fileprivate var unheard: [NodeID] = []
+    private var checkUntil = Instant.zero
+
+    /// Long enough for either side to open a link.
+    private static let checkTime = Interval.seconds(3)
 
     /// Nil if the node may serve.
-    package var obstacle: NotReady? { livePeers.isEmpty ? nil : .secondCluster(livePeers) }
+    package var obstacle: NotReady? {
+        guard livePeers.isEmpty else { return .secondCluster(livePeers) }
+        return unheard.isEmpty ? nil : .checkingPeers
+    }
+
+    mutating func beginCheck(of peers: [NodeID], at now: Instant) {
+        unheard = peers.map { NodeID($0.number) }
+        checkUntil = now + Self.checkTime
+    }
+
+    package mutating func endCheckIfDue(_ now: Instant) {
+        if now >= checkUntil { unheard = [] }
+    }
 }
 
 extension NodeCore {
-    private var isRestoredAlone: Bool {
+    var isRestoredAlone: Bool {
         state.numbering.isRestored && raft.quorum.voters == [configuration.id]
     }
 
     mutating func checkCluster(of peer: NodeID, _ hello: PeerHello) {
         if !peering.isForeign(hello) {
             splitBrain.livePeers.removeAll { $0.number == peer.number }
+            onClusterStatus(isLive: false, from: peer)
         } else if peering.versionRefusal(of: hello) != nil {
             // It refuses this node too, so it will never say whether its cluster is live.
             onClusterStatus(isLive: true, from: peer)
@@ -29,6 +49,7 @@ extension NodeCore {
 
     package mutating func onClusterStatus(isLive: Bool, from peer: NodeID) {
         let number = NodeID(peer.number)
+        splitBrain.unheard.removeAll { $0 == number }
         if isLive, isRestoredAlone, !splitBrain.livePeers.contains(number),
             configuration.members.contains(where: { $0.number == peer.number })
         {

@@ -110,7 +110,8 @@ extension StepState {
                 node.fill(min(size, 990)) { change($0, announcement) }
                 return [
                     .submit("announce", change(size, announcement)),
-                    .ask("add") { change($0, .add(replacing: nil)) },
+                    // This node lists no other member, so it would refuse the request.
+                    .submit("add", change(0, .add(replacing: nil))),
                     .ask("remove") { change($0, .remove) },
                     .ask("remove accepting loss") { change($0, .removeAcceptingLoss) },
                     .submit("record disk", change(0, .recordDisk(nil))),
