@@ -60,7 +60,7 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
     /// Zero if the next lap is due at once.
     private var lapAt = Instant.zero
     /// How many records the pause until then accounts for.
-    private var lapCount = 0
+    private var itemsAtLapStart = 0
     /// How many laps have begun since anything gave hope that another one could succeed.
     private var vainLaps = 0
     private var retry = Retry.none
@@ -141,7 +141,7 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
             // What nobody has must not keep the disks busy.
             let pause = Interval.milliseconds(Int64(500 + 10 * records.count))
             lapAt = now + pause * (1 << Int64(min(vainLaps, 6)))
-            lapCount = records.count
+            itemsAtLapStart = records.count
             vainLaps += 1
             retry = retry == .requested ? .running : .none
         }
@@ -156,7 +156,7 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
 
     /// The items that were added since the last lap lengthen the pause too.
     private func isLapDue(at now: Instant) -> Bool {
-        let added = max(0, records.count - lapCount)
+        let added = max(0, records.count - itemsAtLapStart)
         return lapAt == .zero || lapAt + Interval.milliseconds(Int64(10 * added)) <= now
     }
 
