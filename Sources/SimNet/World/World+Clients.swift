@@ -101,9 +101,12 @@ extension World {
         sendWallClock(host)
         guard environment.hosts[host].status == .up else { return }
         // A library's request names the cluster version that it needs, which the node's routes check.
+        // A position implies that version, unless it is from another cluster.
         if case .request(let client, .service(let message, _)) = event,
             !nodes[host].core.state.effectiveVersion.supports(.calls),
-            message.operations.contains(where: { $0.call?.position == 0 })
+            message.operations.compactMap(\.call).contains(where: {
+                $0.position == 0 || recovery?.hasLaterClusters == true
+            })
         {
             let refusal = ServerMessage.serviceFailed(
                 service: message.service, key: message.key, .unavailable)
