@@ -174,6 +174,8 @@ extension LiveNode {
         case .behind:
             "This node is too far behind the leader to answer in time, or was a moment ago. Check its "
                 + "link to the leader, its disk and its CPU."
+        // It cannot store the entries up to its session.
+        case .noSession where isDiskFull: text(of: NotReady.diskFull)
         case .noSession: "This node has no session with the leader yet."
         case .founding(let obstacle): text(of: obstacle)
         case .checkingPeers:

@@ -227,7 +227,7 @@ extension Live {
 
             node.kill()
             try node.start()
-            try waitUntilNotReady(because: "used up")
+            try waitUntilNotReady(because: "is full")
 
             try small.grow(megabytes: 128)
             try node.waitUntilReady()

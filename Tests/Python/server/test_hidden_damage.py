@@ -43,7 +43,7 @@ def stored(file: Path) -> bytes:
 
 def test_verifying_repairs_an_image_that_the_cache_still_has(nodes: Cluster) -> None:
     fields = {"Upload_Length": str(len(MARKER)), "Content_Type": BYTES}
-    place = send(nodes, nodes.access, "POST", "/images", MARKER, **fields)[1]["Location"]
+    place = send(nodes, nodes.access, "POST", "/images", MARKER, 1, **fields)[1]["Location"]
     image = place.rpartition("/")[2]
     until(lambda: list(nodes.directory.glob(f"node2/images/{image}_*")), "the file")
     until(lambda: not nodes.call("GET", "/cluster", node=2)["missing_images"], "all holders")

@@ -26,6 +26,8 @@ public struct FlightNode: Sendable {
     /// All blocks that the packs have had or are to get, and the requests that have no answer yet.
     private(set) var blocks: [DataBlock] = []
     private(set) var blockRequests: [BlockRequest] = []
+    /// The operations on image files that have no result yet.
+    private(set) var imageSteps: [(number: UInt64, step: ImageFileStep)] = []
     /// The open connections of clients.
     private(set) var connections: [ConnectionID] = []
     /// The highest generation of its connections. Later ones have higher generations.
@@ -94,7 +96,8 @@ public struct FlightNode: Sendable {
             _ = blockRequests.firstIndex(where: result.answers).map { blockRequests.remove(at: $0) }
         case .storage(let result):
             if let index = partResults.firstIndex(of: result) { partResults.remove(at: index) }
-        case .tick, .peer, .request, .backlog, .drain, .transfer, .called, .imageFile, .found,
+        case .imageFile(let number, _): imageSteps.removeAll { $0.number == number }
+        case .tick, .peer, .request, .backlog, .drain, .transfer, .called, .found,
             .verifyBlocks, .giveUpBlocks, .verifyImages, .giveUpImages, .adoptImageDirectory,
             .access, .job, .timeZone, .diskUsage, .paused:
             break
@@ -109,8 +112,8 @@ public struct FlightNode: Sendable {
             snapshots.append((Snapshot(point: snapshot.point, chunks: chunks), token))
         case .storage(let request): record(request)
         case .close(let connection, _): connections.removeAll { $0 == connection }
-        case .send, .compactLog, .reply, .deliver, .note, .halt, .call, .abandonCall, .imageFile:
-            break
+        case .imageFile(let number, let step): imageSteps.append((number, step))
+        case .send, .compactLog, .reply, .deliver, .note, .halt, .call, .abandonCall: break
         }
     }
 

@@ -44,9 +44,6 @@ extension World {
         options.load.backlogBytes = 0
         options.load.fillBytes = 0
         options.load.pipelines = 0
-        // Nothing completes the operations on image files that the recorded nodes were waiting for.
-        let held = live.flatMap { Holdings.of($0) }
-        if held.contains(where: { $0.name.hasSuffix(".fileOperations") }) { options.leaves = false }
         var world = World(seed: seed, options: options, codecs: codecs)
         world.environment.schedule = Schedule()
         world.connectionNames.clientCount = 0
@@ -87,6 +84,7 @@ extension World {
         for request in recorded.requests { perform(request, host) }
         for block in recorded.blocks { checkers.blocks.add(block) }
         for request in recorded.blockRequests { perform(.blocks(request), host) }
+        adoptImageDirectory(of: host, pending: recorded.imageSteps)
         for result in recorded.partResults { stepWithoutSending(host, .storage(result)) }
         // All connections break. Whatever the nodes send in response is lost.
         for connection in recorded.connections {
