@@ -39,8 +39,12 @@ extension NodeCore {
         if let numbering {
             // The client's session may not be applied here yet. A client must not use a node's
             // session, or another caller's.
-            guard numbering.session <= state.lastSession else { return requests.postpone(number) }
-            guard state.session(numbering.session)?.node == nil,
+            let isApplied = numbering.session <= state.lastSession
+            // One that is this far ahead was opened by a cluster that was restored later.
+            guard isApplied || numbering.session.rawValue - state.position > 1 << 20 else {
+                return requests.postpone(number)
+            }
+            guard isApplied, state.session(numbering.session)?.node == nil,
                 mayUse(numbering.session, as: requests.commands[existing: number].caller)
             else {
                 fail(requests.removeCommand(number), .sessionExpired)

@@ -334,7 +334,7 @@ struct NodeRequestTests {
         let id = net.followers[0]
         let client = net.connectClient(id)
         let unknown = RequestNumbering(
-            session: SessionID(1 << 50), sequence: 1, acknowledgedBelow: 1)
+            session: SessionID(1 << 16), sequence: 1, acknowledgedBelow: 1)
         net.step(id, .request(client, write("x", [1], as: unknown)))
         for value in UInt8(1)...8 {
             #expect(
@@ -342,6 +342,17 @@ struct NodeRequestTests {
                     .reply(.registerWritten(key: "k", version: UInt64(value)))
                 ])
         }
+    }
+
+    @Test("a session of a cluster that was restored later has expired")
+    func sessionOfLaterCluster() {
+        var net = NodeNet.ready()
+        let client = net.connectClient(1)
+        let later = RequestNumbering(session: SessionID(1 << 51), sequence: 1, acknowledgedBelow: 1)
+        #expect(
+            net.send(1, client, write("k", [1], as: later)) == [
+                .reply(.registerFailed(key: "k", .sessionExpired))
+            ])
     }
 
     // MARK: Node sessions

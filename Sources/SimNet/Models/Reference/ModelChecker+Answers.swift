@@ -97,7 +97,8 @@ extension ModelChecker {
             (.banned, _), (.muted, _):
             return false
         case (.sessionExpired, .service(_, let numbering?)):
-            return numbering.session.rawValue <= model.index.rawValue
+            let isOfLaterCluster = numbering.session.rawValue > model.index.rawValue + 1 << 20
+            return (numbering.session.rawValue <= model.index.rawValue || isOfLaterCluster)
                 && !model.sessions.contains { $0.id == numbering.session }
         case (.sessionExpired, _): return true
         case (.invalidContent, _): return false
