@@ -225,8 +225,20 @@ def test_a_lost_server_is_removed_with_the_last_copy_of_an_image(fresh: Servers)
     assert "--accept-loss" in fresh.run(OPERATOR + "parley cluster remove node3", code=1)
     fresh.run(OPERATOR + OPERATIONS["accept-removal"])
     # The operator's settings still name node3, which does not answer.
-    output = fresh.run(OPERATOR + advice(fresh, "unrecoverable images"), code=1)
+    output = fresh.run(OPERATOR + advice(fresh, "unrecoverable images"))
     assert "giving up image" in output and "1 unrecoverable" not in output
+
+
+def test_a_new_image_disk_is_adopted_as_recommended(fresh: Servers) -> None:
+    damage_image(fresh)
+    fresh.run(OPERATOR + "parley blocks verify --timeout 2m")
+    unit, images = "parley@node3", "/var/lib/parley/node3/images"
+    fresh.run(on(3, f"systemctl stop {unit}; rm -r {images}; systemctl start {unit}"))
+    command = advice(fresh, "node3 stores no images")
+    assert "node3" in fresh.run(OPERATOR + "parley blocks list", code=1)
+    fresh.run(OPERATOR + command)
+    until(lambda: list((fresh.root(3) / images[1:]).glob("*_a.txt")), "the image")
+    assert_no_findings(fresh)
 
 
 def test_a_fourth_server_is_added_as_recommended(fresh: Servers) -> None:
@@ -258,6 +270,15 @@ def test_the_only_survivor_goes_on(fresh: Servers) -> None:
     assert advice(fresh, "1 of 3 members are up") == GUIDE["survivor"]
     assert known <= fresh.load.roll_back(fresh.run(GUIDE["survivor"])) < missed
     assert_healthy(fresh, 4, 2, 5)
+
+
+def test_the_only_survivor_goes_on_alone_when_told_to(fresh: Servers) -> None:
+    fresh.run("ip link set port1 down; ip link set port3 down")
+    restore = GUIDE["survivor"].split("parley cluster init")[0]
+    fresh.load.roll_back(fresh.run(restore + on(2, "systemctl start parley@node2")))
+    until(lambda: '"status":503' in read(fresh, "10.0.0.2:8000"), "the refusal")
+    fresh.run(OPERATOR + "parley cluster create --node 10.0.0.2:8000")
+    assert_served(fresh, 2)
 
 
 def test_the_cluster_moves_to_another_ca_without_a_restart(fresh: Servers) -> None:
