@@ -27,7 +27,7 @@ struct RejoinFuzzer {
     }
 
     private mutating func run(after old: History) throws(Violation) {
-        let origin = History.sequence(of: 0, in: History.epoch(of: old.lastSequence) + 1)
+        let origin = History.sequence(of: 0, in: host.node.state.epoch)
         try perform(.addUser(Self.user))
         try changeMessages()
         // The client may know less or more than the backup.

@@ -124,11 +124,10 @@ package struct RecoveryChecker: Checker {
         cluster.objection = objection(to: cluster)
         cluster.numbers = ClusterNumbers(
             highest: clients.highest, restored: state.services.state(of: Registers.self))
-        if cluster.isCommanded {
-            for other in directories.compactMap(\.cluster) {
-                clusters[other].mayWithdraw = true
-                cluster.mayWithdraw = true
-            }
+        for other in directories.compactMap(\.cluster)
+        where cluster.isCommanded || clusters[other].isCommanded {
+            clusters[other].mayWithdraw = true
+            cluster.mayWithdraw = true
         }
         clusters.append(cluster)
     }

@@ -101,12 +101,10 @@ extension World {
         sendWallClock(host)
         guard environment.hosts[host].status == .up else { return }
         // A library's request names the cluster version that it needs, which the node's routes check.
-        // A position implies that version, unless it is from another cluster.
+        // They let a call with a position through, and translate its answer, which the world cannot.
         if case .request(let client, .service(let message, _)) = event,
             !nodes[host].core.state.effectiveVersion.supports(.calls),
-            message.operations.compactMap(\.call).contains(where: {
-                $0.position == 0 || recovery?.hasLaterClusters == true
-            })
+            message.operations.contains(where: { $0.call != nil })
         {
             let refusal = ServerMessage.serviceFailed(
                 service: message.service, key: message.key, .unavailable)

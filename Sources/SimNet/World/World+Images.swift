@@ -26,7 +26,9 @@ extension World {
     private mutating func beginImageOperation(_ host: Int) {
         guard !hosts[host].images.operations.isEmpty else { return }
         let isSlow = host == 0 && phase == .chaos
-        var delay = environment.diskDelay(host) * (isSlow ? options.imageDiskFactor : 1)
+        var delay = environment.diskDelay(host)
+        // The delay may include a stall, whose multiple would far outlast the faults.
+        if isSlow { delay += min(delay * (options.imageDiskFactor - 1), 10_000_000_000) }
         if fails(.imageStall, chance: options.imageFailureChance / 4, host) {
             delay += stepFailures.prng.interval(from: .zero, to: .seconds(8)).nanoseconds
         }

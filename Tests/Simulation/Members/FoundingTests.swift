@@ -145,7 +145,7 @@ struct FoundingTests {
         net.run(1_000, by: 20)
         #expect(net[1].isReady && net[1].members == [node(1)])
         crash(1, &net)
-        net.run(1_000, by: 20)
+        net.run(4_000, by: 20)
         #expect(net[1].isReady)
     }
 

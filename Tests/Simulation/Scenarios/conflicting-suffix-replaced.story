@@ -18,10 +18,10 @@
 3.011 client2 at node1
 3.020 client2 write r0 C
       node2 campaigns in term 3
-      node2 leads in term 3
-      committed to 12
 3.500 client0 at node2
       client0 writes r0: unknown
+      node2 leads in term 3
+      committed to 12
       node1 leads no more
 5.500 client0 write r0 D
       committed to 13

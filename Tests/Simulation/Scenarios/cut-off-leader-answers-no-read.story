@@ -23,6 +23,7 @@
 3.300 client1 read r0
       node1 leads no more
 6.000 heal
+      committed to 14
       client1 reads r0: A
       committed to 15
        the faults stop for node1 node2 node3

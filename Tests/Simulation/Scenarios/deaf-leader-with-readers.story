@@ -30,7 +30,6 @@
 23.600 client0 read r0
        client0 reads r0: unknown
 29.000 heal
-       committed to 17
        the faults stop for node1 node2 node3
        committed to 21
        held

@@ -14,11 +14,10 @@
 3.000 fill disk node1 for 5s
 3.000 client0 write r0 A
       node1 is down
-      node3 campaigns in term 3
-      node3 leads in term 3
-      committed to 13
-      client0 writes r0: done
+      node2 campaigns in term 3
+      node2 leads in term 3
       committed to 14
+      client0 writes r0: done
 6.000 client0 write r0 B
       committed to 15
       client0 writes r0: done

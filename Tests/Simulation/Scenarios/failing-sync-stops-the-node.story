@@ -13,16 +13,16 @@
       client0 writes r0: done
 3.000 fail sync node2 for 1s
 3.000 client0 write r0 A
-      committed to 12
       node2 is down
+      committed to 12
       client0 writes r0: done
 3.500 client0 write r0 B
       committed to 13
       client0 writes r0: done
 4.000 client0 write r0 C
-      node2 starts, boot 2
       committed to 14
       client0 writes r0: done
+      node2 starts, boot 2
       committed to 15
 5.000 client0 write r0 D
       committed to 16

@@ -25,7 +25,7 @@
 6.000 damage node1 everywhere
 6.000 duplicate forward node2->node1 after 1us next 1
 6.001 client0 say lobby again
-      committed to 17
+      committed to 16
       client0 says lobby s0-4: done, number 4
       client0 hears lobby: again, number 4
       committed to 21

@@ -20,9 +20,9 @@
 4.000 jump node1 by -200000s
 6.000 client0 say lobby hello
       committed to 14
+      client1 hears lobby: hello, number 1
       client0 says lobby s0-1: done, number 1
       client0 hears lobby: hello, number 1
-      client1 hears lobby: hello, number 1
        the faults stop for node1 node2 node3
        committed to 24
        held

@@ -71,7 +71,7 @@ struct StorageScenarioTests {
                 7.000 fill disk node3 for 9s
                 12.000 crash node3 for 1s
                 14.000 crash node1 for 8s
-                14.000 candidates all
+                14.000 candidates node2
                 expect no leader at 15900ms
                 expect leader node2 by 21s
                 """

@@ -33,7 +33,9 @@ extension ChatStep {
         let since = start.since?.inFirstEpoch
         let limit = start.limit
         let last = max(room.history.last, room.hostLast)
-        let firstMissed = min(since ?? 0, last) + 1
+        // The host of a mirror may have been restored since the client got its number.
+        let isOfOtherEpoch = room.host != nil && (since ?? 0) >> 40 > last >> 40
+        let firstMissed = isOfOtherEpoch ? 1 : min(since ?? 0, last) + 1
         let firstWanted = max(firstMissed, last + 1 - min(limit ?? last, last))
         let from = max(firstWanted, room.history.first)
         var reply = JoinReply(

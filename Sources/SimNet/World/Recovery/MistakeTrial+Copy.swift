@@ -18,6 +18,8 @@ extension MistakeTrial {
         }
         try runCopy(host, for: Self.timeout)
         try wait { $0.saysOutdated(host) && $0.hosts[host].storage.backgroundJobs.isEmpty }
+        // What it sent before it knew may still be on its way.
+        _ = run(for: .seconds(1)) { _, _ in false }
 
         restart(host)
         let hasSent = run(for: .seconds(1)) { world, event in
