@@ -310,7 +310,8 @@ def restore(load: Load) -> None:
         wait_for_members(restored, 1)
     # Calls may fail during the restart, which would hide a crash.
     assert get("pod/parley-new-1")["status"]["containerStatuses"][0]["restartCount"] == 0
-    with restored.during("1 to 3"):
+    # The only node restarts first.
+    with restored.during("1 to 3", may_fail=True):
         page("regrow")
         wait_for_members(restored)
     load.verify(restored.client, *saved)
