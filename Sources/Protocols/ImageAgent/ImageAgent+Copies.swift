@@ -244,11 +244,12 @@ extension ImageAgent {
 
     private mutating func scanMissingImages(_ node: inout AgentContext) {
         let localID = node.configuration.id
-        guard node.hasLeader, volume.isOwn, node.state.images.missingCount(at: localID) > 0 else {
-            return
-        }
+        let missing = node.state.images.missingCount(at: localID)
+        guard node.hasLeader, volume.isOwn, missing > 0 else { return }
+        // Images that nobody can supply stay missing, so this would keep an idle node busy.
+        let batches = missing > repairs.failedCount ? 16 : 1
         var images = node.state.images.images(from: missingCursor)
-        for _ in 0..<16 * node.imageBatch where mayCopyMore(node) {
+        for _ in 0..<batches * node.imageBatch where mayCopyMore(node) {
             guard let (key, image) = images.next() else {
                 missingCursor = TextKey("")
                 return

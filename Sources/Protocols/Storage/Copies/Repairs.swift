@@ -67,6 +67,8 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
     /// The items that have had a round in vain.
     package private(set) var failures = RepairFailures<Name>()
 
+    private static var pausePerItem: Interval { .milliseconds(20) }
+
     package init() {}
 
     // MARK: Items
@@ -139,7 +141,7 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
         if cursor == nil, isLapDue(at: now), let first = records.first?.key {
             cursor = first
             // What nobody has must not keep the disks busy.
-            let pause = Interval.milliseconds(Int64(500 + 10 * records.count))
+            let pause = Interval.milliseconds(500) + Self.pausePerItem * Int64(records.count)
             lapAt = now + pause * (1 << Int64(min(vainLaps, 6)))
             itemsAtLapStart = records.count
             vainLaps += 1
@@ -157,7 +159,7 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
     /// The items that were added since the last lap lengthen the pause too.
     private func isLapDue(at now: Instant) -> Bool {
         let added = max(0, records.count - itemsAtLapStart)
-        return lapAt == .zero || lapAt + Interval.milliseconds(Int64(10 * added)) <= now
+        return lapAt == .zero || lapAt + Self.pausePerItem * Int64(added) <= now
     }
 
     /// - Parameter first: These sources are asked before the others, and this node before them all.
