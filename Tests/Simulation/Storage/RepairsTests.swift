@@ -56,13 +56,13 @@ struct RepairsTests {
 
     @Test("lost items are searched for less and less often")
     func laps() {
-        // The pauses are 10.5 s, 21 s, 42 s and so on, up to 672 s.
+        // The pauses are 25.5 s, 51 s, 102 s and so on, up to 408 s.
         var repairs = lost(500, among: everyone)
         let counts = (1...1_200).map {
             search(&repairs, among: everyone, at: .zero + .seconds(Int64($0)))
         }
-        #expect(counts[..<600].reduce(0, +) == 5 * 500)
-        #expect(counts[600...].reduce(0, +) == 500)
+        #expect(counts[..<600].reduce(0, +) == 4 * 500)
+        #expect(counts[600...].reduce(0, +) == 2 * 500)
     }
 
     @Test("items that are found after a lap postpone the next one")
@@ -70,7 +70,7 @@ struct RepairsTests {
         var repairs = lost(1, among: everyone)
         for name in 1...500 { repairs.add(name, at: 0) }
         #expect(search(&repairs, among: everyone, at: .zero + .seconds(1)) == 500)
-        #expect(search(&repairs, among: everyone, at: .zero + .seconds(11)) == 501)
+        #expect(search(&repairs, among: everyone, at: .zero + .seconds(26)) == 501)
     }
 
     @Test("the counts follow the members' answers and links")

@@ -67,7 +67,7 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
     /// The items that have had a round in vain.
     package private(set) var failures = RepairFailures<Name>()
 
-    private static var pausePerItem: Interval { .milliseconds(20) }
+    private static var pausePerItem: Interval { .milliseconds(50) }
 
     package init() {}
 
@@ -142,7 +142,7 @@ package struct Repairs<Name: Comparable & Sendable, Location: Equatable & Sendab
             cursor = first
             // What nobody has must not keep the disks busy.
             let pause = Interval.milliseconds(500) + Self.pausePerItem * Int64(records.count)
-            lapAt = now + pause * (1 << Int64(min(vainLaps, 6)))
+            lapAt = now + pause * (1 << Int64(min(vainLaps, 4)))
             itemsAtLapStart = records.count
             vainLaps += 1
             retry = retry == .requested ? .running : .none
