@@ -1,5 +1,6 @@
 // The keys of the cache, and the value of one key.
 
+import { stringifyJSON } from "../javascript/json.js";
 import { statusOf } from "./access.js";
 import { h } from "./dom.js";
 import { bytes, duration } from "./format.js";
@@ -76,7 +77,7 @@ function oneValue(key) {
       if (value?.version === entry.version) return value = { ...value, ...entry };
       try {
         const { data, version } = await read("cache.get", key, { signal });
-        return value = { ...entry, version, text: JSON.stringify(data, null, 2) };
+        return value = { ...entry, version, text: stringifyJSON(data, { indent: 2 }) };
       } catch (error) {
         if (statusOf(error) === 404) return null;
         throw error;

@@ -1,6 +1,7 @@
 // The list of rooms, and one room with its history, attachments and users.
 
 import { Conflict } from "../javascript/index.js";
+import { stringifyJSON } from "../javascript/json.js";
 import { confirmUser, statusOf, store, stored, tokenUser } from "./access.js";
 import { Conversation } from "./conversation.js";
 import { loadParameter } from "./declarations.js";
@@ -222,7 +223,7 @@ function room(conversation, details) {
 const about = ({ description, data }) =>
   (Boolean(description) || data !== undefined) && card("About", null,
     description && h("p.description", { dir: "auto" }, description),
-    data !== undefined && longText(JSON.stringify(data, null, 2), "Data of the room"));
+    data !== undefined && longText(stringifyJSON(data, { indent: 2 }), "Data of the room"));
 
 /**
  * @param {string} id
@@ -382,5 +383,5 @@ const messageView = (name, note, text, data, buttons) =>
     h("div", {},
       h("b", {}, h("bdi", {}, name)), " ", note,
       h("p", { dir: "auto" }, text),
-      data !== undefined && h("code.note", {}, JSON.stringify(data))),
+      data !== undefined && h("code.note", {}, stringifyJSON(data))),
     buttons);

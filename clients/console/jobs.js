@@ -1,5 +1,6 @@
 // The jobs of a queue by state, and one job with its error and history.
 
+import { stringifyJSON } from "../javascript/json.js";
 import { statusOf } from "./access.js";
 import { h } from "./dom.js";
 import { duration, localTime, number } from "./format.js";
@@ -74,7 +75,8 @@ export const states = /** @type {State[]} */ (Object.keys(STATES));
 export const jobLink = (queue, id) => h("a", { href: link("queues", queue, { job: id }) }, `#${id}`);
 
 /** @param {unknown} value */
-export const excerpt = (value) => h("code.excerpt", {}, JSON.stringify(value).slice(0, 200));
+export const excerpt = (value) =>
+  h("code.excerpt", {}, stringifyJSON(value).slice(0, 200));
 
 /** @param {number | null} seconds */
 const ago = (seconds) => (typeof seconds === "number" ? `${duration(seconds)} ago` : "–");
@@ -186,7 +188,7 @@ function details(job, back) {
    * @param {unknown} value
    */
   const json = (title, value) =>
-    value !== null && card(title, null, longText(JSON.stringify(value, null, 2), title));
+    value !== null && card(title, null, longText(stringifyJSON(value, { indent: 2 }), title));
   return [
     h("div.card-head", {}, back,
       h("div.buttons", {},
@@ -202,7 +204,7 @@ function details(job, back) {
         job.group && badge(`group ${job.group}`),
         job.schedule && badge(`schedule ${job.schedule}`),
       ],
-      longText(JSON.stringify(job.message, null, 2), "Message")),
+      longText(stringifyJSON(job.message, { indent: 2 }), "Message")),
     json("Progress", job.progress),
     json("Result", job.result),
     job.result_dropped && h("p.notice.warn", {},

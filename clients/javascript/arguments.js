@@ -1,5 +1,7 @@
 // Validates arguments, so that nothing is silently ignored or altered.
 
+import { stringifyJSON } from "./json.js";
+
 /** @typedef {(message: string, error: unknown) => void} Log */
 
 const CALL = ["signal", "timeout"];
@@ -274,22 +276,23 @@ export function checkUnicode(what, text) {
 }
 
 /**
- * Like `JSON.stringify`, but throws for values that it would drop or replace. It still honors
+ * Like `stringifyJSON`, but throws for values that it would drop or replace. It still honors
  * `toJSON`, and omits `undefined` properties.
  * @param {unknown} root
  * @param {(value: unknown, holder: object) => void} [visit] Sees each value, and may throw.
  */
 export function toJSON(root, visit) {
-  return JSON.stringify(root, function (key, value) {
-    visit?.(value, this);
-    checkUnicode("A key", key);
-    if (typeof value === "string") return checkUnicode(`The value of "${key}"`, value);
-    const isInvalidDate = value === null && tagOf(this[key]) === "Date";
-    if (isInvalidDate || !isRepresentable(value, Array.isArray(this))) {
-      const what = isInvalidDate ? "an invalid Date" : kindOf(value);
-      throw new TypeError(`JSON cannot represent ${what}${key && ` (at "${key}")`}.`);
-    }
-    return value;
+  return stringifyJSON(root, {
+    check(key, value, holder) {
+      visit?.(value, holder);
+      checkUnicode("A key", key);
+      if (typeof value === "string") return checkUnicode(`The value of "${key}"`, value);
+      const isInvalidDate = value === null && tagOf(holder[key]) === "Date";
+      if (isInvalidDate || !isRepresentable(value, Array.isArray(holder))) {
+        const what = isInvalidDate ? "an invalid Date" : kindOf(value);
+        throw new TypeError(`JSON cannot represent ${what}${key && ` (at "${key}")`}.`);
+      }
+    },
   });
 }
 
@@ -300,7 +303,8 @@ export function toJSON(root, visit) {
 function isRepresentable(value, isElement) {
   if (value === undefined) return !isElement;
   if (typeof value === "number") return Number.isFinite(value);
-  return value === null || typeof value === "boolean" || Array.isArray(value) || isRecord(value);
+  if (typeof value === "boolean" || typeof value === "bigint") return true;
+  return value === null || Array.isArray(value) || isRecord(value);
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { probeInterval } from "./client.js";
 import { AttemptError, OUTDATED_NODE, ParleyError } from "./errors.js";
+import { parseJSON, stringifyJSON } from "./json.js";
 import { statuses } from "./routes.js";
 import { after, Condition, now, onAbort, race, Scope, sleep } from "./time.js";
 
@@ -221,7 +222,7 @@ export class Channel {
     if (this.signal.aborted) return;
     let type, data;
     try {
-      ({ type, data = {} } = JSON.parse(text));
+      ({ type, data = {} } = parseJSON(text));
     } catch {
       return this.close(new AttemptError("a message is not valid JSON"));
     }
@@ -299,7 +300,7 @@ export class Channel {
  * @param {Json} data
  */
 function encode(type, data) {
-  const text = JSON.stringify({ type, data });
+  const text = stringifyJSON({ type, data });
   // The node would close the connection, which would look like a retryable failure.
   if (text.length > 1 << 18 && new TextEncoder().encode(text).length > 1 << 20) {
     throw new ParleyError("A request must not exceed 1 MiB.", { status: 413 });

@@ -4,6 +4,7 @@ import { checkOptions, toJSON, warnOnce } from "./arguments.js";
 import { batch } from "./call.js";
 import { affectedMessages } from "./chat.js";
 import { LeaseLost, OutcomeUnknown, ParleyError, Unavailable } from "./errors.js";
+import { parseJSON } from "./json.js";
 import { errorFields } from "./failures.js";
 import { JobContext } from "./headroom.js";
 import { confirm, Lease, STALE } from "./lease.js";
@@ -235,7 +236,7 @@ export class Delivery {
     try {
       const text = toBoundedJSON(result);
       const isSmall = new TextEncoder().encode(text).length <= MAX_RESULT_BYTES;
-      if (isSmall) return { result: JSON.parse(text), require_result: true };
+      if (isSmall) return { result: parseJSON(text), require_result: true };
     } catch (error) {
       if (!(error instanceof TooLarge)) reason = "it is not JSON";
     }

@@ -1,6 +1,8 @@
 // Converts what a handler has thrown, which can be any value, into the fields of a nack. Errors are
 // recognized by symbols, because a program may have both the ESM and the CommonJS library.
 
+import { stringifyJSON } from "./json.js";
+
 /** @typedef {import("./index.js").Json} Json */
 
 /** A node keeps this many bytes. */
@@ -71,7 +73,7 @@ function read(value, key) {
 function print(error) {
   try {
     const isPlain = typeof error === "object" && String(error) === "[object Object]";
-    return String(isPlain ? JSON.stringify(error) : error);
+    return String(isPlain ? stringifyJSON(error) : error);
   } catch {
     return "The handler threw a value that cannot be printed.";
   }

@@ -2,7 +2,10 @@
 
 export const version: string;
 
-/** Stored values are JSON. Give a type argument, as in `cache.get<User>(key)`, to narrow it. */
+/**
+ * Stored values are JSON. Give a type argument, as in `cache.get<User>(key)`, to narrow it.
+ * An integer beyond `Number.MAX_SAFE_INTEGER` is a `bigint`, also as the sum of `cache.increment`.
+ */
 // deno-lint-ignore no-explicit-any
 export type Json = any;
 

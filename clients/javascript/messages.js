@@ -2,6 +2,7 @@
 
 import { toJSON } from "./arguments.js";
 import { ParleyError } from "./errors.js";
+import { parseJSON } from "./json.js";
 
 /** @typedef {import("./index.js").Json} Json */
 
@@ -165,7 +166,7 @@ function ifPresent(name, value) {
  * @param {unknown} data
  */
 export function copyData(data) {
-  return data === undefined ? undefined : JSON.parse(toJSON(data));
+  return data === undefined ? undefined : parseJSON(toJSON(data));
 }
 
 /**

@@ -10,6 +10,7 @@ import {
   cancel, cancelByKey, configure, createSchedules, createSources, listJobs, lookUp, lookUpByKey,
   rateLimit, send,
 } from "./jobs.js";
+import { parseJSON } from "./json.js";
 import { withLock } from "./lock.js";
 import { sendMany } from "./many.js";
 import { build, isBytes, toBatchOperation } from "./request.js";
@@ -77,7 +78,7 @@ export class Parley {
     const operation = toBatchOperation(build(id, name, readOptions("operation", parameters)));
     // Bytes hold encoded JSON, as for `call`. Inside a batch they would become {"0": 123, ...}.
     if (isBytes(operation.body)) {
-      operation.body = JSON.parse(new TextDecoder().decode(operation.body));
+      operation.body = parseJSON(new TextDecoder().decode(operation.body));
     }
     return operation;
   }

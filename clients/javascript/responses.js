@@ -1,6 +1,7 @@
 // Decodes responses, and distinguishes a node's from those of a proxy or another server.
 
 import { AttemptError } from "./errors.js";
+import { parseJSON } from "./json.js";
 
 /**
  * @typedef {import("./platform.js").Incoming} Incoming
@@ -42,7 +43,7 @@ export function decode(incoming) {
   if (incoming.json) return incoming.json;
   if (![JSON_TYPE, PROBLEM_TYPE].includes(mediaType(incoming))) return undefined;
   try {
-    const json = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(incoming.bytes));
+    const json = parseJSON(new TextDecoder("utf-8", { fatal: true }).decode(incoming.bytes));
     return typeof json === "object" && json !== null && !Array.isArray(json) ? json : undefined;
   } catch {
     return undefined;

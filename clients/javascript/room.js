@@ -5,6 +5,7 @@ import { call } from "./call.js";
 import { edit, markRead, publish } from "./chat.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { emitChange, Feed } from "./feed.js";
+import { stringifyJSON } from "./json.js";
 import {
   copyData, removal, toChange, toHistoryPage, toMessage, toSignal,
 } from "./messages.js";
@@ -442,7 +443,7 @@ export class Room {
 
 /** @param {Json} json */
 function detailsOf({ description, data, closed = false }) {
-  return JSON.stringify([description, data, closed]);
+  return stringifyJSON([description, data, closed]);
 }
 
 /** @param {unknown} position */

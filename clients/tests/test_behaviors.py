@@ -352,6 +352,25 @@ def test_a_stopping_worker_asks_for_a_refund(start: Start, cluster: Cluster, nam
     assert (stats(cluster, name)["depth"], stats(cluster, name)["dead_letters"]) == (1, 0)
 
 
+# Data
+
+
+def test_64_bit_integers_stay_exact(start: Start, cluster: Cluster, name: str) -> None:
+    ids = [2**53 - 1, 2**53 + 1, -(2**63), 2**63 - 1, 2**64 - 1]
+    data = {"ids": ids, "text": f'"{2**60}\\', "ratio": 0.12345678901234568, "mass": 1e30}
+    driver = start(cluster.nodes)
+    driver.call("set", key=name, value=data)
+    assert cluster.call("GET", f"/cache/{name}")["data"] == data
+    assert driver.call("get", key=name) == data
+
+    job = driver.call("send", queue=name, data={"result": data}, keep=60)
+    start(cluster.nodes).begin("work", queue=name, grace=0)
+    assert driver.call("job", queue=name, id=job, wait=TIMEOUT)["result"] == data
+
+    driver.call("set", key=name, value=2**53)
+    assert driver.call("increment", key=name, by=1) == 2**53 + 1
+
+
 # Rooms and arguments
 
 

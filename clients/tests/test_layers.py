@@ -23,7 +23,7 @@ CELERY = {
     "interface": "routing channel worker broker backend init",
 }
 JAVASCRIPT = {
-    "basics": "arguments errors routes time platform pace",
+    "basics": "json arguments errors routes time platform pace",
     "wire": "request responses bulk messages streams slots browser node node-socket",
     "transport": "token nodes headroom batcher client",
     "calls": "call many lease channel unclaimed grants loads acks",

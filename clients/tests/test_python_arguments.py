@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from cluster import Cluster
-from parley import AsyncParley, Job, Locked, Parley, _arguments
+from parley import AsyncParley, Job, Locked, Parley
 
 HOUR = timedelta(hours=1)
 
@@ -71,23 +71,22 @@ def test_the_json_hook_converts_every_value_in_the_callers_thread(cluster: Clust
     assert threads == {threading.current_thread()}
 
 
-def test_what_json_would_alter_is_refused_or_reported(
-    parley: Parley, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_what_json_would_alter_is_refused(parley: Parley) -> None:
     cycle: list[object] = []
     cycle.append(cycle)
     for value, reason in [
-        ([{1: "a", "1": "b"}], "the same in JSON"),
         (float("nan"), "not JSON compliant"),
         ("\ud83d", "surrogates not allowed"),
         (cycle, "Circular"),
     ]:
         with pytest.raises(ValueError, match=reason):
             parley.cache.set("py-altered", value)
+    for key in [7, 1.5, True, None]:
+        with pytest.raises(TypeError, match=f"only strings as keys, not {key}"):
+            parley.cache.set("py-altered", {"a": [{key: 1}]})
+        with pytest.raises(TypeError, match="only strings as keys"):
+            parley.send("py-altered", {key: 1})
     assert parley.cache.entry("py-altered") is None
-    _arguments.warn_once.cache_clear()
-    parley.cache.set("py-altered", {"a": {7: 1, 8: 2}})
-    assert caplog.text.count("Keys of type int become strings") == 1
 
 
 def test_a_lock_decorates_only_functions_that_run_when_they_are_called(parley: Parley) -> None:

@@ -149,6 +149,9 @@ END
 BEGIN("/clients/javascript/jobs.js")
 #embed "../../../clients/javascript/jobs.js"
 END
+BEGIN("/clients/javascript/json.js")
+#embed "../../../clients/javascript/json.js"
+END
 BEGIN("/clients/javascript/lease.js")
 #embed "../../../clients/javascript/lease.js"
 END

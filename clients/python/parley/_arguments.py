@@ -65,7 +65,7 @@ def json_body(body: object, default: JSONDefault | None) -> object:
 
 
 def _check_keys(value: object) -> None:
-    """`json` converts the key 1 to "1", even if the dict has both."""
+    """`json` would convert the key 1 to "1", so a reader would not find it."""
     # The list grows during the loop.
     items: list[Any] = [value]
     seen = set()
@@ -73,8 +73,8 @@ def _check_keys(value: object) -> None:
         if isinstance(item, dict):
             children: Iterable[object] = item.values()
             for key in item:
-                if type(key) is not str:
-                    _check_key(key, item)
+                if not isinstance(key, str):
+                    raise TypeError(f"JSON has only strings as keys, not {key!r}. Use str(key).")
         elif isinstance(item, list | tuple):
             children = item
         else:
@@ -83,14 +83,6 @@ def _check_keys(value: object) -> None:
             if type(child) not in _SCALARS and id(child) not in seen:
                 seen.add(id(child))
                 items.append(child)
-
-
-def _check_key(key: object, owner: dict[Any, Any]) -> None:
-    if key is None or isinstance(key, int | float):
-        if (name := json.dumps(key)) in owner:
-            raise ValueError(f"The keys {key!r} and {name!r} are the same in JSON.")
-        kind = type(key).__name__
-        warn_once(f"Keys of type {kind} become strings in JSON, and are read back as such.")
 
 
 def check_has_run(result: object, what: str) -> None:

@@ -6,6 +6,7 @@ import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Parley, PermanentError } from "../../javascript/index.js";
+import { parseJSON, stringifyJSON } from "../../javascript/json.js";
 
 /** @typedef {import("../../javascript/index.js").Json} Json */
 
@@ -24,7 +25,7 @@ let signals;
 let inbox;
 
 /** @param {unknown} value */
-const print = (value) => console.log(JSON.stringify(value));
+const print = (value) => console.log(stringifyJSON(value));
 
 /** @param {import("../../javascript/index.js").Job} job */
 async function handle(job) {
@@ -274,7 +275,7 @@ function detailsOf(it) {
 /** @type {Parley | undefined} */
 let client;
 for await (const line of createInterface({ input: process.stdin })) {
-  const command = JSON.parse(line);
+  const command = parseJSON(line);
   try {
     client ??= new Parley(addresses, { timeout, token, reuseToken: reuse });
     print({ ok: await commands[command.do](client, command) ?? null });

@@ -73,9 +73,20 @@ export async function otherSpellingsTakeEffect() {
   assert.deepEqual(logged, []);
 }
 
+export async function largeNumbersComeBackWithTheirType() {
+  const data = { id: 2n ** 60n + 1n, huge: -(10n ** 40n), double: 2 ** 60, small: 2 ** 53 - 1 };
+  await parley.cache.set(name, data);
+  assert.deepEqual(await parley.cache.get(name), data);
+
+  const room = parley.room(name, { user: "ann", create: true });
+  await room.send("paid", { data });
+  const [message] = await receive(parley.room(name, { user: "ben", history: 1 }), 1);
+  assert.deepEqual(message.data, data);
+}
+
 export async function valuesThatJSONCannotRepresentAreRefused() {
   const wrong = [
-    NaN, -Infinity, 1n, Symbol(), () => {}, new Map([[1, 2]]), new Set([1]), /a/, [undefined],
+    NaN, -Infinity, Symbol(), () => {}, new Map([[1, 2]]), new Set([1]), /a/, [undefined],
     new Date(NaN), Promise.resolve(1), new Uint8Array(2), new ArrayBuffer(2), new Blob(["a"]),
     Object.assign(new Error("no"), { code: 7 }),
   ];

@@ -7,6 +7,8 @@ public enum JSON: Sendable, Hashable {
     case bool(Bool)
     /// An integer that fits in `Int`.
     case int(Int)
+    /// An integer above `Int.max` that fits in 64 bits, such as a hash.
+    case uint(UInt64)
     /// Any other number.
     case double(Double)
     case string(String)
@@ -25,7 +27,12 @@ public enum JSON: Sendable, Hashable {
     public var int: Int? { if case .int(let value) = self { value } else { nil } }
     /// The value of any number, including an integer.
     public var double: Double? {
-        if case .double(let value) = self { value } else { int.map(Double.init) }
+        switch self {
+        case .int(let value): Double(value)
+        case .uint(let value): Double(value)
+        case .double(let value): value
+        default: nil
+        }
     }
     public var string: String? { if case .string(let value) = self { value } else { nil } }
     public var array: [JSON]? { if case .array(let value) = self { value } else { nil } }
@@ -68,6 +75,8 @@ extension JSON: Codable, CustomStringConvertible {
             self = .string(value)
         } else if let value = try? container.decode(Int.self) {
             self = .int(value)
+        } else if let value = try? container.decode(UInt64.self) {
+            self = .uint(value)
         } else if let value = try? container.decode(Double.self) {
             self = .double(value)
         } else if let value = try? container.decode(Bool.self) {
@@ -85,6 +94,7 @@ extension JSON: Codable, CustomStringConvertible {
         case .null: try container.encodeNil()
         case .bool(let value): try container.encode(value)
         case .int(let value): try container.encode(value)
+        case .uint(let value): try container.encode(value)
         case .double(let value): try container.encode(value)
         case .string(let value): try container.encode(value)
         case .array(let value): try container.encode(value)
