@@ -34,6 +34,13 @@ class Node:
     celery_url: str
     _is_closed: bool = False
 
+    def allow(self, nodes: str | Iterable[str]) -> None:
+        """Lets clients reach these addresses during the test, such as that of its own proxy."""
+        from parley._client import Redirection
+
+        assert Redirection.current, "The test has ended."
+        Redirection.current.allow(nodes)
+
     def token(self, user: str, *, read: Iterable[str] = (), write: Iterable[str] = ()) -> str:
         """A token with permissions such as `queue:mail`, for `parley_closed_node`."""
         options = ["--user", user, "--for", "30d"]
@@ -80,7 +87,7 @@ def parley_closed_node(parley_node: Node) -> Node:
 def parley_node(
     _parley_port: int, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[Node]:
-    """A real, empty node for one test, for Celery and for every client without an address.
+    """A real, empty node for one test, for Celery and for every client, whatever its address.
 
     The program is PARLEY_NODE_PROGRAM, or else `parley-node` in the Python environment or in PATH.
     """
@@ -95,8 +102,8 @@ def parley_node(
         monkeypatch.delenv("PARLEY_ACCESS")
     monkeypatch.setenv("PARLEY_HTTP_NODES", node.url)
     monkeypatch.setenv("PARLEY_NODES", address)
-    for name in ["BROKER_URL", "BROKER_READ_URL", "BROKER_WRITE_URL", "RESULT_BACKEND"]:
-        monkeypatch.setenv(f"CELERY_{name}", node.celery_url)
+    monkeypatch.setenv(Redirection.VARIABLE, node.url)
+    _move_celery(node, monkeypatch)
     _reconnect_celery(monkeypatch)
     with tempfile.TemporaryDirectory(prefix="parley-") as directory:
         settings = {"BIND": _HOST, "PORT": str(_parley_port), "DATA_DIR": directory}
@@ -116,6 +123,19 @@ def parley_node(
                     yield node
             finally:
                 process.kill()
+
+
+def _move_celery(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    from parley._celery_urls import moved
+
+    for name in ["BROKER_URL", "BROKER_READ_URL", "BROKER_WRITE_URL", "RESULT_BACKEND"]:
+        url = moved(os.environ.get(f"CELERY_{name}"), node.celery_url)
+        monkeypatch.setenv(f"CELERY_{name}", url or node.celery_url)
+    # Otherwise it does so when it is imported.
+    if "celery" in sys.modules:
+        from parley.celery._testing import keep_paths
+
+        keep_paths()
 
 
 def _reconnect_celery(monkeypatch: pytest.MonkeyPatch) -> None:

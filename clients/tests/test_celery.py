@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 from celery import chord, group
@@ -30,7 +30,7 @@ from installing import run
 from parley import JobInfo, JobState, OutcomeUnknown, Parley, ParleyError
 from parley._cluster import Cluster as LibraryCluster
 from parley._requests import Answer, Request
-from parley.celery import _consumers, _results, _routing
+from parley.celery import _bindings, _consumers, _results, _routing
 
 pytestmark = pytest.mark.long
 
@@ -186,27 +186,58 @@ def test_a_delayed_task_waits_in_the_cluster_and_shows_its_arguments(
     )
 
 
+def test_an_eta_is_a_time_of_day(app: Any, observer: Observer) -> None:
+    eta = datetime.now(UTC).replace(microsecond=0) + timedelta(days=1)
+    app.tasks["echo"].apply_async([1], eta=eta)
+    assert [job.at for job in observer.jobs("delayed")] == [eta]
+
+
+@pytest.mark.parametrize("days", [1, 30])
 def test_a_task_that_is_delivered_early_returns_to_the_cluster(
-    url: str, app: Any, observer: Observer
+    url: str, app: Any, observer: Observer, days: int
 ) -> None:
-    app.tasks["echo"].apply_async([1], eta=datetime.now(UTC) + timedelta(days=30))
-    [job] = observer.jobs("delayed")
-    # As if the longest delay had passed.
-    observer.client.cancel(job.queue, job.id)
-    observer.client.send(job.queue, job.data)
+    app.tasks["echo"].apply_async([1], eta=datetime.now(UTC) + timedelta(days=days))
+    [sent] = observer.jobs("delayed")
+    # As if the longest wait had passed, or the cluster's clock were a day ahead.
+    observer.client.cancel(sent.queue, sent.id)
+    observer.client.send(sent.queue, sent.data, priority=3, attempts=7)
     with connect(url) as connection, Consumer(connection, [Queue("celery")], on_message=print):
         [job] = until(lambda: observer.jobs("delayed"), "the postponement")
-    assert job.deliveries == 0 and (job.due_in or 0) > 6 * DAY
+    assert (job.data, job.deliveries, job.priority, job.attempts) == (sent.data, 0, 3, 7)
+    assert (job.due_in or 0) > (min(days, 7) - 0.5) * DAY and bool(job.at) == (days == 30)
+    assert not observer.jobs("active")
 
 
-@pytest.mark.parametrize(("like_redis", "order"), [(False, [9, 5, 0]), (True, [0, 5, 9])])
-def test_priorities_run_either_way(url: str, like_redis: bool, order: list[int]) -> None:
-    with connect(url, redis_priorities=like_redis) as connection:
-        for priority in (5, 0, 9):
-            Producer(connection).publish(priority, routing_key="q", priority=priority)
-        queue = Queue("q")(connection)
+@pytest.mark.parametrize(
+    ("options", "max_priority", "order"),
+    [
+        ({}, None, [9, 5, 4, 0]),
+        ({}, 5, [5, 9, 4, 0]),
+        ({"redis_priorities": True}, None, [0, 4, 5, 9]),
+        ({"priority_steps": [0, 3, 6, 9]}, None, [0, 5, 4, 9]),
+    ],
+)
+def test_priorities_follow_the_settings(
+    url: str, options: dict[str, object], max_priority: int | None, order: list[int]
+) -> None:
+    with connect(url, **options) as connection:
+        queue = Queue("q", max_priority=max_priority)(connection)
+        for priority in (5, 0, 9, 4):
+            Producer(connection.channel()).publish(
+                priority, "q", priority=priority, declare=[queue]
+            )
         assert [queue.get(no_ack=True).payload for _ in order] == order
         assert queue.get() is None
+
+
+def test_a_message_without_a_binding_goes_to_the_deadletter_queue(
+    url: str, observer: Observer
+) -> None:
+    queue = Queue("q", Exchange("work"), "bound")
+    with connect(url, deadletter_queue="lost") as connection:
+        for number, key in enumerate(["bound", "unbound"]):
+            Producer(connection, queue.exchange).publish(number, key, declare=[queue])
+    assert [job.data["body"] for job in observer.jobs("ready", "lost")] == ["1"]
 
 
 def test_prefetched_messages_are_limited_and_refunded(url: str, observer: Observer) -> None:
@@ -409,7 +440,20 @@ def test_only_a_subscriber_misses_tasks_when_it_is_behind(
     assert [len(observer.jobs("ready", queue)) for queue in ("work", "subscriber")] == [2, 1]
 
 
-def test_a_queue_that_no_longer_expires_keeps_its_tasks(url: str, observer: Observer) -> None:
+def test_a_temporary_queue_outlives_downtime(url: str, observer: Observer) -> None:
+    queue = Queue("q", Exchange("work"), "q", expires=DAY)
+    with connect(url) as owner, connect(url) as sender:
+        queue(owner).declare()
+        # Downtime ends a value, but no lease.
+        observer.client.cache.delete(f"{observer.prefix}celery-subscriber-q")
+        Producer(sender, queue.exchange).publish("kept", "q")
+    assert len(observer.jobs("ready", "q")) == 1
+
+
+def test_a_queue_that_no_longer_expires_keeps_its_tasks(
+    url: str, observer: Observer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_bindings.Bindings, "_lock", AsyncMock())
     work = Exchange("work")
     with connect(url) as old:
         Queue("q", work, "q", expires=60)(old).declare()

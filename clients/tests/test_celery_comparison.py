@@ -214,6 +214,7 @@ SHORT = {"broker_transport_options": {"lease": LEASE, "visibility_timeout": LEAS
 #: Redis keeps its default of an hour.
 SHORT_LEASE = LATE | {"broker_transport_options": {"lease": LEASE}}
 TIMEOUT = NO_RESULT | {"broker_transport_options": {"socket_timeout": 2, "max_retries": 0}}
+STEPS = {"broker_transport_options": {"priority_steps": [*range(10)]}}
 READ_TIMEOUT = {"redis_socket_timeout": 2}
 
 DELAY = "note.delay('b')"
@@ -247,6 +248,7 @@ QUICK = [
     Row("worker: TERM", (stop_worker, SIGTERM), LOADED, EACH),
 ]
 SLOW = [
+    Row("healthy: priority_steps", (priorities,), STEPS, "0 3 9"),
     Row("healthy: order", (bursts,), {}, "123" * 5),
     Row("healthy: a task of 2 MiB", (results, LARGE), {}, "sent", FAILS, "1 MiB"),
     Row("healthy: revoke, workers share a name", (revoke_beside_namesake,), {}, "long"),

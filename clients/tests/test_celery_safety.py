@@ -121,6 +121,31 @@ def test_a_prefetched_task_does_not_start_without_its_lease(
     assert runs.read_text().split()[1:] == ["last"]
 
 
+@pytest.mark.parametrize("pool", ["prefork", "threads"])
+def test_a_worker_without_prefetching_takes_only_what_it_can_run(
+    url: str, app: Any, client: Parley, name: str, runs: Path, pool: str
+) -> None:
+    gate, queue = runs.with_name("gate"), f"{name}.celery"
+    results = [app.send_task("note", [str(runs), word, str(gate)]) for word in "abcde"]
+    with run_worker(url, "--pool", pool, "--concurrency", "2", worker_disable_prefetch=True):
+        # A worker that prefetches receives the next tasks together with these acknowledgments.
+        until(lambda: client.call("queue.stats", queue)["completed_total"] == 2, "acks", TIMEOUT)
+        assert len(list(client.jobs(queue, "ready"))) == 3
+        gate.touch()
+        assert [each.get(TIMEOUT) for each in results] == [None] * 5
+
+
+def test_a_worker_without_a_prefetch_limit_fills_a_large_pool(
+    url: str, app: Any, runs: Path
+) -> None:
+    size = _prefetch.DEFAULT_COUNT + 1
+    for _ in range(size):
+        app.send_task("note", [str(runs), "run", str(runs.with_name("gate"))])
+    settings: Any = {"worker_prefetch_multiplier": 0, "task_acks_late": True}
+    with run_worker(url, "--pool", "gevent", "--concurrency", str(size), **settings):
+        until(lambda: len(runs.read_text().split()) == size, "all tasks", TIMEOUT)
+
+
 def test_a_message_whose_acknowledgment_was_lost_is_not_repeated(
     app: Any, client: Parley, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -9,7 +9,7 @@ from cluster import ROOT
 #: From the bottom up.
 PYTHON = {
     "basics": "arguments errors json routes threads loop handoff signals headroom pace cleanups",
-    "wire": "addresses credentials requests responses connection http nodes",
+    "wire": "addresses celery_urls credentials requests responses connection http nodes",
     "transport": "slots retries transport bulks lanes direct cluster",
     "calls": "attempts grants calls leases guard websocket",
     "services": "values loads locks images downloads queues jobs outcomes deliveries"
@@ -18,7 +18,8 @@ PYTHON = {
     " async_chat async_handlers init main",
 }
 CELERY = {
-    "basics": "errors names urls tls process waits workflows namespace settings messages prefetch",
+    "basics": "errors names urls tls process waits workflows namespace settings messages prefetch"
+    " priorities declarations testing",
     "cluster": "publications bindings revocations replies held consumers results chords",
     "interface": "routing channel worker broker backend init",
 }

@@ -287,7 +287,7 @@ class AsyncRoom(BaseRoom):
     async def send(self, text: str, data: object = None, *, mark_read: bool = False) -> int:
         """Sends a message, with up to 4 KiB of JSON, and returns its sequence number."""
         membership = self._membership
-        return await membership.cluster.run_async(
+        return await self._cluster.run_async(
             membership.send, text, self._core.value(data), mark_read
         )
 
@@ -317,7 +317,7 @@ class AsyncRoom(BaseRoom):
     async def signal(self, name: str, data: object = None) -> None:
         """Tells the others of something transient, such as typing. A refusal is only logged."""
         membership = self._membership
-        await membership.cluster.run_async(membership.signal, name, self._core.value(data))
+        await self._cluster.run_async(membership.signal, name, self._core.value(data))
 
     def events(self) -> AsyncIterator[Event]:
         """Yields messages, their changes, signals and members. Use it or iterate, not both."""

@@ -279,7 +279,7 @@ class Room(BaseRoom):
     def send(self, text: str, data: object = None, *, mark_read: bool = False) -> int:
         """Sends a message, with up to 4 KiB of JSON, and returns its sequence number."""
         membership = self._membership
-        return membership.cluster.run(membership.send, text, self._core.value(data), mark_read)
+        return self._cluster.run(membership.send, text, self._core.value(data), mark_read)
 
     def edit(self, sequence: int, text: str | None = None, data: object = ...) -> Change:
         """Changes the text or the data of a message. `data=None` removes its data."""
@@ -303,7 +303,7 @@ class Room(BaseRoom):
     def signal(self, name: str, data: object = None) -> None:
         """Tells the others of something transient, such as typing. A refusal is only logged."""
         membership = self._membership
-        membership.cluster.run(membership.signal, name, self._core.value(data))
+        self._cluster.run(membership.signal, name, self._core.value(data))
 
     def events(self) -> Iterator[Event]:
         """Yields messages, their changes, signals and members. Use it or iterate, not both."""

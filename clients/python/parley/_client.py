@@ -12,11 +12,12 @@ from collections.abc import Callable, Coroutine, Iterable
 from datetime import datetime
 from typing import Any, ClassVar, Concatenate, ParamSpec, TypeVar, cast
 
-from ._addresses import parse_addresses
+from ._addresses import Address, parse_addresses
 from ._arguments import Duration, JSONDefault, json_body, json_value, seconds, warn_once
 from ._cluster import BlockingSender, Cluster
 from ._credentials import tls_context, token_source
 from ._deliveries import Delivery
+from ._errors import ParleyError
 from ._live_inbox import InboxCopy
 from ._locks import Hold
 from ._loop import background_loop
@@ -35,20 +36,26 @@ _Clusters = dict[asyncio.AbstractEventLoop, Cluster]
 
 
 class Redirection:
-    """For the pytest fixture: while it is entered, clients without an address use its node."""
+    """For the pytest fixture: while it is entered, all clients use its node."""
 
+    #: For child processes: the node's URL, and then the addresses that the test has allowed.
+    VARIABLE = "PARLEY_TEST_NODES"
     current: ClassVar["Redirection | None"] = None
 
-    def __init__(self, url: str, token: str) -> None:
-        self.addresses = parse_addresses(url)
+    def __init__(self, urls: str, token: str | None) -> None:
+        """`urls` is as in the variable. Without `token`, each client finds its own."""
+        node, *allowed = parse_addresses(urls)
+        self.addresses = [node]
+        self.allowed = set(allowed)
         self.token = token
         self.clusters = weakref.WeakKeyDictionary["Core", _Clusters]()
+        self._outer = Redirection.current
 
     def __enter__(self) -> None:
         Redirection.current = self
 
     def __exit__(self, *_: object) -> None:
-        Redirection.current = None
+        Redirection.current = self._outer
         # A worker or room that is left running would reach the next test's node.
         for clusters in list(self.clusters.values()):
             if cluster := clusters.get(background_loop()):
@@ -56,7 +63,18 @@ class Redirection:
 
     @classmethod
     def current_token(cls) -> str:
-        return current.token if (current := cls.current) else ""
+        return (cls.current and cls.current.token) or ""
+
+    def allow(self, nodes: str | Iterable[str]) -> None:
+        self.allowed.update(addresses := parse_addresses(nodes))
+        os.environ[self.VARIABLE] += "".join(f" {each}" for each in addresses)
+
+    def is_allowed(self, addresses: list[Address]) -> bool:
+        return all(each in self.allowed or each in self.addresses for each in addresses)
+
+
+if _inherited := os.environ.get(Redirection.VARIABLE, "").strip():
+    Redirection.current = Redirection(_inherited, None)
 
 
 class Core:
@@ -88,7 +106,8 @@ class Core:
             warn_once("ca has no effect, because no address starts with https://.")
         self.json_default = json_default
         self._has_nodes, self._has_token = nodes is not None, token is not None
-        if token is None and Redirection.current and addresses == Redirection.current.addresses:
+        test = Redirection.current
+        if token is None and test and test.token is not None and addresses == test.addresses:
             # It may outlive this test, as Celery's does, and the next node may require a token.
             token = Redirection.current_token
         self._settings = Settings(addresses, token_source(token), timeout, tls, batching)
@@ -100,11 +119,18 @@ class Core:
     def cluster(self) -> Cluster:
         """The per-process state. A forked child starts with a new one."""
         loop, clusters, settings = background_loop(), self._clusters, self._settings
-        if (redirection := Redirection.current) and not self._has_nodes:
+        if (redirection := Redirection.current) and self._is_redirected(redirection):
             clusters = redirection.clusters.setdefault(self, {})
-            token = settings.token if self._has_token else redirection.token
+            test_token = None if self._has_token else redirection.token
+            token = settings.token if test_token is None else test_token
             settings = dataclasses.replace(settings, addresses=redirection.addresses, token=token)
         return clusters.get(loop) or clusters.setdefault(loop, Cluster(settings))
+
+    def _is_redirected(self, redirection: Redirection) -> bool:
+        """A client that was given the node's own address may outlive the test, as Celery's does."""
+        if self._settings.addresses == redirection.addresses:
+            return not self._has_nodes
+        return not redirection.is_allowed(self._settings.addresses)
 
     def run(
         self,
@@ -185,6 +211,13 @@ class BaseRoom:
         self._membership = membership
         # Otherwise a `for` loop over `parley.room(...)` that ends with `break` would never leave.
         weakref.finalize(self, membership.leave).atexit = False
+
+    @property
+    def _cluster(self) -> Cluster:
+        cluster = self._membership.cluster
+        if Redirection.current and not cluster.is_inherited and cluster is not self._core.cluster:
+            raise ParleyError("This room was joined before the test, on another cluster.")
+        return cluster
 
     @property
     def id(self) -> str:

@@ -9,10 +9,14 @@ from typing import Any
 from celery.app.backends import BACKEND_ALIASES
 from kombu.transport import TRANSPORT_ALIASES
 
-from ._urls import SCHEMES
+from .._celery_urls import SCHEMES
+from .._client import Redirection
+from ._testing import keep_paths
 
 TRANSPORT_ALIASES.update(dict.fromkeys(SCHEMES, f"{__name__}:Transport"))
 BACKEND_ALIASES.update(dict.fromkeys(SCHEMES, f"{__name__}:Backend"))
+if Redirection.current:
+    keep_paths()
 
 
 def __getattr__(name: str) -> Any:

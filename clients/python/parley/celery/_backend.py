@@ -20,8 +20,9 @@ from kombu.exceptions import ContentDisallowed, DecodeError, EncodeError
 from kombu.utils.encoding import bytes_to_str
 
 from .._arguments import log
+from .._celery_urls import moved
 from .._errors import Conflict, Full
-from . import _process
+from . import _process, _testing
 from ._chords import Chord
 from ._errors import OUTAGES
 from ._messages import MAX_DELAY
@@ -54,7 +55,11 @@ class Backend(KeyValueStoreBackend):
 
     def __init__(self, url: str | None = None, **options: Any) -> None:
         super().__init__(url=url, **options)
-        location, conf = parse_urls((url or "parley://").split(";")), self.app.conf
+        conf = self.app.conf
+        if url and _testing.is_node_url(url):
+            # Celery has read this URL before it has loaded this package.
+            url = self.url = moved(conf.result_backend, url) or url
+        location = parse_urls((url or "parley://").split(";"))
         limits, patient_limits = backend_limits(conf, location.options)
         setting = "redis_backend_use_ssl"
         self._prompt = open_namespace(location, limits, conf.get(setting), setting)

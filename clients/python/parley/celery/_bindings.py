@@ -2,20 +2,26 @@
 
 Each exchange has one list in the cache. A temporary queue also has a key of its own, which expires
 unless its owner renews it. Jobs never expire, so whoever finds that key missing purges the queue.
+
+A key also expires while the cluster is down, when its owner cannot renew it. A lease does not. So
+the owner also takes a shared lock of the same name, which counts if the key is missing.
 """
 
 import asyncio
+import contextlib
 import random
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from .._arguments import log
-from .._calls import batch
+from .._calls import batch, call
 from .._errors import Conflict, ParleyError
-from .._requests import Operation, operation
+from .._requests import Operation, build_request, operation
 from .._values import entry, set_request
 from ._namespace import Namespace, Sender
 
 _RETRY_SECONDS = 1
+#: The longest lease of a lock.
+_MAX_LEASE = 86_400
 
 
 class Binding(NamedTuple):
@@ -55,16 +61,18 @@ class Bindings:
             # Written even if it is unchanged, so that a concurrent `remove_expired` fails.
             others = [each for each in bindings if each != binding]
             if await self._write([*others, binding], version, [mark] if lifetime else []):
-                return
+                return await self._lock(binding, lifetime) if lifetime else None
 
     async def keep_alive(self, binding: Binding, lifetime: float | None, is_added: bool) -> None:
         """Adds the binding if necessary, and renews a temporary one until this is canceled."""
         while lifetime or not is_added:
-            await asyncio.sleep(lifetime / 3 if lifetime and is_added else _RETRY_SECONDS)
+            interval = min(lifetime, _MAX_LEASE) / 3 if lifetime and is_added else _RETRY_SECONDS
+            await asyncio.sleep(interval)
             try:
                 if lifetime:
                     renewal = set_request(self._mark(binding), True, lifetime, None)
                     (await self._sender.send(renewal)).check()
+                    await self._lock(binding, lifetime)
                 if binding not in (await self._read())[0]:
                     await self.add(binding, lifetime)
                 is_added = True
@@ -94,7 +102,7 @@ class Bindings:
         while True:
             bindings, version = await self._read()
             checked = [each for each in recipients or bindings if each.is_temporary]
-            alive = await self._sender.entries([self._mark(each) for each in checked])
+            alive = await self._alive([self._mark(each) for each in checked])
             listed = {each.queue for each in bindings}
             gone = [q for q in checked if self._mark(q) not in alive or q.queue not in listed]
             # A batch has at most 64 operations.
@@ -107,6 +115,21 @@ class Bindings:
                 recipients = gone
             if not recipients:
                 return
+
+    async def _lock(self, binding: Binding, lifetime: float) -> None:
+        """The key is enough while the cluster runs, so a refusal is no error."""
+        lease: dict[str, Any] = {"lock_type": "shared", "ttl": min(lifetime, _MAX_LEASE)}
+        with contextlib.suppress(ParleyError):
+            await call(self._sender, "lock.acquire", self._mark(binding), None, lease)
+
+    async def _alive(self, marks: list[str]) -> set[str]:
+        alive = set(await self._sender.entries(marks))
+        missing = [mark for mark in marks if mark not in alive]
+        locks = await self._sender.send_all([build_request("lock.get", mark) for mark in missing])
+        for mark, lock in zip(missing, locks, strict=True):
+            if not lock.is_error(403) and lock.json()["status"] == "held":
+                alive.add(mark)
+        return alive
 
     def _mark(self, binding: Binding) -> str:
         return f"{self._namespace.prefix}celery-subscriber-{binding.queue}"

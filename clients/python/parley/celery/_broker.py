@@ -11,18 +11,20 @@ import time
 from typing import Any
 from urllib.parse import unquote, urlsplit
 
-from celery import signals
+from celery import current_app, signals
 from kombu.transport import virtual
 
 from .._arguments import warn_once
+from .._celery_urls import moved
 from .._errors import Postpone
 from .._routes import VERSION
-from . import _names, _process
+from . import _names, _process, _testing
 from ._channel import Channel
 from ._consumers import Inbox
+from ._declarations import EXCHANGE_TYPES, check_task_queue
 from ._errors import OUTAGES, translated
 from ._namespace import Namespace, Sender, open_namespace
-from ._settings import BrokerOptions
+from ._settings import USE_A_PATH, BrokerOptions, unsupported
 from ._urls import parse_urls, without_secrets
 
 
@@ -36,13 +38,19 @@ class Transport(virtual.Transport):
     # kombu's own parsing drops the scheme if `broker_transport` is set, and with it TLS.
     can_parse_url = True
     implements = virtual.Transport.implements.extend(
-        asynchronous=True, exchange_type=frozenset(["direct", "topic", "fanout"])
+        asynchronous=True, exchange_type=EXCHANGE_TYPES
     )
     _hub: Any = None
     _pid: int | None = None
 
     def __init__(self, client: Any, **options: Any) -> None:
         super().__init__(client, **options)
+        #: By queue. kombu declares a queue only once for all channels of a connection.
+        self.max_priorities: dict[str, int] = {}
+        if _testing.is_node_url(client.hostname):
+            # Celery has read this URL before it has loaded this package.
+            own = moved(current_app.conf.broker_write_url, client.hostname)
+            client.hostname = own or client.hostname
         if "://" in (client.hostname or ""):
             _take_urls(client)
         # The library fails over, so each of kombu's attempts covers all nodes and earns a pause.
@@ -77,6 +85,8 @@ class Transport(virtual.Transport):
     def namespace(self) -> Namespace:
         client = self.client
         location = parse_urls(self._urls())
+        if not location.prefix and client.virtual_host.strip("/"):
+            raise unsupported("broker_vhost with a list of URLs", USE_A_PATH)
         location = location._replace(token=client.password, options=client.transport_options)
         return open_namespace(location, self.options.limits, client.ssl, "broker_use_ssl")
 
@@ -158,12 +168,39 @@ def _always(_retries: int) -> bool:
     return True
 
 
+def _check_at_startup(app: Any, is_worker: bool) -> None:
+    """Otherwise a refusal would wait for the first task that is sent to the queue."""
+    queues, reader = app.amqp.queues, app.connection_for_read().transport
+    try:
+        for transport in (reader, app.connection_for_write().transport):
+            if isinstance(transport, Transport):
+                for queue in queues.values():
+                    check_task_queue(queue, transport.options.priorities)
+        if is_worker and isinstance(reader, Transport):
+            shared = [name for name, each in queues.consume_from.items() if _is_shared(each)]
+            reader.options.priorities.check_consumer(shared)
+    except ValueError as error:
+        # Celery would log any other exception of a signal's receiver, and go on.
+        raise SystemExit(str(error)) from None
+
+
+def _is_shared(queue: Any) -> bool:
+    """False for a broadcast, and for the queue of `worker_direct`."""
+    return not queue.name.endswith(".dq2") and getattr(queue.exchange, "type", "") != "fanout"
+
+
 def _on_worker_init(sender: Any, **_: Any) -> None:
     """A worker has loaded its transport, and so this module, before it sends the signal."""
+    _check_at_startup(sender.app, is_worker=True)
     if sender.app.connection_for_read().transport.driver_type == Transport.driver_type:
         from ._worker import install
 
         install(sender)
 
 
+def _on_beat_init(sender: Any, **_: Any) -> None:
+    _check_at_startup(sender.app, is_worker=False)
+
+
 signals.worker_init.connect(_on_worker_init)
+signals.beat_init.connect(_on_beat_init)

@@ -10,22 +10,19 @@ from .._errors import Full, ParleyError, Postpone
 from .._grants import Grants
 from .._requests import Answer, build_request
 from ._consumers import Consumer, Received
+from ._declarations import check_consumer
 from ._errors import OUTAGES, translated
 from ._held import Crash, Held, Rejection
 from ._messages import parse_job
-from ._prefetch import Prefetch
+from ._prefetch import DEFAULT_COUNT, Prefetch
 from ._routing import RoutingChannel
-from ._settings import warn_of
 from ._waits import seconds_waited
-
-#: The prefetch count of a consumer that has none, or that does not acknowledge.
-_DEFAULT_PREFETCH = 100
 
 
 class Channel(RoutingChannel):
     def __init__(self, connection: Any, **options: Any) -> None:
         super().__init__(connection, **options)
-        self._prefetch = Prefetch(_DEFAULT_PREFETCH, self._options.queue_order)
+        self.prefetch = Prefetch(DEFAULT_COUNT, self._options.queue_order)
         #: By tag.
         self._active: dict[str, Consumer] = {}
         #: The active consumers, and the canceled ones that may still hold jobs.
@@ -38,7 +35,7 @@ class Channel(RoutingChannel):
     ) -> None:
         """The count applies to all queues of the channel together."""
         self.is_consuming = True
-        self._cluster.call_soon(lambda: self._prefetch.resize(prefetch_count or _DEFAULT_PREFETCH))
+        self._cluster.call_soon(lambda: self.prefetch.resize(prefetch_count or DEFAULT_COUNT))
 
     def basic_consume(
         self,
@@ -55,9 +52,9 @@ class Channel(RoutingChannel):
                 revoked.add(received.message["headers"]["id"])
             callback(self._accept(received, no_ack))
 
-        warn_of(options.get("arguments"), f"in the consumer_arguments of the queue {queue!r}")
+        check_consumer(queue, options.get("arguments"))
         queue, inbox = self._aliases.get(queue, queue), self.connection.inbox
-        prefetch = Prefetch(_DEFAULT_PREFETCH) if no_ack else self._prefetch
+        prefetch = Prefetch(DEFAULT_COUNT) if no_ack else self.prefetch
         consumer = Consumer(self._prompt, queue, self._options.lease, prefetch, inbox, deliver)
         self._workers = [*(each for each in self._workers if not each.is_done), consumer]
         self._active[consumer_tag] = consumer

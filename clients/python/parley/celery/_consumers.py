@@ -14,16 +14,17 @@ from dataclasses import dataclass
 from typing import Any, Literal, cast
 
 from .._arguments import log
+from .._calls import batch, call
 from .._deliveries import Delivery, Settlement
-from .._errors import Postpone
+from .._errors import ParleyError, Postpone
 from .._handoff import Mailbox, Reply
-from .._requests import Answer, Request, build_request
+from .._requests import Answer, Request, build_request, operation
 from .._values import get_many, read_requests
 from .._workers import Finished, Worker
 from . import _revocations
 from ._errors import OUTAGES
 from ._held import Held, settlement_of
-from ._messages import Message, parse_job, seconds_until_due
+from ._messages import AT_ETA, Message, next_delivery, parse_job, seconds_until_due
 from ._namespace import Namespace
 from ._prefetch import Prefetch
 
@@ -318,10 +319,29 @@ class Consumer(Worker):
         for received, keys in jobs:
             received.is_revoked = _revocations.is_revoked(received.message, keys, stored)
             delay = 0 if received.is_revoked else seconds_until_due(received.message)
-            if delay > _DUE_SOON_SECONDS or self._stopping.is_set():
+            if delay <= _DUE_SOON_SECONDS and not self._stopping.is_set():
+                self._inbox.put(received)
+            elif delay <= _DUE_SOON_SECONDS or AT_ETA in received.delivery.data:
+                # If the cluster's clock is ahead of ours, `at` would return the job at once.
                 received.settle(Postpone(delay))
             else:
-                self._inbox.put(received)
+                self._spawn(self._send_again(received))
+
+    async def _send_again(self, received: Received) -> None:
+        """Replaces the job by one with a new `at`, which a nack cannot give."""
+        delivery, (at, fields) = received.delivery, next_delivery(received.message)
+        queue, data = delivery.queue, delivery.data | fields
+        # If this fails, the nack postpones the job.
+        with contextlib.suppress(ParleyError):
+            job = await call(self._cluster, "queue.job", queue, None, {"id": delivery.id})
+            options = {name: job[name] for name in ("priority", "attempts")}
+            ack = operation("queue.ack", queue, delivery.receipt)
+            await batch(
+                self._cluster, [ack, operation("queue.send", queue, data, at=at, **options)]
+            )
+            delivery.lease.end()
+            self._drop(delivery)
+        received.settle(Postpone(seconds_until_due(received.message)))
 
     def _settlement(self, finished: Finished) -> Settlement | None:
         """Celery does not stop a task that has lost its lease, so its acknowledgment stands."""

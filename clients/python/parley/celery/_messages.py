@@ -10,25 +10,41 @@ from kombu.utils import json
 from .._queues import send_request
 from .._requests import Parameter, Request
 
-#: The longest delay of a job. A task that is due later is postponed when it is delivered.
+#: The longest wait of a job. A task that is due later is checked for a revocation, and sent again.
 MAX_DELAY = 7 * 86_400
 #: These headers come first in a job, because the console's lists show only its beginning.
 _SUMMARY = {"task": "task", "args": "argsrepr", "kwargs": "kwargsrepr"}
+
+#: In a job that the cluster delivers at its task's `eta`, and not before.
+AT_ETA = "at_eta"
 
 Message = dict[str, Any]
 
 
 def seconds_until_due(message: Message) -> float:
-    """From 0 to `MAX_DELAY`. An invalid time is left for the worker to report."""
+    """From 0 to `MAX_DELAY`."""
+    return round(min(max(_eta(message) - time.time(), 0), MAX_DELAY), 3)
+
+
+def next_delivery(message: Message) -> tuple[datetime | None, dict[str, bool]]:
+    """The `at` of the message's job, and fields for that job. A `delay` would slip by downtime."""
+    eta, now = _eta(message), time.time()
+    if eta <= now:
+        return None, {}
+    at = min(eta, now + MAX_DELAY)
+    return datetime.fromtimestamp(at, UTC), {AT_ETA: True} if at == eta else {}
+
+
+def _eta(message: Message) -> float:
+    """0 if there is none. An invalid time is left for the worker to report."""
     if not (eta := message["headers"].get("eta")):
         return 0
     try:
         due = datetime.fromisoformat(eta)
-        # Celery, too, takes a time without a zone to be UTC.
-        remaining = due.replace(tzinfo=due.tzinfo or UTC).timestamp() - time.time()
     except (TypeError, ValueError):
         return 0
-    return round(min(max(remaining, 0), MAX_DELAY), 3)
+    # Celery, too, takes a time without a zone to be UTC.
+    return due.replace(tzinfo=due.tzinfo or UTC).timestamp()
 
 
 def job_request(queue: str, message: Message, key: str, **options: Parameter) -> Request:
@@ -38,15 +54,15 @@ def job_request(queue: str, message: Message, key: str, **options: Parameter) ->
     rest = {**message, "headers": headers, "sent_at": round(time.time(), 3)}
     if not isinstance(message["body"], str):
         rest["base64"] = base64.b64encode(rest.pop("body")).decode()
-    options["delay"] = seconds_until_due(message) or None
+    options["at"], fields = next_delivery(message)
     try:
-        return send_request(queue, summary | rest, key, options)
+        return send_request(queue, summary | rest | fields, key, options)
     except (TypeError, ValueError):
         # A header may hold a value that only kombu's JSON can represent, such as a UUID, or the
         # surrogates of a file name that is not UTF-8.
         shown = {name: str(summary[name]).encode(errors="replace").decode() for name in summary}
         encoded = json.dumps({**rest, "headers": message["headers"]})
-        return send_request(queue, shown | {"encoded": encoded}, key, options)
+        return send_request(queue, shown | {"encoded": encoded} | fields, key, options)
 
 
 def parse_job(job: dict[str, Any], receipt: str, is_redelivered: bool) -> Message:

@@ -17,6 +17,7 @@ APPLIED_ANYWAY = (RETRY_POLICY - {"timeout"}) | {"connect_retries_timeout", "con
 BROKER = APPLIED_ANYWAY | {
     *("lease", "attempts", "redis_priorities", "queue_order_strategy", "timeout"),
     *("socket_timeout", "socket_connect_timeout", "read_timeout", "write_timeout"),
+    *("priority_steps", "deadletter_queue"),
 }
 BACKEND = {"timeout", "socket_timeout", "retry_policy", "global_keyprefix", "result_chord_ordered"}
 #: Without the prefix `ssl_`.
@@ -25,12 +26,12 @@ TLS = {
     *("certfile", "keyfile", "password"),
 }
 
-_KOMBU = """body_encoding deadletter_queue polling_interval connect_timeout heartbeat login_method
+_KOMBU = """body_encoding polling_interval connect_timeout heartbeat login_method
     virtual_host failover_strategy"""
 _REDIS = """ack_emulation additional_connection_errors client_name credential_provider db
     decode_responses ssl
     fanout_patterns fanout_prefix global_keyprefix health_check_interval master_name max_connections
-    min_other_sentinels priority_steps protocol reauth_check_interval retry_on_timeout retry_policy
+    min_other_sentinels protocol reauth_check_interval retry_on_timeout retry_policy
     sentinel_fanout_compat sentinel_kwargs sep socket_keepalive socket_keepalive_options
     unacked_index_key unacked_key unacked_mutex_expire unacked_mutex_key unacked_restore_interval
     unacked_restore_limit unacked_restore_throttle visibility_timeout"""

@@ -6,8 +6,11 @@ the limit is reached, the job is returned for other workers, and the queue await
 """
 
 import time
+from collections.abc import Sized
 from typing import Protocol
 
+#: The prefetch count of a consumer that has none, or that does not acknowledge.
+DEFAULT_COUNT = 100
 #: While a queue keeps its turn, one request both settles its jobs and receives the next ones.
 _TURN_SECONDS = 0.05
 
@@ -32,6 +35,8 @@ class Prefetch:
         self.limit = limit
         #: The jobs that kombu has, is about to get, or has settled since the last flush.
         self.in_use = 0
+        #: The acknowledged tasks that still count toward the limit. Any thread may change it.
+        self.running: Sized = ()
         #: In the order of their turns.
         self.members: list[Member] = []
         self._order = order
@@ -41,7 +46,7 @@ class Prefetch:
     @property
     def is_full(self) -> bool:
         """kombu must not get another job."""
-        excess = self.in_use - self.limit
+        excess = self.in_use + len(self.running) - self.limit
         return excess >= 0 and excess >= sum(each.gathered for each in self.members)
 
     def join(self, member: Member) -> None:
@@ -60,7 +65,7 @@ class Prefetch:
 
     def distribute(self, settling: Member | None = None) -> None:
         """If all queues are empty, `settling` keeps its slots, which costs it no request."""
-        free = self.limit - self.in_use
+        free = self.limit - self.in_use - len(self.running)
         ready = [each for each in self.members if not each.is_empty and not each.is_returning]
         if ready:
             if (free := free - sum(each.open_slots for each in ready)) > 0:

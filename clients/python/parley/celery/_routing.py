@@ -14,11 +14,13 @@ from .._errors import Full
 from .._requests import Request
 from . import _process, _replies, _revocations
 from ._bindings import Binding, Bindings
+from ._declarations import check_declaration, check_exchange
 from ._errors import OUTAGES, ParleyError, translated
 from ._messages import Message, job_request
 from ._namespace import Background, Limits, Namespace
+from ._priorities import HIGHEST
 from ._publications import Publication
-from ._settings import BrokerOptions, check_queue, duration, warn_of
+from ._settings import BrokerOptions, duration, warn_of
 from ._workflows import use_headroom, wait_for_room
 
 #: A temporary queue outlives its owner by at least this many leases.
@@ -55,9 +57,11 @@ class RoutingChannel(virtual.Channel):
 
     # Queues and bindings
 
-    def exchange_declare(self, exchange: str | None = None, *args: Any, **options: Any) -> None:
-        warn_of(options.get("arguments"), f"of the exchange {exchange!r}")
-        super().exchange_declare(exchange, *args, **options)
+    def exchange_declare(
+        self, exchange: str | None = None, type: str = "direct", *args: Any, **options: Any
+    ) -> None:
+        check_exchange(exchange, type, options.get("arguments"))
+        super().exchange_declare(exchange, type, *args, **options)
 
     def prepare_queue_arguments(self, arguments: dict[str, Any], **options: Any) -> Any:
         return base.to_rabbitmq_queue_arguments(arguments, **options)
@@ -67,7 +71,8 @@ class RoutingChannel(virtual.Channel):
         queue = queue or f"amq.gen-{new_key()}"
         if passive:
             return queue_declare_ok_t(queue, self._size(queue), 0)
-        check_queue(queue, options)
+        if (highest := check_declaration(queue, options, self._options.priorities)) < HIGHEST:
+            self.connection.max_priorities[queue] = highest
         self._declarations[queue] = options
         return queue_declare_ok_t(queue, 0, 0)
 
@@ -224,7 +229,8 @@ class RoutingChannel(virtual.Channel):
         self, queue: str, message: Message, publication: Publication, limit: int | None = None
     ) -> Request:
         options, name = self._options, self._prompt.prefix + queue
-        priority = self._get_message_priority(message, reverse=options.redis_priorities) or None
+        highest = self.connection.max_priorities.get(queue, HIGHEST)
+        priority = options.priorities.of_job(self._get_message_priority(message), highest) or None
         request = job_request(
             name,
             message,
@@ -286,10 +292,11 @@ class RoutingChannel(virtual.Channel):
             own = [each for name, each in self._permanent if name == exchange]
             matching = [each for each in own if self._matches(exchange, each, routing_key)]
             if matching and bindings.has_removals():
-                return
+                matching = []
             for binding in matching:
                 namespace.run(bindings.add, binding, None)
         recipients = list({each.queue: each for each in matching}.values())
+        recipients = recipients or self._fallback(exchange)
         # A task queue with `expires` is temporary too, but must not miss tasks.
         is_task = "task" in message["headers"]
         subscribers = {
@@ -309,3 +316,10 @@ class RoutingChannel(virtual.Channel):
                 warn_once("A subscriber misses messages, because it has too many unread ones.")
             else:
                 answer.check()
+
+    def _fallback(self, exchange: str) -> list[Binding]:
+        """For a message that no binding matches. A late reply to a command is not worth keeping."""
+        queue, kind = self._options.deadletter_queue, self.typeof(exchange).type
+        if not queue or kind != "direct" or exchange.endswith(".pidbox"):
+            return []
+        return [Binding(queue, "", False, kind)]

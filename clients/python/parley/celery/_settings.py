@@ -1,4 +1,8 @@
-"""Reads the settings of Celery and kombu, and warns of each one that has no effect."""
+"""Reads the settings of Celery and kombu.
+
+A setting that decides which tasks run, when or in what order is applied, or else refused. Any other
+setting without effect causes a warning.
+"""
 
 import math
 from collections.abc import Iterable, Mapping
@@ -10,6 +14,7 @@ from celery.backends.base import Backend
 from .._arguments import seconds, warn_once
 from . import _names
 from ._namespace import Limits
+from ._priorities import Priorities, is_on
 
 #: Celery's default for `broker_connection_timeout`. It is enough to replace a hung leader.
 _TIMEOUT = 4.0
@@ -30,21 +35,23 @@ _UNUSED_BY_BACKEND = (
     *("redis_retry_on_timeout", "redis_backend_health_check_interval", "redis_client_name"),
     *("redis_backend_credential_provider", "result_chord_retry_interval"),
 )
-_WATCH_DEPTH = "No task is dropped. Alert on the queue's depth, or give the tasks `expires`."
 _REMEDIES = {
-    "global_keyprefix": (
-        "Applications with different prefixes run each other's tasks. Drain the queues, and then"
-        " give each application a path, as in parley://host:8000/staging."
-    ),
     "visibility_timeout": "Leases are renewed while a task runs. See the option `lease`.",
-    "priority_steps": "Priorities are 0 to 9. Set `redis_priorities` to make 0 the highest.",
     "redis_password": "Put a token in PARLEY_ACCESS.",
     "redis_socket_connect_timeout": "redis_socket_timeout includes the time to connect.",
-    "message_ttl": "Give the tasks `expires` instead.",
-    "max_length": _WATCH_DEPTH,
-    "max_length_bytes": _WATCH_DEPTH,
-    "max_priority": "Priorities are 0 to 9, and higher ones count as 9.",
 }
+#: These keep applications apart, except with the listed values. A path does that too, but applying
+#: them as one would rename the queues of an application that has tasks waiting.
+_SEPARATORS = {
+    "global_keyprefix": ("",),
+    "db": ("", "0"),
+    "virtual_host": ("", "/", "0"),
+    "fanout_prefix": ("", "true", "false", "1", "0", "/{db}."),
+}
+USE_A_PATH = (
+    "Applications would get each other's tasks. Remove it, and give each application a path, as in"
+    " parley://host:8000/staging. Tasks that are already queued do not move to a new path."
+)
 
 
 class BrokerOptions:
@@ -59,12 +66,14 @@ class BrokerOptions:
         self.attempts = str(options.pop("attempts", _MAX_ATTEMPTS))
         if not self.attempts.isdecimal() or not 1 <= int(self.attempts) <= _MAX_ATTEMPTS:
             raise ValueError(f"attempts must be from 1 to {_MAX_ATTEMPTS}, not {self.attempts}.")
-        #: 0 is the highest priority, not 9.
-        switch = str(options.pop("redis_priorities", "")).lower()
-        self.redis_priorities = switch not in ("", "0", "false", "no", "off")
-        self.queue_order = _STRATEGIES[0]
-        if options.get("queue_order_strategy") in _STRATEGIES:
-            self.queue_order = options.pop("queue_order_strategy")
+        self.priorities = Priorities(options)
+        self.queue_order = options.pop("queue_order_strategy", _STRATEGIES[0])
+        if self.queue_order not in _STRATEGIES:
+            subject = f"queue_order_strategy {self.queue_order!r}"
+            raise unsupported(subject, f"Use one of {', '.join(_STRATEGIES)}.")
+        #: It gets the messages for which a direct exchange has no binding.
+        self.deadletter_queue: str | None = options.pop("deadletter_queue", None)
+        _refuse_unsupported(options)
 
         usual = duration("broker_connection_timeout", connect_timeout or _TIMEOUT)
         own = _take_timeout(options, "timeout")
@@ -79,6 +88,16 @@ class BrokerOptions:
             in_task if connect == _TIMEOUT else connect
         )
         warn_of(options.keys() - _names.APPLIED_ANYWAY, "in broker_transport_options")
+
+
+def _refuse_unsupported(options: dict[str, Any]) -> None:
+    """Removes these options if they ask for what Parley does anyway."""
+    for name, neutral in _SEPARATORS.items():
+        if str(options.pop(name, "")).lower() not in neutral:
+            raise unsupported(f"The transport option {name}", USE_A_PATH)
+    if not is_on(options.pop("ack_emulation", True)):
+        remedy = "The tasks of a dead worker run again. To prevent that, set `attempts` to 1."
+        raise unsupported("Turning off ack_emulation", remedy)
 
 
 def backend_limits(conf: Any, url_options: Mapping[str, Any]) -> tuple[Limits, Limits]:
@@ -146,22 +165,14 @@ def check_worker(conf: Any) -> None:
     _warn_of_changed(conf, _UNUSED_BY_BROKER)
 
 
-def check_queue(queue: str, declaration: Mapping[str, Any]) -> None:
-    ignored = set(declaration.get("arguments") or ())
-    # Celery's own queues have a TTL, for which `check_worker` names the setting.
-    if queue.endswith(".pidbox") or (declaration.get("auto_delete") and "x-expires" in ignored):
-        ignored.discard("x-message-ttl")
-    warn_of(ignored - {"x-expires"}, f"of the queue {queue!r}")
-
-
 def _warn_of_changed(conf: Any, names: Iterable[str]) -> None:
     warn_of([n for n in names if conf.get(n) and conf.get(n) != DEFAULTS.get(n)], "in the settings")
 
 
 def warn_of(names: Iterable[str] | None, place: str) -> None:
     for name in sorted(names or ()):
-        # `Queue(message_ttl=)` arrives as `x-message-ttl`.
-        keyword = name.removeprefix("x-").replace("-", "_")
-        remedy = _REMEDIES.get(keyword, "")
-        shown = f"{keyword} ({name})" if remedy and keyword != name else name
-        warn_once(f"{shown} {place} has no effect with Parley. {remedy}".strip())
+        warn_once(f"{name} {place} has no effect with Parley. {_REMEDIES.get(name, '')}".strip())
+
+
+def unsupported(subject: str, remedy: str) -> ValueError:
+    return ValueError(f"{subject} is not supported by Parley. {remedy}")

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 from urllib.parse import parse_qsl, unquote, urlsplit
 
-SCHEMES = {"parley": "http", "parleys": "https"}
+from .._celery_urls import SCHEMES
 
 
 class Location(NamedTuple):

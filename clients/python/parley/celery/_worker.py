@@ -5,6 +5,8 @@ is requeued, and how long the worker is willing to wait for its broker.
 
 import asyncio
 import functools
+import logging
+import math
 import os
 import sys
 from typing import Any
@@ -20,11 +22,14 @@ from . import _process, _replies, _settings, _waits
 from ._consumers import Inbox
 from ._errors import OUTAGES
 from ._namespace import Limits, Namespace, Sender
+from ._prefetch import DEFAULT_COUNT, Prefetch
 
 _THREADS = "celery.concurrency.thread"
 _PROBE_SECONDS = 2
 #: A shorter outage may be a failover, after which the running tasks still have their leases.
 _MIN_OUTAGE_SECONDS = 4
+#: How soon a worker without prefetching notices that a task has ended.
+_END_SECONDS = 0.02
 
 
 def install(worker: Any) -> None:
@@ -42,18 +47,25 @@ class ParleyStep(bootsteps.StartStopStep):
         super().__init__(consumer, **options)
         self._tasks: list[asyncio.Task[None]] = []
         self._has_started = False
+        #: Unless the worker may prefetch: the running tasks that were acknowledged as they started.
+        self._running: set[Any] | None = None
         # An application in a test may have been given another broker since `install`.
         self.enabled = consumer.conninfo.transport.driver_type == "parley"
         if self.enabled:
             _process.workers[os.getpid()] = consumer.app
-            _guard_requests(consumer)
+            if consumer.app.conf.get("worker_disable_prefetch"):
+                self._running = set()
+                logging.getLogger("celery.worker.consumer.tasks").addFilter(_is_true_of_parley)
+            _set_prefetch_count(consumer, is_disabled=self._running is not None)
+            _guard_requests(consumer, self._running)
             if consumer.pool.uses_semaphore:
                 _waits.share_with(consumer.pool)
 
     def start(self, consumer: Any) -> None:
         transport, conf = consumer.connection.transport, consumer.app.conf
         namespace, inbox = transport.namespace, transport.inbox
-        inbox.concurrency = consumer.controller.max_concurrency or consumer.controller.concurrency
+        inbox.concurrency = _concurrency(consumer)
+        prefetch = consumer.connection.default_channel.prefetch
         _settings.check_worker(conf)
         # The pool outlives a reconnection.
         if not self._has_started:
@@ -68,6 +80,9 @@ class ParleyStep(bootsteps.StartStopStep):
         )
 
         async def spawn() -> None:
+            if self._running is not None:
+                prefetch.running = self._running
+                self._tasks.append(namespace.cluster.spawn(_free_slots(prefetch, self._running)))
             if has_replies:
                 self._tasks.append(namespace.cluster.spawn(_replies.remove_expired(namespace)))
             if reacts_to_outages:
@@ -85,6 +100,37 @@ class ParleyStep(bootsteps.StartStopStep):
         _process.workers.pop(os.getpid(), None)
 
 
+def _concurrency(consumer: Any) -> int:
+    return int(consumer.controller.max_concurrency or consumer.controller.concurrency)
+
+
+def _set_prefetch_count(consumer: Any, is_disabled: bool) -> None:
+    """A multiplier of 0 means no limit, so the default count must not leave the pool idle."""
+    concurrency = _concurrency(consumer)
+    if is_disabled or not consumer.prefetch_multiplier:
+        consumer.prefetch_multiplier = 1 if is_disabled else math.ceil(DEFAULT_COUNT / concurrency)
+        consumer.initial_prefetch_count = concurrency * consumer.prefetch_multiplier
+
+
+def _is_true_of_parley(record: logging.LogRecord) -> bool:
+    """Celery says that it ignores `worker_disable_prefetch` with any broker but Redis."""
+    return "transport: parley. Ignoring disable_prefetch" not in str(record.msg)
+
+
+async def _free_slots(prefetch: Prefetch, running: set[Any]) -> None:
+    """A task can end in many ways. Celery's own state covers them all, but has no hook."""
+    while True:
+        await asyncio.sleep(_END_SECONDS)
+        if ended := [each for each in list(running) if not _is_reserved(each)]:
+            running.difference_update(ended)
+            prefetch.distribute()
+
+
+def _is_reserved(request: Any) -> bool:
+    """While Celery reconnects, a running task is briefly only among the active ones."""
+    return request in state.reserved_requests or request in state.active_requests
+
+
 async def _report_outage(namespace: Namespace, inbox: Inbox) -> None:
     """Only on request, because Celery then reconnects, and so gives up its unacknowledged tasks."""
     seconds = max(namespace.limits.timeout, _MIN_OUTAGE_SECONDS)
@@ -97,13 +143,13 @@ async def _report_outage(namespace: Namespace, inbox: Inbox) -> None:
         inbox.put(error)
 
 
-def _guard_requests(consumer: Any) -> None:
+def _guard_requests(consumer: Any, running: set[Any] | None) -> None:
     """A task may have a request class of its own, so each class is extended at its first use."""
     handle = consumer.on_task_request
 
     @functools.lru_cache(maxsize=4_096)
     def guarded(base: type) -> type:
-        return _guarded_class(base, consumer)
+        return _guarded_class(base, consumer, running)
 
     def on_task_request(request: Any) -> Any:
         if held := getattr(request.message, "held", None):
@@ -114,7 +160,7 @@ def _guard_requests(consumer: Any) -> None:
     consumer.on_task_request = on_task_request
 
 
-def _guarded_class(base: Any, consumer: Any) -> type:
+def _guarded_class(base: Any, consumer: Any, running: set[Any] | None) -> type:
     is_prefork = consumer.pool.uses_semaphore
 
     class Request(base):
@@ -134,6 +180,8 @@ def _guarded_class(base: Any, consumer: Any) -> type:
             elif type(consumer.pool).__module__ == _THREADS and _discard_if_lost(self):
                 raise self.message.held.delivery.lease.error()
             self.message.held.has_started = True
+            if running is not None and not self.task.acks_late:
+                running.add(self)
             super().on_accepted(pid, time_accepted)
 
         def acknowledge(self) -> None:
