@@ -102,11 +102,9 @@ struct ClientToken {
     /// distinct from ordinary users: revoking ann's token must not lock her out as an
     /// administrator.
     static var operatorName: String {
-        var host = [CChar](repeating: 0, count: 256)
-        gethostname(&host, host.count - 1)
         let user = getpwuid(getuid()).map { String(cString: $0.pointee.pw_name) }
         let login = ClusterLocator.variable("SUDO_USER") ?? user ?? "user\(getuid())"
-        return "\(login)@\(host.withUnsafeBufferPointer { String(cString: $0.baseAddress!) })"
+        return "\(login)@\(HostName.local)"
     }
 
     /// The cluster key, if this machine has it.

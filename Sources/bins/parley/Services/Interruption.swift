@@ -33,8 +33,6 @@ final class Interruption: Sendable {
     static let responseTime = Interval.seconds(2)
     private static let maxDelay = Interval.seconds(5)
 
-    /// The signal mask from before, which a child process should get.
-    let originalMask: sigset_t
     private let signals: [Int32]
     private let inheritedFiles = Interruption.openFiles()
     private let state = Mutex(State())
@@ -43,7 +41,6 @@ final class Interruption: Sendable {
     init() {
         var mask = sigset_t()
         sigprocmask(SIG_BLOCK, nil, &mask)
-        originalMask = mask
         // A blocked signal becomes pending even if it is ignored, as SIGHUP is under nohup.
         signals = [SIGINT, SIGTERM, SIGHUP].filter { number in
             var action = sigaction()
@@ -116,9 +113,7 @@ final class Interruption: Sendable {
 
     /// Unblocks the signals for the calling thread.
     private func deliver() {
-        var set = sigset_t()
-        sigemptyset(&set)
-        for number in signals { sigaddset(&set, number) }
+        var set = sigset_t(of: signals)
         pthread_sigmask(SIG_UNBLOCK, &set, nil)
     }
 

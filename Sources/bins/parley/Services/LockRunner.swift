@@ -15,10 +15,13 @@ import Glibc
 /// ```
 ///
 /// Only the clock decides when to stop the command. Anything that can block runs on its own thread:
-/// a node or DNS server may hang, and standard error may have no reader.
+/// a node or DNS server may hang, and standard error may have no reader. If this process is killed
+/// or suspended, the guard of the `GuardedCommand` stops it.
 struct LockRunner {
     private var nodes: NodeClient
     let path: String
+    /// Nil to make one up. Without an owner, any `DELETE` without a token would release the lock.
+    let owner: String?
     let lease: Interval
     /// How long the lock stays held after the command exits.
     let keep: Interval
@@ -29,8 +32,6 @@ struct LockRunner {
     private var renewAt = Instant.zero
     /// The renewal in flight.
     private var renewal: BackgroundCall<Renewal>?
-    /// Child processes of the shell that `exec`ed this program. They do not belong to the command.
-    private var inheritedChildren: [pid_t] = []
 
     /// The result of an attempt to renew the lock.
     private enum Renewal {
@@ -48,9 +49,13 @@ struct LockRunner {
     /// Up to this lease, a request that does not wait asks for all of it, and saves that renewal.
     private static let maxDirectLease = Interval.seconds(30)
 
-    init(_ nodes: NodeClient, path: String, lease: Interval, keep: Interval, command: [String]) {
+    init(
+        _ nodes: NodeClient, path: String, owner: String?, lease: Interval, keep: Interval,
+        command: [String]
+    ) {
         self.nodes = nodes
         self.path = path
+        self.owner = owner
         self.lease = lease
         self.keep = keep
         self.command = command
@@ -58,9 +63,10 @@ struct LockRunner {
 
     /// Runs the command and returns its exit code.
     mutating func run(query: String, maxWait: Interval) throws -> Int32 {
-        // A broken pipe on standard error must not kill this process: the command would keep
-        // running.
-        let hadDefaultSIGPIPE = signal(SIGPIPE, SIG_IGN) == nil
+        guard var child = GuardedCommand(command, gracePeriod: gracePeriod) else { return 127 }
+        defer { child.dismissGuard() }
+        // A broken pipe on standard error must not end this process, and with it the command.
+        signal(SIGPIPE, SIG_IGN)
         let interruption = Interruption()
         defer { interruption.end() }
         nodes.interruption = interruption
@@ -84,8 +90,7 @@ struct LockRunner {
                 if case .held = result, apply(result), !interruption.isPending {
                     interruption.handOver()
                     nodes.interruption = nil
-                    return superviseCommand(
-                        mask: interruption.originalMask, hadDefaultSIGPIPE: hadDefaultSIGPIPE)
+                    return supervise(&child)
                 }
                 // An unanswered confirmation may have been applied. `keep` does not apply, because
                 // the command has not run.
@@ -107,8 +112,9 @@ struct LockRunner {
     private func acquire(
         for lease: Interval, query: String, wait: Interval
     ) throws -> HTTPResponse {
-        let target = { [path] (wait: Interval) in
+        let target = { [path, owner] (wait: Interval) in
             "\(path)?ttl=\(lease.inSeconds)&wait=\(wait.inSeconds)\(query)"
+                + "&owner=\(pathSegment(owner ?? Self.uniqueOwner()))"
         }
         guard wait == .zero else { return try nodes.post(for: wait, target) }
         return try nodes.requestGrant(target(.zero)) { response in
@@ -134,52 +140,45 @@ struct LockRunner {
     }
 
     /// Runs the command while the lock is held, and forwards signals to it.
-    private mutating func superviseCommand(mask: sigset_t, hadDefaultSIGPIPE: Bool) -> Int32 {
-        var signals = sigset_t()
-        sigemptyset(&signals)
-        for signal in [SIGCHLD, SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2] {
-            sigaddset(&signals, signal)
-        }
-        signal(SIGCHLD, SIG_DFL)
+    private mutating func supervise(_ child: inout GuardedCommand) -> Int32 {
+        var signals = sigset_t(of: [SIGCHLD, SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2])
         sigprocmask(SIG_BLOCK, &signals, nil)
-        // With a controlling terminal the command stays in this process group, so that it can read
-        // input and receives keyboard signals directly.
-        let terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC)
-        if terminal >= 0 { close(terminal) }
-        let usesNewProcessGroup = terminal < 0
-        inheritedChildren = descendants()
-        adoptOrphans()
-        guard let child = spawn(mask: mask, usesNewProcessGroup, hadDefaultSIGPIPE) else {
+        guard child.start(fence: token, until: heldUntil) else {
             release(token)
             return 127
         }
-        var code: Int32?
         var isTerminating = false
         while true {
-            code = exitCode(of: child) ?? code
+            let status = child.poll()
             // Ignore the command's background processes, unless a termination signal was forwarded
             // to them.
-            if let code, !isTerminating || descendants().isEmpty {
-                // A renewal that began later would overwrite the `keep` time.
+            if case .exited(let code) = status, !isTerminating || child.processes.members.isEmpty {
+                child.dismissGuard()
+                // A renewal that began later would extend a short `keep` time.
                 renewal?.wait()
                 if keep > .zero { keepHeld(unless: signals) } else { release(token) }
                 return code
             }
-            let (signal, isFromTerminal) = wait(
-                for: signals, until: NodeClient.now + .milliseconds(100))
-            if let signal, signal != SIGCHLD, usesNewProcessGroup || !isFromTerminal {
-                send(signal)
+            let previousEnd = heldUntil
+            guard maintainLease() else { return stop(child, because: "the lock was lost") }
+            guard status != .unguarded else { return stop(child, because: "the guard has ended") }
+            if heldUntil != previousEnd { child.allow(until: heldUntil) }
+            let (signal, isFromTerminal) = signals.wait(for: .milliseconds(100))
+            if let signal, signal != SIGCHLD, !child.sharesTerminal || !isFromTerminal {
+                child.processes.send(signal)
                 if signal != SIGUSR1, signal != SIGUSR2 { isTerminating = true }
             }
-            if !maintainLease() {
-                let warning = BackgroundCall("words") {
-                    Output.error("parley: the lock was lost: stopping the command")
-                }
-                stop(signals)
-                warning.wait()
-                return Self.lockLostExitCode
-            }
         }
+    }
+
+    /// Stops the command and its descendants, at the latest when the lease ends.
+    private func stop(_ child: GuardedCommand, because reason: String) -> Int32 {
+        let warning = BackgroundCall("words") {
+            Output.error("parley: \(reason): stopping the command")
+        }
+        child.processes.stop(by: min(heldUntil, NodeClient.now + gracePeriod))
+        warning.wait()
+        return Self.lockLostExitCode
     }
 
     /// How long the command has between SIGTERM and SIGKILL.
@@ -204,7 +203,7 @@ struct LockRunner {
         var client = nodes
         // A hung node must leave time to try the others.
         client.timeout = min(.seconds(5), lease / 12)
-        let target = "\(path)?token=\(token)&ttl=\(lease.inSeconds)"
+        let target = "\(path)?token=\(token)&ttl=\(lease.inSeconds)&shorten=false"
         guard let response = try? client.request("PUT", target), response.status.code < 500 else {
             return .unknown
         }
@@ -232,7 +231,7 @@ struct LockRunner {
             if result?.status == .ok { return }
             reason = result?.detail ?? reason
             if let result, result.status.code < 500 { break }
-            let signal = wait(for: signals, until: NodeClient.now + .milliseconds(200)).signal
+            let signal = signals.wait(for: .milliseconds(200)).signal
             if let signal, signal != SIGCHLD { break }
         } while NodeClient.now < heldUntil
         Output.error("parley: could not extend the lock for --keep: \(reason)")
@@ -244,128 +243,10 @@ struct LockRunner {
         _ = try? client.request("DELETE", "\(path)?token=\(token)")
     }
 
-    // MARK: The child process
-
-    private func spawn(mask: sigset_t, _ usesNewProcessGroup: Bool, _ hadDefaultSIGPIPE: Bool)
-        -> pid_t?
-    {
-        setenv("PARLEY_FENCE", token, 1)
-        var attributes = posix_spawnattr_t()
-        posix_spawnattr_init(&attributes)
-        defer { posix_spawnattr_destroy(&attributes) }
-        var mask = mask
-        posix_spawnattr_setsigmask(&attributes, &mask)
-        var flags = POSIX_SPAWN_SETSIGMASK
-        if usesNewProcessGroup {
-            flags |= POSIX_SPAWN_SETPGROUP
-            posix_spawnattr_setpgroup(&attributes, 0)
-        }
-        if hadDefaultSIGPIPE {
-            flags |= POSIX_SPAWN_SETSIGDEF
-            var signals = sigset_t()
-            sigemptyset(&signals)
-            sigaddset(&signals, SIGPIPE)
-            posix_spawnattr_setsigdefault(&attributes, &signals)
-        }
-        posix_spawnattr_setflags(&attributes, Int16(flags))
-        // The command is the end of this program's arguments, and need not be UTF-8.
-        let argv = CommandLine.rawArguments.suffix(command.count).map(Optional.some) + [nil]
-        var child: pid_t = 0
-        let status = posix_spawnp(&child, argv[0]!, nil, &attributes, argv, environ)
-        guard status == 0 else {
-            let isShellLine = command.count == 1 && command[0].contains(" ")
-            Output.error(
-                "parley: \(command[0]): \(String(cString: strerror(status)))"
-                    + (isShellLine ? "; to run a shell command line, use sh -c '...'" : ""))
-            return nil
-        }
-        return child
-    }
-
-    /// Reaps children and returns the command's exit code if it has exited since the last call.
-    private func exitCode(of child: pid_t) -> Int32? {
-        var code: Int32?
-        var status: Int32 = 0
-        // This also reaps adopted orphans.
-        while case let ended = waitpid(-1, &status, WNOHANG), ended > 0 {
-            let signal = status & 0x7F
-            if ended == child { code = signal == 0 ? (status >> 8) & 0xFF : 128 + signal }
-        }
-        return code
-    }
-
-    /// Makes this process a subreaper, so that `descendants` also finds orphans.
-    private func adoptOrphans() {
-        // Swift cannot call a variadic C function.
-        typealias Control = @convention(c) (Int32, UInt, UInt, UInt, UInt) -> Int32
-        guard let control = dlsym(nil, "prctl") else { return }
-        let becomeSubreaper: Int32 = 36
-        _ = unsafeBitCast(control, to: Control.self)(becomeSubreaper, 1, 0, 0, 0)
-    }
-
-    /// The command and all its descendants that are still running.
-    private func descendants() -> [pid_t] {
-        let all = Files.names(in: "/proc").compactMap { name -> (process: pid_t, parent: pid_t)? in
-            guard let process = pid_t(name), let line = Files.contents(of: "/proc/\(name)/stat")
-            else { return nil }
-            // `17 (name) S 1 ...`: state and parent follow the name, which may contain any
-            // character.
-            let fields = String(decoding: line, as: UTF8.self).split(separator: ")").last?
-                .split(separator: " ")
-            guard let fields, fields.count > 1, fields[0] != "Z", let parent = pid_t(fields[1])
-            else { return nil }
-            return (process, parent)
-        }
-        var found = [getpid()]
-        var index = 0
-        while index < found.count {
-            let parent = found[index]
-            found += all.filter { $0.parent == parent && !inheritedChildren.contains($0.process) }
-                .map(\.process)
-            index += 1
-        }
-        return Array(found.dropFirst())
-    }
-
-    /// Signals all descendants. Returns those that cannot be signaled because another user owns
-    /// them.
-    @discardableResult
-    private func send(_ signal: Int32) -> [pid_t] {
-        descendants().filter { kill($0, signal) != 0 && errno == EPERM }
-    }
-
-    /// Waits for a signal and reports whether the terminal sent it. The signal is nil on timeout.
-    private func wait(
-        for signals: sigset_t, until time: Instant
-    ) -> (signal: Int32?, isFromTerminal: Bool) {
-        let remaining = max(.zero, time - NodeClient.now)
-        var timeout = timespec(
-            tv_sec: Int(remaining.nanoseconds / 1_000_000_000),
-            tv_nsec: Int(remaining.nanoseconds % 1_000_000_000))
-        var signals = signals
-        var info = siginfo_t()
-        let signal = sigtimedwait(&signals, &info, &timeout)
-        // Keyboard signals come from the kernel, which sets a positive code; `kill` does not.
-        return signal > 0 ? (signal, info.si_code > 0) : (nil, false)
-    }
-
-    /// Stops the command and its descendants: SIGTERM first, then SIGKILL when the grace period or
-    /// the lease ends.
-    private func stop(_ signals: sigset_t) {
-        send(SIGTERM)
-        let deadline = min(heldUntil, NodeClient.now + gracePeriod)
-        while !descendants().isEmpty {
-            // Repeat, because a process may have forked in the meantime.
-            if NodeClient.now >= deadline {
-                let unkillable = send(SIGKILL)
-                if !unkillable.isEmpty, descendants().allSatisfy(unkillable.contains) {
-                    let list = unkillable.map { "\($0)" }.joined(separator: ", ")
-                    return Output.error(
-                        "parley: cannot stop these processes, which belong to another user: \(list)"
-                    )
-                }
-            }
-            _ = wait(for: signals, until: NodeClient.now + .milliseconds(50))
-        }
+    /// Identifies the holder to operators. Each attempt has its own, so that one whose response was
+    /// lost does not look like a deadlock to the next.
+    private static func uniqueOwner() -> String {
+        let random = String(UInt32.random(in: .min ... .max), radix: 16)
+        return "\(HostName.local)-\(getpid())-\(random)"
     }
 }

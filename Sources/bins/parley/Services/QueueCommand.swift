@@ -152,12 +152,7 @@ enum QueueCommand {
     }
 
     /// The host and the process that run this command.
-    private static var caller: String {
-        var name = [CChar](repeating: 0, count: 256)
-        gethostname(&name, name.count - 1)
-        let host = name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }
-        return "\(String(decoding: host, as: UTF8.self)):\(getppid())"
-    }
+    private static var caller: String { "\(HostName.local):\(getppid())" }
 
     private static func send(
         _ nodes: NodeClient, _ path: String, _ query: [String], _ message: [UInt8]

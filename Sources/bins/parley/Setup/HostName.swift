@@ -74,3 +74,13 @@ extension Endpoint {
         }
     }
 }
+
+extension HostName {
+    /// The name of this machine.
+    static var local: String {
+        var name = [CChar](repeating: 0, count: 256)
+        gethostname(&name, name.count - 1)
+        let bytes = name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}
