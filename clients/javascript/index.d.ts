@@ -240,10 +240,10 @@ export interface Lock extends Leased {
 export interface LockOptions extends CallOptions {
   /** The lease duration. The lease is renewed while the body runs. Default: 30. */
   ttl?: number;
-  /** How long to wait before throwing `Locked`. Default: forever. */
+  /** How long to wait before throwing `Locked`. Default: forever, or 0 with `keep`. */
   wait?: number;
   shared?: boolean;
-  /** After the body, hold the lock for this long instead of releasing it. Use it with `wait: 0`. */
+  /** After the body, hold the lock for this long, so that no other host repeats the work. */
   keep?: number;
 }
 

@@ -32,7 +32,7 @@ const MAX_DIRECT_TTL = 30;
 export async function withLock(client, name, body, given) {
   checkFunction("lock", body);
   const options = checkOptions("lock", given);
-  // With one slot for all requests, a late one can neither take the lock again nor shorten `keep`.
+  // With one slot for all requests, a late one can neither take the lock again nor change `keep`.
   const slot = new Slot();
   try {
     return await hold(client, name, body, options, slot);
@@ -57,7 +57,9 @@ async function hold(client, name, body, options, slot) {
     throw new TypeError(`keep must be between 0.1 seconds and a day, not ${keep}.`);
   }
   checkSeconds("ttl", ttl);
-  const { fence, since, spec } = await acquire(client, name, ttl, slot, options);
+  // Whoever waited for a kept lock would repeat the work.
+  const { wait = keep > 0 ? 0 : Infinity } = options;
+  const { fence, since, spec } = await acquire(client, name, ttl, slot, { ...options, wait });
   const lease = new Lease(client, spec, since, signal);
 
   /** @param {unknown} error */
@@ -88,7 +90,7 @@ async function hold(client, name, body, options, slot) {
       },
       async commit(operations, options) {
         if (lease.lost) throw lease.error();
-        // The commit's renewal would overwrite the duration set by `keep`.
+        // A lock that is only kept would still pass the commit's check.
         if (lease.isOver) throw new LeaseLost(`The ${spec.what} was given back.`);
         try {
           const limits = { timeout, ...checkOptions("commit", options) };
@@ -118,9 +120,9 @@ async function hold(client, name, body, options, slot) {
  * @param {string} name
  * @param {number} ttl
  * @param {Slot} slot
- * @param {LockOptions} options
+ * @param {LockOptions & {wait: number}} options
  */
-async function acquire(client, name, ttl, slot, { wait = Infinity, shared, signal, timeout }) {
+async function acquire(client, name, ttl, slot, { wait, shared, signal, timeout }) {
   const end = now() + checkSeconds("wait", wait);
   /** @type {Set<string>} The owners of unanswered attempts. Each attempt has a unique owner. */
   const unanswered = new Set();
@@ -201,7 +203,7 @@ async function acquire(client, name, ttl, slot, { wait = Infinity, shared, signa
  * @param {import("./client.js").Policy} policy
  */
 async function confirmGrant(client, name, ttl, slot, { fence, sentAt }, { signal, timeout }) {
-  const renewal = build("lock.renew", name, { token: fence, ttl });
+  const renewal = build("lock.renew", name, { token: fence, ttl, shorten: false });
   const spec = { what: `lock "${name}"`, seconds: ttl, renewal, slot };
   // With `until`, it does not queue behind the client's other calls.
   const since = await confirm(client, spec, sentAt, { signal, timeout, until: client.closing });

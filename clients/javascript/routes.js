@@ -30,7 +30,7 @@ export const routes = {
   },
   "lock.renew": {
     method: "PUT", path: "/lock/{name}",
-    query: ["token", "ttl"],
+    query: ["token", "ttl", "shorten"],
     headers: ["Lock-Token", "Idempotency-Key"], retry: "key", isShareable: false,
   },
   "lock.release": {

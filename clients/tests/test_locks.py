@@ -1,9 +1,10 @@
-"""The libraries and `parley lock run` confirm a grant before the program gets the lock."""
+"""How the libraries and `parley lock run` acquire, confirm, renew and keep a lock."""
 
 import asyncio
 import contextlib
 from collections.abc import Callable, Iterator
 from typing import Any
+from urllib.parse import urlencode
 
 import pytest
 from documents import blocks
@@ -76,6 +77,33 @@ def test_a_free_lock_takes_one_request_and_a_grant_after_a_wait_is_confirmed(
         driver.begin("lock", name=name, shared=shared)
     assert driver.read()["ok"]
     assert steps(gateway, name)[1:4] == ["POST 30", "POST 5 wait", "PUT 30"]
+
+
+def test_keep_does_not_wait_unless_asked_to(start: Start, cluster: Cluster, name: str) -> None:
+    driver = start(cluster.nodes)
+    fence = driver.call("lock", name=name, keep=3600)
+    assert driver.failure("lock", name=name, keep=3600)["error"] == "Locked"
+    driver.begin("lock", name=name, keep=3600, wait=600)
+    until(lambda: cluster.call("GET", f"/lock/{name}")["waiter_count"], "the waiter")
+    cluster.call("DELETE", f"/lock/{name}?token={fence}")
+    assert driver.read()["ok"] > fence
+
+
+def test_a_late_renewal_does_not_shorten_a_lease_even_without_its_key(
+    start: Start, cluster: Cluster, gateway: Gateway, name: str
+) -> None:
+    start(gateway.url).call("lock", name=name, ttl=100, keep=3600)
+    renewal = next(each for each in gateway.seen(f"/lock/{name}") if each.method == "PUT")
+    assert float(renewal.query["ttl"]) == 100
+    assert cluster.call("PUT", f"/lock/{name}?{urlencode(renewal.query)}")["expires_in"] > 3000
+
+
+def test_a_release_without_a_token_leaves_the_lock_alone(
+    start: Start, cluster: Cluster, name: str
+) -> None:
+    start(cluster.nodes).call("lock", name=name, keep=3600)
+    status, refusal = cluster.request("DELETE", f"/lock/{name}")
+    assert (status, "has an owner" in refusal["detail"]) == (409, True)
 
 
 def test_too_long_a_lease_is_refused_without_a_wait(

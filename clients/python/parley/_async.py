@@ -268,9 +268,9 @@ class AsyncParley(BaseClient):
     ) -> AsyncIterator[AsyncLock]:
         """Holds a lock for an `async with` block.
 
-        If the lock is lost, the block is cancelled and raises `LeaseLost`. Raises `Locked` after
-        `wait` seconds; None waits forever. With `keep`, the lock stays held for that long after the
-        block.
+        If the lock is lost, the block is cancelled and raises `LeaseLost`. With `keep`, the lock
+        stays held for that long after the block, so that the work is done once. Raises `Locked`
+        after `wait` seconds: by default at once with `keep`, and otherwise never.
         """
         cluster = self._cluster
         hold = Hold(cluster, name, ttl, wait, shared, keep)

@@ -245,8 +245,9 @@ class Parley(BaseClient):
     ) -> Locking:
         """Holds a lock for a `with` block, which raises `LeaseLost` on exit if it was lost.
 
-        Raises `Locked` after `wait` seconds; None waits forever. With `keep`, the lock stays held
-        for that long after the block. As a decorator, it holds the lock during each call.
+        With `keep`, the lock stays held for that long after the block, so that the work is done
+        once. Raises `Locked` after `wait` seconds: by default at once with `keep`, and otherwise
+        never. As a decorator, it holds the lock during each call.
         """
         return Locking(lambda: _hold(Hold(self._cluster, name, ttl, wait, shared, keep)))
 

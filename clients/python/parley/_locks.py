@@ -54,7 +54,8 @@ class Hold:
         self.cluster = cluster
         self.name = name
         self._ttl = ttl
-        self._wait = math.inf if wait is None else wait
+        # Whoever waited for a kept lock would repeat the work.
+        self._wait = (0.0 if keep else math.inf) if wait is None else wait
         self._is_shared = flag("shared", shared)
         self._keep = keep
         self._owner = _new_owner()
@@ -141,7 +142,9 @@ class Hold:
     async def _start_lease(self, fence: int, sent_at: float) -> bool:
         """Confirms the grant, unless its whole lease was requested recently, at `sent_at`."""
         self.fence = fence
-        renewal = functools.partial(self._request, "lock.renew", token=fence, ttl=self._ttl)
+        renewal = functools.partial(
+            self._request, "lock.renew", token=fence, ttl=self._ttl, shorten=False
+        )
         self.lease = Lease(self.cluster, f"the lock {self.name!r}", renewal, self._ttl)
         if await self.lease.start(sent_at):
             return True
@@ -172,7 +175,9 @@ class Hold:
             await self._grants.release(self._grant(fence))
 
     async def commit(self, operations: Iterable[Operation], grants: Grants) -> list[Any]:
-        lease_check = operation("lock.renew", self.name, token=self.fence, ttl=self._ttl)
+        lease_check = operation(
+            "lock.renew", self.name, token=self.fence, ttl=self._ttl, shorten=False
+        )
         return await self.lease.commit(lease_check, operations, grants)
 
     def end(self) -> Result[None]:

@@ -35,7 +35,7 @@ ROUTES: dict[str, Route] = {
         ["Idempotency-Key"], "attempt", False),
     "lock.renew": Route(
         "PUT", "/lock/{name}",
-        ["token", "ttl"],
+        ["token", "ttl", "shorten"],
         ["Lock-Token", "Idempotency-Key"], "key", False),
     "lock.release": Route(
         "DELETE", "/lock/{name}",

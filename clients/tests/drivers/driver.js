@@ -157,7 +157,7 @@ const commands = {
   sources: (parley, { queue }) => ids(parley.sources.list(queue)),
   delete_source: (parley, { queue, id }) => parley.sources.delete(queue, id),
   call: (parley, { route, name }) => parley.call(route, name).then(() => null),
-  lock: (parley, { name, ttl, shared }) => parley.lock(name, { ttl, shared }, ({ fence }) => fence),
+  lock: (parley, { do: _, name, ...options }) => parley.lock(name, options, ({ fence }) => fence),
   work: (parley, { queue, concurrency, grace, lease }) =>
     parley.work(queue, handle, { concurrency, grace, lease }),
   join(parley, { do: _, room: name, ...options }) {

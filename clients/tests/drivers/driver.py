@@ -277,8 +277,8 @@ def run(parley: Parley, command: dict[str, Any]) -> object:
         case {"do": "call", "route": route, "name": name}:
             parley.call(route, name)
         case {"do": "lock", "name": name}:
-            ttl, shared = command.get("ttl", 30), command.get("shared", False)
-            with parley.lock(name, ttl=ttl, shared=shared) as lock:
+            options = {key: command[key] for key in command.keys() - {"do", "name"}}
+            with parley.lock(name, **options) as lock:
                 return lock.fence
         case {"do": "join", "room": name, "user": user}:
             options = {key: command[key] for key in command.keys() - {"do", "room", "user"}}

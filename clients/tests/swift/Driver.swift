@@ -90,7 +90,10 @@ private struct Driver {
         case "lock":
             let (ttl, shared) = (command["ttl"].double ?? 30, command["shared"] == true)
             return .int(
-                try await parley.lock(string("name"), ttl: ttl, shared: shared) { $0.fence })
+                try await parley.lock(
+                    string("name"), ttl: ttl, wait: command["wait"].double, shared: shared,
+                    keep: command["keep"].double
+                ) { $0.fence })
         case "join":
             let (name, user) = (string("room"), string("user"))
             let position = command["position"].string

@@ -6,7 +6,7 @@ private func runOnOneHost(_ parley: Parley, makeReport: @escaping @Sendable () a
     async throws
 {
     do {
-        try await parley.lock("nightly", wait: 0, keep: 600) { _ in try await makeReport() }
+        try await parley.lock("nightly", keep: 600) { _ in try await makeReport() }
     } catch let error as ParleyError where error.kind == .locked {
         // Another host does it.
     }

@@ -28,19 +28,22 @@ extension Parley {
     ///
     /// - Parameters:
     ///   - ttl: the lease duration: others can get the lock this long after this process dies.
-    ///   - wait: how long to wait for other holders before throwing `locked`.
+    ///   - wait: how long to wait for other holders before throwing `locked`. By default
+    ///     forever, and with `keep` not at all.
     ///   - shared: hold it together with other shared holders.
     ///   - keep: afterwards, hold the lock for this long instead of releasing it, even if `body`
-    ///     throws. With `wait: 0`, this keeps a host that starts later from running the job again.
+    ///     throws. This keeps a host that starts later from running the job again.
     @discardableResult
     public func lock<Value: Sendable>(
-        _ name: String, ttl: Double = 30, wait: Double = .infinity, shared: Bool = false,
+        _ name: String, ttl: Double = 30, wait: Double? = nil, shared: Bool = false,
         keep: Double? = nil, body: @escaping @Sendable (Lock) async throws -> Value
     ) async throws -> Value {
         guard (0.1...86_400).contains(keep ?? 1) else {
             throw ParleyError("keep must be between 0.1 seconds and a day.")
         }
         let locker = await Locker(cluster: cluster, name: name, ttl: ttl, isShared: shared)
+        // Whoever waited for a kept lock would repeat the work.
+        let wait = wait ?? (keep == nil ? .infinity : 0)
         return try await locker.run(wait: wait, keep: keep, body)
     }
 }
@@ -209,7 +212,8 @@ private final class Locker {
 
     /// Renews the grant, unless its whole lease was requested recently. Nil if it has expired.
     private func confirm(_ fence: Int, grantedAfter start: Double) async throws -> Parley.Lock? {
-        var renewal = try Request("lock.renew", name, ["token": fence, "ttl": ttl])
+        var renewal = try Request(
+            "lock.renew", name, ["token": fence, "ttl": ttl, "shorten": false])
         // A wait for room would outlast the lease, and the holder would not be told of its loss.
         renewal.job = nil
         let lease = Lease(

@@ -37,7 +37,7 @@ struct Route: Sendable {
             headers: ["Idempotency-Key"], retry: .attempt, isShareable: false),
         "lock.renew": Route(
             method: "PUT", path: "/lock/{name}",
-            query: ["token", "ttl"],
+            query: ["token", "ttl", "shorten"],
             headers: ["Lock-Token", "Idempotency-Key"], retry: .key, isShareable: false),
         "lock.release": Route(
             method: "DELETE", path: "/lock/{name}",
