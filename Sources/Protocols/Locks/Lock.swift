@@ -57,7 +57,8 @@ struct LockClaim: Wire {
     /// Empty if the client is anonymous.
     let owner: String
     let isShared: Bool
-    let lease: Interval
+    /// The duration of the grant, or of the last renewal that took effect.
+    var lease: Interval
     /// The command that created the claim; `noCommand` after a renewal.
     var ticket: Ticket
     /// When the lease expires or the wait times out.

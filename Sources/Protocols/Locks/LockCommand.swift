@@ -2,16 +2,30 @@
 public enum LockCommand: Wire {
     /// Acquires the lock, or waits for it.
     case acquire(AcquireOptions)
-    /// Renews the lease of the grant with this fence.
+    /// Sets the lease of the grant with this fence, even if it then ends sooner.
     case renew(fence: UInt64, lease: Interval)
     /// Releases the lock. Without a fence, releases the first grant to an anonymous client.
     case release(fence: UInt64?)
+    /// Like `renew`, but leaves a lease alone that ends later. Without a duration, repeats the last
+    /// one that took effect.
+    case extend(fence: UInt64, lease: Interval?)
+
+    /// The lease of a request that names none, and has none to repeat.
+    public static let defaultLease = Interval.seconds(60)
+    static let extendKind: UInt8 = 3
+
+    /// What the request means to a cluster without `ClusterFeature.repeatedLeases`.
+    public var downgraded: LockCommand {
+        guard case .extend(let fence, let lease) = self else { return self }
+        return .renew(fence: fence, lease: lease ?? Self.defaultLease)
+    }
 
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .acquire(let options): writer.write(kind: 0, options)
         case .renew(let fence, let lease): writer.write(kind: 1, fence, lease)
         case .release(let fence): writer.write(kind: 2, fence)
+        case .extend(let fence, let lease): writer.write(kind: Self.extendKind, fence, lease)
         }
     }
 
@@ -20,6 +34,7 @@ public enum LockCommand: Wire {
         case 0: self = .acquire(try reader.read())
         case 1: self = .renew(fence: try reader.read(), lease: try reader.read())
         case 2: self = .release(fence: try reader.read())
+        case Self.extendKind: self = .extend(fence: try reader.read(), lease: try reader.read())
         default: throw .malformed
         }
     }
@@ -187,6 +202,14 @@ extension ServiceMessage {
     /// A command to the named lock.
     public static func lock(_ name: String, _ command: LockCommand) -> ServiceMessage {
         ServiceMessage(Locks.self, name, command: command)
+    }
+
+    /// See `LockCommand.downgraded`. Any other message stays as it is.
+    public var withDowngradedLockRenewal: ServiceMessage {
+        guard body.first == LockCommand.extendKind, let change = command(to: Locks.self) else {
+            return self
+        }
+        return .lock(key, change.downgraded)
     }
 
     /// A query about the named lock, or a list that starts at this name.

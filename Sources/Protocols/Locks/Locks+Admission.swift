@@ -8,7 +8,8 @@ extension Locks {
         switch command {
         case .acquire(let options): try ensure("ttl", options.lease, in: minLease...maxLease)
         case .renew(_, let lease): try ensure("ttl", lease, in: minLease...maxLease)
-        case .release: break
+        case .extend(_, let lease?): try ensure("ttl", lease, in: minLease...maxLease)
+        case .extend(_, nil), .release: break
         }
     }
 }

@@ -61,8 +61,9 @@ public struct Locks: Service {
                 "owner must have at most 255 bytes, and no control characters or surrounding space")
             try ensure("ttl", positive: options.lease, atMost: maxLease)
             try ensure("wait", options.wait, in: .zero...maxWait)
-        case .renew(_, let lease): try ensure("ttl", positive: lease, atMost: maxLease)
-        case .release: break
+        case .renew(_, let lease), .extend(_, let lease?):
+            try ensure("ttl", positive: lease, atMost: maxLease)
+        case .extend(_, nil), .release: break
         }
     }
 
@@ -79,7 +80,7 @@ public struct Locks: Service {
     public func cannotFail(_ command: LockCommand, of name: String, isFirst: Bool) -> Bool {
         switch command {
         case .acquire: isFirst && !table.contains(TextKey(name))
-        case .renew(let fence, _), .release(let fence?):
+        case .renew(let fence, _), .extend(let fence, _), .release(let fence?):
             isFirst && table.read(TextKey(name)) { $0.holders.contains(fence) } == true
         case .release(nil): false
         }
@@ -89,8 +90,16 @@ public struct Locks: Service {
     /// stay held until its lease expires. Renewals and releases are accepted even when the state is
     /// full.
     public static func traits(of command: LockCommand) -> CommandTraits {
-        guard case .acquire(let options) = command else { return CommandTraits(growsState: false) }
-        return CommandTraits(grantsResource: true, maxWait: options.wait)
+        switch command {
+        case .acquire(let options): CommandTraits(grantsResource: true, maxWait: options.wait)
+        case .renew, .release: CommandTraits(growsState: false)
+        case .extend: CommandTraits(growsState: false, since: ClusterFeature.repeatedLeases.version)
+        }
+    }
+
+    /// The cluster version may rise between a renewal and its retry.
+    public static func identity(of command: ServiceMessage) -> ServiceMessage {
+        command.withDowngradedLockRenewal
     }
 
     /// A later command for the same lock would change the lease that an answer reports.
@@ -106,21 +115,10 @@ public struct Locks: Service {
         switch command {
         case .acquire(let options): return acquire(options, name, &entry)
         case .renew(let fence, let lease):
-            guard table.contains(name) else { return .done(.free) }
-            guard var holder = table[name]?.holders[fence] else { return .done(.stale) }
-            let id = LockClaimID(name: name, number: fence)
-            holder.expiresAt = entry.stamp + lease
-            if !entry.replays(.revocableRenewedLocks) {
-                // A renewal proves that the client knows about the lock. Detach the claim from its
-                // ticket, so that it is not revoked when the answer to the original command is
-                // lost, or along with a lock acquired in the same batch as this renewal.
-                claimsByTicket.removeValue(forKey: Pair(holder.ticket, id))
-                holder.ticket = entry.replays(.renewalOwnsGrant) ? entry.ticket : .noCommand
-                claimsByTicket[Pair(holder.ticket, id)] = Nothing()
-            }
-            table.update(name) { $0.holders[fence] = holder }
-            expiries.schedule(id, at: holder.expiresAt)
-            return .done(.renewed(holder.grant(fence, lease)))
+            return .done(renew(fence, of: name, for: lease, mayShorten: true, &entry))
+        case .extend(let fence, let lease):
+            guard entry.version.supports(.repeatedLeases) else { throw .malformed }
+            return .done(renew(fence, of: name, for: lease, mayShorten: false, &entry))
         case .release(let fence):
             guard let fence = fence ?? firstFence(of: TextKey(""), at: name),
                 let holder = table[name]?.holders[fence]
@@ -150,6 +148,31 @@ public struct Locks: Service {
         table.update(name) { $0.waiters[number] = claim }
         addToIndexes(claim, LockClaimID(name: name, number: number), isHolder: false)
         return .waiting
+    }
+
+    private mutating func renew(
+        _ fence: UInt64, of name: TextKey, for requested: Interval?, mayShorten: Bool,
+        _ entry: inout AppliedEntry
+    ) -> LockAnswer {
+        guard table.contains(name) else { return .free }
+        guard var holder = table[name]?.holders[fence] else { return .stale }
+        let id = LockClaimID(name: name, number: fence)
+        let lease = requested ?? holder.lease
+        if mayShorten || entry.stamp + lease >= holder.expiresAt {
+            holder.expiresAt = entry.stamp + lease
+            if entry.version.supports(.repeatedLeases) { holder.lease = lease }
+        }
+        if !entry.replays(.revocableRenewedLocks) {
+            // A renewal proves that the client knows about the lock. Detach the claim from its
+            // ticket, so that it is not revoked when the answer to the original command is lost, or
+            // along with a lock acquired in the same batch as this renewal.
+            claimsByTicket.removeValue(forKey: Pair(holder.ticket, id))
+            holder.ticket = entry.replays(.renewalOwnsGrant) ? entry.ticket : .noCommand
+            claimsByTicket[Pair(holder.ticket, id)] = Nothing()
+        }
+        table.update(name) { $0.holders[fence] = holder }
+        expiries.schedule(id, at: holder.expiresAt)
+        return .renewed(holder.grant(fence, holder.expiresAt - entry.stamp))
     }
 
     private mutating func nextNumber(_ entry: inout AppliedEntry) -> UInt64 {

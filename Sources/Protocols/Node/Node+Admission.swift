@@ -28,6 +28,7 @@ extension Node {
         _ candidate: inout Candidate, from connection: ConnectionID, isCaughtUp: Bool
     ) {
         downgradeCall(of: &candidate.request, from: connection)
+        downgradeRenewals(in: &candidate.request)
         core.inspect { candidate.request.addImageQuota(of: $0) }
         describe(candidate.request, in: &candidate.info)
         candidate.info.changedBlocks = core.state.changedBlocks(of: candidate.request)

@@ -10,6 +10,8 @@ public struct ClusterFeature: Sendable {
 
     /// A command can name its `Call`. Before, that is an ordinary idempotency key.
     public static let calls = Self(version: 29)
+    /// A renewal can repeat the last duration of its lease, or refuse to shorten it.
+    public static let repeatedLeases = Self(version: 29)
     /// A closed host records its peers' tokens, and names their users as guests.
     public static let peerGrants = Self(version: 29)
     /// Mirrors follow their host's edits, deletions and history limits.

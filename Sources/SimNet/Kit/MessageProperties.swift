@@ -14,7 +14,7 @@ extension ClientRequest {
             default: break
             }
             switch command.command(to: Locks.self) {
-            case .renew?, .release?: return true
+            case .renew?, .extend?, .release?: return true
             case .acquire?, nil: return false
             }
         }

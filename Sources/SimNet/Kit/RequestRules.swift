@@ -73,6 +73,7 @@ package enum RequestRules {
                 && owner.first?.isWhitespace != true && owner.last?.isWhitespace != true
                 && leases.contains(options.lease) && waits.contains(options.wait)
         case .renew(_, let lease): return leases.contains(lease)
+        case .extend(_, let lease): return lease.map(leases.contains) ?? true
         case .release: return true
         }
     }

@@ -99,6 +99,53 @@ struct LocksTests {
         #expect(table.apply(.renew(fence: 7, lease: .seconds(20))) == .free)
     }
 
+    @Test("a renewal without a duration repeats the last one, also after a snapshot")
+    func repeatedLease() throws {
+        var table = Table()
+        _ = table.acquire("ann", lease: 3_600)
+        table.now = 100
+        let repeated = LockCommand.extend(fence: 1, lease: nil)
+        #expect(table.apply(repeated) == .renewed(table.grant("ann", 1, left: 3_600)))
+        _ = table.apply(.renew(fence: 1, lease: .seconds(20)))
+        table.service = try table.service.restored()
+        table.now = 110
+        #expect(table.apply(repeated) == .renewed(table.grant("ann", 1, left: 20)))
+        #expect(table.service.nextExpiry == .zero + .seconds(130))
+        #expect(table.apply(.extend(fence: 9, lease: nil)) == .stale)
+        #expect(table.apply(repeated, to: "b") == .free)
+    }
+
+    @Test("a routine renewal confirms a grant, and never shortens its lease")
+    func routineRenewal() {
+        var table = Table()
+        _ = table.acquire("ann", lease: 600)
+        table.now = 10
+        let late = LockCommand.extend(fence: 1, lease: .seconds(30))
+        #expect(table.apply(late) == .renewed(table.grant("ann", 1, left: 590)))
+        table.cancel(1)
+        let repeated = LockCommand.extend(fence: 1, lease: nil)
+        #expect(table.apply(repeated) == .renewed(table.grant("ann", 1, left: 600)))
+        table.now = 600
+        #expect(table.apply(late) == .renewed(table.grant("ann", 1, left: 30)))
+        #expect(table.apply(repeated) == .renewed(table.grant("ann", 1, left: 30)))
+    }
+
+    @Test("at version 28, a renewal leaves the stored duration alone, and cannot repeat it")
+    func oldRenewal() {
+        var table = Table()
+        table.version = 28
+        _ = table.acquire("ann", lease: 5)
+        _ = table.apply(.renew(fence: 1, lease: .seconds(20)))
+        #expect(table.service.table.first?.value.holders[1]?.lease == .seconds(5))
+        let repeated = LockCommand.extend(fence: 1, lease: nil)
+        #expect(table.apply(repeated) == nil)
+        #expect(
+            Locks.identity(of: .lock("a", repeated))
+                == .lock("a", .renew(fence: 1, lease: .seconds(60))))
+        table.version = 29
+        #expect(table.apply(repeated) == .renewed(table.grant("ann", 1, left: 20)))
+    }
+
     @Test("a canceled request neither waits nor holds")
     func cancelled() {
         var table = Table()

@@ -31,9 +31,16 @@ public enum LockEdge: ServiceEdge {
         },
         HTTPRoute(
             "lock.renew", .put, "/lock/{name}", "Renew a lock",
-            query: [heldToken, lease], headers: [heldTokenHeader],
+            query: [heldToken, renewedLease, CommonFields.shorten], headers: [heldTokenHeader],
             responses: [.ok("the lock is renewed", renewed)] + noLongerHeld
-        ) { .lock($0.key, .renew(fence: $0[heldToken], lease: $0[lease])) },
+        ) { request in
+            let fence = request[heldToken]
+            let lease = request[renewedLease]
+            guard request[CommonFields.shorten], let lease else {
+                return .lock(request.key, .extend(fence: fence, lease: lease))
+            }
+            return .lock(request.key, .renew(fence: fence, lease: lease))
+        },
         HTTPRoute(
             "lock.release", .delete, "/lock/{name}", "Release a lock", query: [token],
             headers: [tokenHeader],
@@ -56,9 +63,12 @@ public enum LockEdge: ServiceEdge {
     private static let isShared = Field(
         "lock_type", .choice([false, true], name: typeName), default: "exclusive",
         "Several owners can hold a shared lock together.")
+    private static let leaseType = FieldType.seconds(Locks.minLease...Locks.maxLease)
     private static let lease = Field(
-        "ttl", .seconds(Locks.minLease...Locks.maxLease), default: 60,
-        "The lease: seconds from now until the lock expires.")
+        "ttl", leaseType, default: 60, "The lease: seconds from now until the lock expires.")
+    private static let renewedLease = Field(
+        "ttl", leaseType,
+        "Seconds from now until the lock expires. By default, the last `ttl` of this holder.")
     private static let waitType = FieldType.seconds(.zero...Locks.maxWait)
     private static let wait = Field("wait", waitType, default: 0, "Seconds to wait for the lock.")
         .alias(of: CommonFields.wait)
@@ -181,6 +191,13 @@ public enum LockEdge: ServiceEdge {
         case .renew(let fence, let lease)?:
             return HTTPRequest(
                 .put, "lock", name, query: ["token": "\(fence)", "ttl": secondsText(lease)])
+        case .extend(let fence, let lease)?:
+            return HTTPRequest(
+                .put, "lock", name,
+                query: [
+                    "token": "\(fence)", "ttl": lease.map { secondsText($0) },
+                    "shorten": lease == nil ? nil : "false",
+                ])
         case .release(let fence)?:
             return HTTPRequest(.delete, "lock", name, query: ["token": fence.map { "\($0)" }])
         case nil:
@@ -222,8 +239,11 @@ public enum LockEdge: ServiceEdge {
         case .stale?:
             var detail =
                 "\(name) is not held with this token: its lease has expired, or it was released."
-            if case .acquire? = context.request.command(to: Locks.self) {
+            switch context.request.command(to: Locks.self) {
+            case .acquire?:
                 detail = "\(name) was granted, but the lease has already expired. Try again."
+            case .release(nil)?: detail = "\(name) has an owner, so its release needs the token."
+            default: break
             }
             return HTTPProblem(.conflict, "Stale token", detail).response
         case .state(let view)?:

@@ -27,6 +27,12 @@ enum CommonFields {
         Field("limit", .integer(1...maximum), default: count, "The maximum size of the page.")
     }
 
+    // MARK: Leases
+
+    static let shorten = Field(
+        "shorten", .boolean, default: true,
+        "With `false`, a lease that already ends later stays as it is.")
+
     // MARK: Conditions
 
     static let knownTags = Field(

@@ -5,7 +5,8 @@ struct LockModel: Sendable {
     struct Claim: Sendable {
         /// The fence of a holder.
         var number: UInt64 = 0
-        let options: AcquireOptions
+        /// Its lease is the one that a renewal repeats.
+        var options: AcquireOptions
         /// The command that requested the lock; nil after a renewal.
         var commandID: CommandID?
         /// When the lease or the wait expires.
@@ -36,6 +37,7 @@ struct LockModel: Sendable {
     private(set) var longestRenewals = SortedMap<UInt64, Interval>()
     private var lastNumber: UInt64 = 0
     var limits = StateLimits()
+    var version: UInt32 = 0
 
     // MARK: Commands
 
@@ -47,17 +49,18 @@ struct LockModel: Sendable {
         switch command {
         case .acquire(let options): return acquire(options, key, commandID, &entry)
         case .renew(let fence, let lease):
-            guard !lock.holders.isEmpty else { return .refused(.free) }
-            guard let index = lock.holders.firstIndex(where: { $0.number == fence }) else {
-                return .refused(.stale)
+            let remembersLeases = version.supports(.repeatedLeases)
+            return renew(fence, of: key, at: entry.stamp) { holder in
+                holder.expiresAt = entry.stamp + lease
+                if remembersLeases { holder.options.lease = lease }
             }
-            var holder = lock.holders[index]
-            holder.expiresAt = entry.stamp + lease
-            longestRenewals[fence] = max(longestRenewals[fence] ?? .zero, lease)
-            // A renewed lock is not revoked when its client disconnects.
-            holder.commandID = nil
-            locks.update(key) { $0.holders[index] = holder }
-            return .done(.renewed(holder.grant(at: entry.stamp)))
+        case .extend(let fence, let lease):
+            return renew(fence, of: key, at: entry.stamp) { holder in
+                let lease = lease ?? holder.options.lease
+                if entry.stamp + lease < holder.expiresAt { return }
+                holder.expiresAt = entry.stamp + lease
+                holder.options.lease = lease
+            }
         case .release(let fence):
             guard !lock.holders.isEmpty else { return .refused(.free) }
             let index = lock.holders.firstIndex {
@@ -91,6 +94,22 @@ struct LockModel: Sendable {
         claim.number = nextNumber(entry)
         add(claim, to: key) { $0.waiters.append(claim) }
         return .waiting
+    }
+
+    private mutating func renew(
+        _ fence: UInt64, of key: TextKey, at now: ClusterTime, _ change: (inout Claim) -> Void
+    ) -> ExpectedOutcome<LockAnswer> {
+        guard let holders = locks[key]?.holders, !holders.isEmpty else { return .refused(.free) }
+        guard let index = holders.firstIndex(where: { $0.number == fence }) else {
+            return .refused(.stale)
+        }
+        var holder = holders[index]
+        change(&holder)
+        longestRenewals[fence] = max(longestRenewals[fence] ?? .zero, holder.expiresAt - now)
+        // A renewed lock is not revoked when its client disconnects.
+        holder.commandID = nil
+        locks.update(key) { $0.holders[index] = holder }
+        return .done(.renewed(holder.grant(at: now)))
     }
 
     private mutating func add(_ claim: Claim, to key: TextKey, _ change: (inout Lock) -> Void) {

@@ -110,6 +110,8 @@ extension ServiceMessage {
     /// `RequestedCommands` judge those changes.
     var withoutAdaptations: ServiceMessage {
         if let command = roomCommand { return .room(key, RoomCommand(command.action, by: nil)) }
+        // `LockChecker` objects if a cluster that need not downgrade a renewal shortens a lease.
+        if let change = command(to: Locks.self) { return .lock(key, change.downgraded) }
         // A closed node adds its quota to a new image.
         if let new = command(to: Images.self)?.newImage { return .image(key, .make(new)) }
         // A node may submit it again, for the rest of its wait.

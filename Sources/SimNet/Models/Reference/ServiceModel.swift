@@ -1,7 +1,7 @@
 /// The reference model of locks, queues, the cache, registers and batches. It computes the expected
 /// answer to each command in the log.
 struct ServiceModel: Sendable {
-    private(set) var locks = LockModel()
+    var locks = LockModel()
     private(set) var queues = QueueModel()
     var images = ImageModel()
     /// It is here because a batch may roll it back.
@@ -364,6 +364,9 @@ struct ServiceModel: Sendable {
                 length: new.length, name: new.name, metadata: new.metadata,
                 at: WallTime(milliseconds: 0))
             return .image("", .begin(plain))
+        }
+        if let change = command.command(to: Locks.self) {
+            return .lock(command.key, change.downgraded)
         }
         if let change = command.roomCommand {
             var plain = RoomCommand(change.action, by: change.requester.user)

@@ -64,11 +64,13 @@ struct StateModel: Sendable {
         case .membership:
             guard let now = try? MembershipPayload(decoding: entry.payload) else { return }
             if members.isEmpty { services.images.version = now.clusterVersion }
+            if members.isEmpty { services.locks.version = now.clusterVersion }
             members = now.members + now.learners
             services.images.voters = now.members.map(\.id)
         case .clusterVersion:
             guard let raised = try? ClusterVersionPayload(decoding: entry.payload) else { return }
             services.images.version = max(services.images.version, raised.clusterVersion)
+            services.locks.version = max(services.locks.version, raised.clusterVersion)
             rooms.version = max(rooms.version, raised.clusterVersion)
         case .noop, .checkpoint: break
         }

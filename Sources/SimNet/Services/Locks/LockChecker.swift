@@ -3,7 +3,8 @@
 ///
 /// A client definitely holds a lock from the answer until the earliest possible end of the lease.
 /// The lease began after the request was sent, and cluster time runs at most slightly faster than
-/// virtual time. No answer may promise a longer lease than the log records.
+/// virtual time. Only a renewal that asks for it may shorten the lease, and no answer may promise a
+/// longer one than the log records.
 struct LockChecker: RequestChecker {
     static let name = "exclusion"
     /// How many grants were compared with others.
@@ -21,6 +22,8 @@ struct LockChecker: RequestChecker {
         var fence: UInt64
         /// The command releases the lock of any anonymous holder.
         var releasesAnonymous = false
+        /// The command is a renewal that may shorten the lease.
+        var mayShorten = false
     }
 
     private struct Hold: Sendable {
@@ -32,8 +35,8 @@ struct LockChecker: RequestChecker {
     var pendingRequests: [OperationID: PendingRequest] = [:]
     private var holds: [String: [Hold]] = [:]
     private var fences: [String: UInt64] = [:]
-    /// The number of unanswered renewals, by fence. An abandoned renewal may take effect at any
-    /// time.
+    /// The number of unanswered renewals that may shorten a lease, by fence. An abandoned renewal
+    /// may take effect at any time.
     private var renewals: [UInt64: Int] = [:]
     /// By lock, the number of unanswered requests to release an anonymous holder, and when the last
     /// one was answered. An abandoned release may take effect at any time.
@@ -41,11 +44,16 @@ struct LockChecker: RequestChecker {
     private var lastAnonymousRelease: [String: Instant] = [:]
     /// The latest cluster time that any node has reached.
     private var latestStamp = ClusterTime.zero
+    /// A node has served at a version at which every renewal sets the lease.
+    private var hasServedOldVersion = false
     /// How far the cluster time of two idle nodes may differ.
     private static let slack = Interval.milliseconds(500)
 
     mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation) {
         latestStamp = max(latestStamp, node.state.stamp)
+        if !node.state.effectiveVersion.supports(.repeatedLeases), !node.state.needsRaise {
+            hasServedOldVersion = true
+        }
     }
 
     mutating func answered(
@@ -76,20 +84,21 @@ struct LockChecker: RequestChecker {
     private mutating func onRequest(
         _ command: LockCommand, of name: String, at now: Instant
     ) -> Part {
-        switch command {
+        var part = Part(name: name, fence: fences[name] ?? 0)
+        switch hasServedOldVersion ? command.downgraded : command {
         // From now on, the lock may be free.
         case .release(let fence):
             holds[name]?.removeAll { $0.grant.fence == fence || fence == nil }
+            part.releasesAnonymous = fence == nil
             if fence == nil { pendingAnonymousReleases[name, default: 0] += 1 }
         // The new lease may end before the current one, even if the client receives no answer.
         case .renew(let fence, let lease):
+            part.mayShorten = true
             renewals[fence, default: 0] += 1
             updateHold(name, fence) { min($0, Self.earliestEnd(of: lease, from: now)) }
-        case .acquire: break
+        case .acquire, .extend: break
         }
-        return Part(
-            name: name, fence: fences[name] ?? 0, releasesAnonymous: command == .release(fence: nil)
-        )
+        return part
     }
 
     mutating func onAnswer(
@@ -106,11 +115,11 @@ struct LockChecker: RequestChecker {
             switch answers[index].answer(of: Locks.self) {
             case .granted(let grant)?: try checkGrant(grant, to: client, part, pending.at, now)
             case .renewed(let grant)?:
-                let others = (renewals[grant.fence] ?? 1) - 1
+                let others = (renewals[grant.fence] ?? 0) - (part.mayShorten ? 1 : 0)
                 renewals[grant.fence] = others
                 updateHold(part.name, grant.fence) {
                     let end = Self.earliestEnd(of: grant.lease, from: pending.at)
-                    return others > 0 ? min($0, end) : end
+                    return others > 0 ? min($0, end) : part.mayShorten ? end : max($0, end)
                 }
             default: break
             }

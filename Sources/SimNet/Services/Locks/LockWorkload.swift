@@ -40,14 +40,14 @@ package struct LockWorkload: ServiceWorkload {
             return .lock(name, .acquire(acquireOptions))
         }
         if let grant = unconfirmed.take(), prng.chance(1, in: 2) {
-            return .lock(grant.name, .renew(fence: grant.fence, lease: lease(&prng)))
+            return .lock(grant.name, renewal(of: grant.fence, &prng))
         }
         if let start = nextPage.take() { return .locks(.list, start) }
         if options.isIrregular, prng.chance(1, in: 3) { return unusualRequest(name, &prng) }
         if let oldest = held.first {
             switch prng.int(in: 0..<10) {
             case 0..<5: return .lock(oldest.name, .release(fence: oldest.fence))
-            case 5, 6: return .lock(oldest.name, .renew(fence: oldest.fence, lease: lease(&prng)))
+            case 5, 6: return .lock(oldest.name, renewal(of: oldest.fence, &prng))
             case 7: held.removeFirst()
             default: break
             }
@@ -62,7 +62,7 @@ package struct LockWorkload: ServiceWorkload {
                 lastReleased.name,
                 prng.chance(1, in: 2)
                     ? .release(fence: lastReleased.fence)
-                    : .renew(fence: lastReleased.fence, lease: lease(&prng)))
+                    : renewal(of: lastReleased.fence, &prng))
         default: break
         }
         return .lock(name, .acquire(acquireOptions(&prng)))
@@ -108,7 +108,10 @@ package struct LockWorkload: ServiceWorkload {
             acquire.owner = prng.pick([" a", "a ", "a\u{1F}b", "a\u{7F}b", long])
         case 3:
             let lease = RequestRules.leases.outlier(&prng)
-            return .lock(name, .renew(fence: .max, lease: lease))
+            let maySet = options.mayMeetOldNodes || prng.chance(1, in: 2)
+            return .lock(
+                name,
+                maySet ? .renew(fence: .max, lease: lease) : .extend(fence: .max, lease: lease))
         case 4: return .lock(options.invalidKey(&prng), .acquire(acquire))
         case 5: return .lock(options.invalidKey(&prng), .release(fence: .max))
         case 6: return .locks(.state, options.invalidKey(&prng))
@@ -129,6 +132,15 @@ package struct LockWorkload: ServiceWorkload {
             wait: prng.chance(1, in: 3) ? .zero : options.randomDuration(100..<4_000, &prng))
     }
 
+    /// A library's routine renewal, a script's renewal without a duration, or one as for `keep`.
+    private func renewal(of fence: UInt64, _ prng: inout Prng) -> LockCommand {
+        switch options.mayMeetOldNodes ? 0 : prng.below(3) {
+        case 0: .renew(fence: fence, lease: lease(&prng))
+        case 1: .extend(fence: fence, lease: lease(&prng))
+        default: .extend(fence: fence, lease: nil)
+        }
+    }
+
     private func lease(_ prng: inout Prng) -> Interval {
         options.randomDuration(500..<5_000, &prng)
     }
@@ -144,7 +156,7 @@ package struct LockWorkload: ServiceWorkload {
         case (nil, .state?), (.acquire?, .held?), (.acquire?, .deadlock?),
             // The answer arrived after the lease had expired.
             (.acquire?, .stale?),
-            (.renew?, .renewed?):
+            (.renew?, .renewed?), (.extend?, .renewed?):
             return true
         case (.acquire(let acquire)?, .granted(let grant)?):
             held.append(Held(name: request.key, fence: grant.fence))
@@ -154,6 +166,7 @@ package struct LockWorkload: ServiceWorkload {
         case (.release(nil)?, .released?), (.release(nil)?, .free?), (.release(nil)?, .stale?):
             return true
         case (.renew(let fence, _)?, .free?), (.renew(let fence, _)?, .stale?),
+            (.extend(let fence, _)?, .free?), (.extend(let fence, _)?, .stale?),
             (.release(let fence?)?, .released?), (.release(let fence?)?, .free?),
             (.release(let fence?)?, .stale?):
             let ended = Held(name: request.key, fence: fence)

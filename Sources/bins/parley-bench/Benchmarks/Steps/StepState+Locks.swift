@@ -14,6 +14,7 @@ extension StepState {
                     .ask("renew") {
                         .lock("a", .renew(fence: last - UInt64($0), lease: .seconds(9)))
                     },
+                    .ask("extend") { .lock("a", .extend(fence: last - UInt64($0), lease: nil)) },
                     .ask("release") { .lock("a", .release(fence: last - UInt64($0))) },
                     .ask("release without a fence", fails: true) { _ in
                         .lock("a", .release(fence: nil))
