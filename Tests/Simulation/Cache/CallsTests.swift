@@ -223,6 +223,25 @@ struct CallsTests {
         #expect(error(of: remove.named(slot: 2, 2)) == nil)
     }
 
+    @Test("the table takes a 32nd of a small disk, and still executes new calls")
+    func smallDisk() {
+        var net = NodeNet.ready(1)
+        let client = net.connectClient(1)
+        for slot in UInt64(1)...200 {
+            if slot % 10 == 1 {
+                net.step(1, .diskUsage(DiskUsage(capacity: 512 << 10, free: 512 << 10)))
+                net.run(200, by: 50)
+            }
+            let call = increment().named(slot: slot, 1, at: net[1].state.position)
+            let replies = net.send(1, client, .service(call, request: nil))
+            guard case .reply(.answered)? = replies.first else {
+                return #expect(Bool(false), "\(replies)")
+            }
+        }
+        // 16 KiB and the room for four callers, less what the one caller takes.
+        #expect(net[1].state.services.calls.count == 73)
+    }
+
     @Test("during an update a call is an ordinary key, and so is its retry afterward")
     func update() {
         var newest = ClusterFeature.calls.version - 1

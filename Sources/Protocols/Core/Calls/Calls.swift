@@ -21,9 +21,9 @@
 ///
 /// ## Size
 /// The table refuses nothing, so that a full cluster can always delete, renew and release. It has
-/// a fixed share of memory outside the state's limit. When that is used up, a caller who holds
-/// more than a sixteenth of it loses its oldest slots, and only its own horizon moves. Without such
-/// a caller, the oldest slots of all are forgotten.
+/// a fixed share of memory outside the state's limit, or less if a member's disk is small. When that
+/// is used up, a caller who holds more than a sixteenth of it loses its oldest slots, and only its
+/// own horizon moves. Without such a caller, the oldest slots of all are forgotten.
 public struct Calls: Service {
     /// What a call means for its request.
     enum Verdict {
@@ -116,16 +116,29 @@ public struct Calls: Service {
         }
     }
 
-    /// Makes a call that was just executed the latest of its slot.
+    /// Makes a call that was just executed the latest of its slot. Returns whether the table grew.
     mutating func store(
         _ record: CallSlots.Record, of call: Call, by caller: TextKey, _ entry: inout AppliedEntry
-    ) {
+    ) -> Bool {
+        let before = weight
         let position = entry.fence
         let stamp = entry.stamp
         let life = entry.limits.idempotencyKeyLife
         update(caller) { $0.store(record, of: call, at: position, stamp, life: life) }
-        let capacity = Self.capacity(entry.limits)
-        while weight > capacity, let owner = nextToForget(capacity: capacity) {
+        guard weight > before else { return false }
+        forget(beyond: Self.capacity(entry.limits), maxCount: .max, &entry)
+        return true
+    }
+
+    /// Shrinks the table to what a small disk can hold. If that limit is new, it takes many calls.
+    mutating func fit(diskBytes: Int, _ entry: inout AppliedEntry) {
+        let capacity = diskBytes + 4 * CallSlots.ownWeight
+        forget(beyond: capacity, maxCount: entry.limits.expiriesPerEntry, &entry)
+    }
+
+    private mutating func forget(beyond capacity: Int, maxCount: Int, _ entry: inout AppliedEntry) {
+        for _ in 0..<maxCount {
+            guard weight > capacity, let owner = nextToForget(capacity: capacity) else { return }
             entry.work += Work.item
             update(owner) { $0.forgetOldest() }
         }

@@ -28,8 +28,22 @@ extension ReplicatedState {
             else { return outcome }
             record = .answer(answer, fingerprint: fingerprint)
         }
-        services.change(Calls.self) { $0.store(record, of: call, by: caller, &entry) }
+        let hasGrown = services.change(Calls.self) {
+            $0.store(record, of: call, by: caller, &entry)
+        }
+        if hasGrown == true, let limit = callLimitOfDisks {
+            services.change(Calls.self) { $0.fit(diskBytes: limit, &entry) }
+        }
         return outcome
+    }
+
+    /// Nil unless the log has recorded a member's disk; see `nextDiskRecord`.
+    private var callLimitOfDisks: Int? {
+        var limit: Int?
+        for member in members {
+            if let disk = recordedDisk(of: member.id) { limit = min(limit ?? .max, disk.callBytes) }
+        }
+        return limit
     }
 
     /// True for a call that a node made into an ordinary key before the cluster supported calls, and

@@ -31,6 +31,10 @@ public struct DiskBudget: Equatable, Sendable {
     /// The part of `stateLimit` that is `Headroom`, while there are jobs.
     var headroom: Int { margin / 8 }
 
+    /// The limit of the table of calls, which admission cannot hold back. Its `footprint` is then a
+    /// tenth of the disk, which does not make a full cluster's disk overrun.
+    package var callBytes: Int { capacity / 32 }
+
     /// The log has room for deletions at most.
     var isLogShort: Bool { logRoom < margin / 2 }
 

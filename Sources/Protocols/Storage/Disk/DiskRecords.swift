@@ -1,5 +1,6 @@
 // A node that starts has no budget of the members that are down or still catching up. So the leader
 // records in the log those disks that are smaller than another, for as long as they limit the cluster.
+// It also records a disk that is small enough to limit the table of calls.
 extension NodeStorage {
     /// The next change that the log's records need. A budget of nil removes one.
     package func nextDiskRecord(_ state: some StoredState, at now: Instant) -> (
@@ -15,6 +16,10 @@ extension NodeStorage {
                 let tolerance = max(reported.margin / 4, reported.logRoom / 8)
                 let assumed = recorded?.bytes ?? largest
                 if abs(assumed - reported.bytes) > tolerance { return (member, reported) }
+                let limitsCalls = summary.callBytes > reported.callBytes / 2
+                if limitsCalls, recorded?.capacity != reported.capacity {
+                    return (member, reported)
+                }
             } else if recorded != nil, reported != nil || now - since > DiskSpace.budgetLife {
                 return (member, nil)
             }
