@@ -241,7 +241,7 @@ var modules: [Target] = [
     tests("Simulation/Locks", uses: "SimulationSupport"),
     tests("Simulation/Members", uses: "SimulationSupport"),
     tests("Simulation/Node", uses: "SimulationSupport SimFuzzers EdgeCodecs"),
-    tests("Simulation/Queues", uses: "SimulationSupport EdgeCodecs"),
+    tests("Simulation/Queues", uses: "SimulationSupport SimFuzzers EdgeCodecs"),
     tests("Simulation/Raft", uses: "SimulationSupport SimCodecs"),
     tests("Simulation/Registers", uses: "SimulationSupport"),
     tests("Simulation/Replication", uses: "ParleySimulation ParleyReplication", isHot: true),

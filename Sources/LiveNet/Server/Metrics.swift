@@ -156,6 +156,9 @@ extension LiveNode {
             Metric(
                 "redis_copy_age_seconds", age.milliseconds / 1_000,
                 "How far the copy of the queues in Redis may be behind."),
+            Metric(
+                "redis_foreign_keys", copy.foreignKeyCount,
+                "Queues that this node does not copy, because other programs use their keys."),
         ]
     }
 

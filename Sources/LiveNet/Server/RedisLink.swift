@@ -68,10 +68,16 @@ final class RedisLink: StreamHandler {
 
     private func step(_ event: QueueCopy.Event) {
         let wasConnected = copy.isConnected
+        let foreignKeys = copy.foreignKeyCount
         copy.step(event, at: server.loop.now, into: &outbox)
         let effects = outbox.effects
         outbox.removeAll()
         for effect in effects { perform(effect) }
+        if copy.foreignKeyCount > foreignKeys, let name = copy.lastForeignKey {
+            server.log.warning(
+                "a queue is not copied to Redis while another program uses its key",
+                ["queue": "\(name)"])
+        }
         let isLost = wasConnected && !copy.isConnected
         logState(copy.lastError ?? (isLost ? lastError ?? "connection closed" : nil))
         arm()

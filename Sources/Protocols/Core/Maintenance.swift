@@ -16,8 +16,7 @@ package struct Maintenance: Equatable, Sendable {
     var firstSessionRequestedAt: Instant?
     /// When the node last requested a session.
     var sessionRequestedAt: Instant?
-    /// When the node last had a leader.
-    package var leaderSeenAt: Instant
+    var leaderContact = LeaderContact.present
     private(set) var nextPeriodAt: Instant
     /// The newest version that all members support, and since when this leader has known that.
     var pendingUpgrade: PendingUpgrade?
@@ -47,7 +46,6 @@ package struct Maintenance: Equatable, Sendable {
 
     init(_ now: Instant) {
         renewedAt = now
-        leaderSeenAt = now
         nextPeriodAt = now
     }
 
@@ -73,6 +71,7 @@ package struct Maintenance: Equatable, Sendable {
         if let resumeAt { earliest = min(earliest, resumeAt) }
         if let drain { earliest = min(earliest, drain.deadline) }
         if let expiryAt { earliest = min(earliest, expiryAt) }
+        if case .missing(let cutOffAt) = leaderContact { earliest = min(earliest, cutOffAt) }
         return earliest
     }
 }

@@ -86,10 +86,12 @@ extension NodeCore {
     /// applied. Returns its request number.
     @discardableResult
     package mutating func submitRead(
-        _ purpose: PendingRead.Purpose = .notifyAgent(), by caller: TextKey? = nil
+        _ purpose: PendingRead.Purpose = .notifyAgent(), by caller: TextKey? = nil,
+        endsWatch: Bool = false
     ) -> UInt64 {
         let deadline = now + configuration.limits.requestTimeout
         var read = PendingRead(purpose: purpose, caller: caller, deadline: deadline)
+        read.endsWatch = endsWatch
         if chargesCallers, let query = read.query { read.work = state.services.maxWork(of: query) }
         let number = requests.add(read)
         requestReadIndex(number)
@@ -106,10 +108,11 @@ extension NodeCore {
 
     /// Answers a query locally under a read lease if possible, and otherwise through the leader.
     package mutating func read(
-        _ query: ServiceMessage, for connection: ConnectionID, by caller: TextKey? = nil
+        _ query: ServiceMessage, for connection: ConnectionID, by caller: TextKey? = nil,
+        endsWatch: Bool = false
     ) {
         guard state.services.allowsLocalReads(query) else {
-            submitRead(.answer(query, to: connection), by: caller)
+            submitRead(.answer(query, to: connection), by: caller, endsWatch: endsWatch)
             return
         }
         if raft.canReadLocally(at: state.applied.index, now) {
@@ -117,7 +120,7 @@ extension NodeCore {
             answer(query, to: connection)
         } else {
             mark(.readAsked)
-            submitRead(.answer(query, to: connection), by: caller)
+            submitRead(.answer(query, to: connection), by: caller, endsWatch: endsWatch)
         }
     }
 
@@ -204,7 +207,9 @@ extension NodeCore {
         guard let connection = pending.client, clients.isOpen(connection) else { return }
         let reply: ServerMessage
         switch (pending.replyForm, pending.operation) {
-        case (.service, .service(let command)): return refuse(command, error, to: connection)
+        case (.service, .service(let command)):
+            let isFailedRead = error == .outcomeUnknown && state.services.traits(of: command).isRead
+            return refuse(command, isFailedRead ? .unavailable : error, to: connection)
         case (.service, _): reply = .failed(error)
         case (.message(let message), _): reply = .chat(message.failure(error))
         case (.chat(let action), _): reply = action.failure(error)

@@ -57,6 +57,7 @@ extension NodeCore {
     package mutating func onPaused(for pause: Interval, at now: Instant) {
         raft.extendTimeouts(by: pause, at: now)
         lag.exclude(pause)
+        maintenance.leaderContact.exclude(pause)
     }
 
     /// Logs when the disk stalls and when it recovers.

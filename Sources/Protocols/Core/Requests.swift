@@ -61,6 +61,8 @@ package struct PendingRead: Equatable, Sendable {
     package var requestedAt: Instant?
     /// It may be answered once this index is applied.
     package var index: LogIndex?
+    /// It gets the answer to a watch.
+    package var endsWatch = false
 
     /// The client that waits for the answer; nil for an agent's read.
     package var client: ConnectionID? {
@@ -279,6 +281,9 @@ package struct Requests: Equatable, Sendable {
         waiting.close(connection, at: now, limit: limit)
     }
 
+    /// Makes all of `waiting` overdue.
+    package mutating func expireWaiting(at now: Instant) { waiting.expireAll(at: now) }
+
     /// The command must be the oldest one that has timed out.
     package mutating func disableTimeout(_ number: UInt64) { noTimeoutThrough = number }
 
@@ -405,6 +410,10 @@ package struct WaitingCommands: Equatable, Sendable {
     /// A ticket that has timed out.
     package func overdue(_ now: Instant) -> Ticket? {
         deadlines.first.flatMap { $0.time <= now ? $0.id : nil }
+    }
+
+    mutating func expireAll(at now: Instant) {
+        for ticket in tickets { deadlines.schedule(ticket, at: now) }
     }
 
     /// Returns a slice of a closed connection's tickets. The others become overdue.

@@ -54,7 +54,7 @@ package struct Watches: Equatable, Sendable {
     }
 
     /// Leaves the end of a watch to a later tick.
-    mutating func expire(_ connection: ConnectionID, at now: Instant) {
+    package mutating func expire(_ connection: ConnectionID, at now: Instant) {
         deadlines.schedule(connection, at: min(now, deadlines.time(of: connection) ?? now))
     }
 
@@ -91,7 +91,7 @@ extension NodeCore {
         endWatch(of: connection)
         let caller = caller(of: connection)
         guard wait > .zero, state.fingerprint(of: query) == known else {
-            return read(query, for: connection, by: caller)
+            return read(query, for: connection, by: caller, endsWatch: wait > .zero)
         }
         watches.add(
             Watches.Watch(query: query, known: known, caller: caller), for: connection,
@@ -128,6 +128,7 @@ extension NodeCore {
             mark(.waitEndedWithToken)
             return refuse(watch.query, .unauthenticated, to: connection)
         }
-        read(watch.query, for: connection)
+        guard !isCutOff else { return refuse(watch.query, .unavailable, to: connection) }
+        read(watch.query, for: connection, endsWatch: true)
     }
 }

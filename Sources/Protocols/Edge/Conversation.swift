@@ -175,10 +175,14 @@ public struct Conversation: Equatable, Sendable {
         let isService = if case .service = pendingAction { true } else { rpcRequest != nil }
         // An image transfer cannot continue.
         guard transfer == nil, pendingAction == nil || isService else { return abort() }
+        var error = RequestError.outcomeUnknown
+        if case .service(let request) = pendingAction, request.nodeRequest?.isRead != false {
+            error = .unavailable
+        }
         pendingAction = nil
         rpcRequest = nil
         stepEdge(.close(WebSocketCloseCode(reason.code), reason: reason.text), codec)
-        if isService { refuse(HTTPProblem(.outcomeUnknown), codec) }
+        if isService { refuse(HTTPProblem(error), codec) }
     }
 
     // MARK: The connection

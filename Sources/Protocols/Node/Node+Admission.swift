@@ -123,7 +123,8 @@ extension Node {
         if core.clients.refusesRequests(of: connection) || notReady?.lasts == true {
             return .error(.unavailable)
         }
-        // Without a leader, requests wait for the election.
+        if info.maxWait > .zero, core.isCutOff { return .error(.unavailable) }
+        // Without a leader, other requests wait for the election.
         if core.lag.isOverdue, notReady == .behind { return .error(.unavailable) }
         // Such a state may be empty, because the log is not replayed yet. It knows no revocation and no
         // added member, and would answer a signal or a stale read without waiting for the session.

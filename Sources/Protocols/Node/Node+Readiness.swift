@@ -35,4 +35,31 @@ extension Node {
             drop(client, .serviceRestart)
         }
     }
+
+    /// Ends every request that asked to wait, at whichever stage it is. A node that is cut off
+    /// learns of no changes and no grants, so their clients must fail over. Other requests keep
+    /// their timeout, within which a leader may still appear.
+    mutating func endWaits() {
+        for number in core.requests.clientCommands
+        where core.requests.commands[number]?.maxWait != .zero {
+            abandonAndRevoke(number)
+        }
+        for number in core.requests.clientReads where core.requests.reads[number]?.isWait == true {
+            abandonRead(number)
+        }
+        // There may be very many of these, so ticks answer them in slices.
+        core.requests.expireWaiting(at: core.now)
+        for client in core.watches.connections { core.watches.expire(client, at: core.now) }
+    }
+}
+
+extension PendingRead {
+    fileprivate var isWait: Bool {
+        switch purpose {
+        case .answer: endsWatch
+        case .deliver(let late): late.command.maxWait > .zero
+        case .retry(let request, _): request.maxWait > .zero
+        case .notifyAgent, .probe: false
+        }
+    }
 }

@@ -10,6 +10,7 @@ extension Node {
         core.runStorage(.snapshotPart)
         guard core.halted == nil else { return }
         handleReplacedState()
+        if core.updateLeaderContact() { endWaits() }
         expireRequests()
         while !core.isReplyBudgetSpent, let client = core.watches.overdue(core.now) {
             core.endWatch(of: client)
@@ -28,7 +29,9 @@ extension Node {
         core.splitBrain.endCheckIfDue(core.now)
         core.reportFounding()
         core.sendClusterStatus()
-        releaseWaiters()
+        if notReady?.lasts == true { releaseClients() }
+        // Entries that were committed before the cut can still make a request wait.
+        if core.isCutOff { endWaits() }
         core.maintainSession()
         core.monitorLag()
         core.announceMembers()
@@ -39,23 +42,6 @@ extension Node {
         core.checkForRollback()
         continueRetirements()
         if core.raft.role == .leader { core.maintainCluster(lastHolders: findLastHolders()) }
-    }
-
-    /// Without a leader this node cannot be granted locks or messages. Once its session must have
-    /// expired, and with it its clients' wait queue entries, they are disconnected so that they
-    /// fail over.
-    private mutating func releaseWaiters() {
-        if notReady?.lasts == true { releaseClients() }
-        guard core.raft.leader == nil else { return core.maintenance.leaderSeenAt = core.now }
-        guard core.now - core.maintenance.leaderSeenAt >= core.configuration.state.nodeSessionLife
-        else {
-            return
-        }
-        // Clients that connect from now on get the full wait again.
-        core.maintenance.leaderSeenAt = core.now
-        for client in core.requests.waiting.connections + core.watches.connections {
-            drop(client, .serviceRestart)
-        }
     }
 
     /// Handles the requests that have waited for rewrites, or for their caller's budget, with the

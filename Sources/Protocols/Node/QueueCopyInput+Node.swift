@@ -4,6 +4,8 @@ extension QueueCopyInput {
     public init(_ node: Node, live: [NodeID]) {
         self.init(
             node.state.services.state(of: Queues.self) ?? Queues(), live: live,
-            hasLeader: node.raft.leader != nil)
+            // Without a session, it may still be replaying the entries of older cluster versions.
+            hasLeader: node.raft.leader != nil && node.core.session != nil,
+            hasOlderWriters: !node.state.clusterVersion.supports(.redisFingerprints))
     }
 }

@@ -97,6 +97,15 @@ extension ClientRequest {
         }
     }
 
+    /// The request changes nothing, so its outcome is never unknown.
+    package var isRead: Bool {
+        switch self {
+        case .service(let message, _): message.isQuery || Services.traits(of: message).isRead
+        case .watch: true
+        case .openSession, .chat, .images: false
+        }
+    }
+
     /// The request grants the client something, such as a lock.
     public var grantsResource: Bool {
         guard case .service(let message, _) = self else { return false }

@@ -21,10 +21,9 @@ public enum RetryRule: String, Sendable {
             self = .never
         } else if message.isQuery {
             self = if case .signal? = message.chatQuery?.subject { .never } else { .unchanged }
-        } else if case .awaitJob? = message.command(to: Queues.self) {
-            self = .unchanged
         } else {
-            self = Services.traits(of: message).grantsResource ? .attempt : .key
+            let traits = Services.traits(of: message)
+            self = traits.isRead ? .unchanged : traits.grantsResource ? .attempt : .key
         }
     }
 }

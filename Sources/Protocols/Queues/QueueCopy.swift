@@ -9,9 +9,10 @@
 /// it. The newest message comes first, and a message stays until it is acknowledged.
 ///
 /// ## Function
-/// Each update of a list is one transaction, which ends by reading the list's length. If the length
+/// Each update of a list is one `RedisListScript`, which returns the list's length. If the length
 /// is wrong or the connection was lost, the list is rebuilt. The contents are also read back
-/// periodically, one part at a time, and a list that differs is rebuilt.
+/// periodically, one part at a time, and a list that differs is rebuilt. A queue whose key is
+/// another program's is not copied until that key is gone.
 public struct QueueCopy: Machine {
     /// A timeout, or a change on the connection to Redis.
     public enum Event: Sendable {
@@ -43,12 +44,13 @@ public struct QueueCopy: Machine {
 
     /// What the next reply from Redis should contain.
     private enum ExpectedReply: Equatable, Sendable {
-        case nothing
         case password
         /// The names of the queues that have a list.
         case names
-        /// The last reply of a transaction: the list's length, which must equal this number.
+        /// The list's length, which must equal this number.
         case length(TextKey, Int)
+        /// Whether a key is another program's. Otherwise it is gone now.
+        case removal(TextKey)
         /// A range of a list, which must equal this value.
         case contents(TextKey, RedisValue)
     }
@@ -63,7 +65,12 @@ public struct QueueCopy: Machine {
     private var lists = OrderedMap<TextKey, [UInt64]>()
     /// Lists whose queue may be empty or gone.
     private var orphanedLists: [TextKey] = []
+    /// The queues that are not copied, because other programs use their keys.
+    private var foreign = OrderedMap<TextKey, Nothing>()
+    /// The latest of them.
+    public private(set) var lastForeignKey: String?
     private var live: [NodeID] = []
+    private var trustsNames = false
     private var checkAt = Instant.distantFuture
     /// The list and message at which the last comparison of contents stopped.
     private var compared: Pair<TextKey, UInt64>?
@@ -87,29 +94,6 @@ public struct QueueCopy: Machine {
     static let checkInterval = Interval.seconds(30)
     /// The approximate number of bytes sent or read back at once.
     static let batchBytes = 1 << 20
-    /// The key of the set with the names of all copied queues.
-    static let names = Array("parley:queues".utf8)
-    /// Marks list elements for removal by `LREM`. No message can equal it.
-    private static let tombstone = [UInt8(0)] + Array("gone".utf8)
-    private static let zero = Array("0".utf8)
-    private static let two = Array("2".utf8)
-    /// Starts an empty list. An existing key that no node wrote may hold another program's jobs, so
-    /// it is renamed instead of deleted.
-    static let beginList = Array(
-        """
-        local function rename(key)
-            if redis.call('EXISTS', key) == 0 then return end
-            local name, number = key .. ':before-parley', 1
-            while redis.call('EXISTS', name) == 1 do
-                number = number + 1
-                name = key .. ':before-parley-' .. number
-            end
-            redis.call('RENAME', key, name)
-        end
-        if redis.call('TYPE', KEYS[1]).ok ~= 'set' then rename(KEYS[1]) end
-        if redis.call('SADD', KEYS[1], KEYS[2]) == 1 then rename(KEYS[2]) end
-        return redis.call('DEL', KEYS[2])
-        """.utf8)
 
     public init(node: NodeID, user: String = "", password: String = "") {
         self.node = node
@@ -119,6 +103,8 @@ public struct QueueCopy: Machine {
 
     public var deadline: Instant? { wakeAt }
     public var isConnected: Bool { link == .open }
+    /// How many queues are not copied, because other programs use their keys.
+    public var foreignKeyCount: Int { foreign.count }
 
     public mutating func step(_ event: Event, at now: Instant, into out: inout Outbox<Effect>) {
         switch event {
@@ -129,7 +115,7 @@ public struct QueueCopy: Machine {
             if !user.isEmpty || !password.isEmpty {
                 send("AUTH", user.isEmpty ? [password] : [user, password], .password, &out)
             }
-            send("SMEMBERS", [Self.names], .names, &out)
+            send("SMEMBERS", [RedisListScript.names], .names, &out)
             wakeAt = now + Self.timeout
         case .closed: if link != .disconnected { onDisconnected(now) }
         case .answered(let value): onReply(value, now, &out)
@@ -141,6 +127,7 @@ public struct QueueCopy: Machine {
         expectedReplies = []
         lists.removeAll()
         orphanedLists = []
+        foreign.removeAll()
         allComparedAt = nil
         wakeAt = now + Self.retryDelay
     }
@@ -187,14 +174,11 @@ public struct QueueCopy: Machine {
         guard link == .open, !expectedReplies.isEmpty else { return }
         // After a failover, the host name points to the new primary, but this connection is still
         // to the old one.
-        if let error = value.firstError, error.contains("READONLY") {
+        if let error = value.errorText, error.contains("READONLY") {
             return close(error, now, &out)
         }
         switch (expectedReplies.removeFirst(), value) {
-        case (.nothing, _): break
-        case (.password, .error(let text)): return close(text, now, &out)
-        // `WRONGTYPE` means that another program uses the set's key. `beginList` renames that key.
-        case (.names, .error(let text)) where !text.hasPrefix("WRONGTYPE"):
+        case (.password, .error(let text)), (.names, .error(let text)):
             return close(text, now, &out)
         case (.password, _): break
         case (.names, .list(let names)):
@@ -203,8 +187,16 @@ public struct QueueCopy: Machine {
                 return TextKey(String(decoding: bytes, as: UTF8.self))
             }
         case (.names, _): break
+        case (.length(let name, _), .number(RedisListScript.foreignKey)):
+            lists.removeValue(forKey: name)
+            foreign[name] = Nothing()
+            lastForeignKey = name.text
+        case (.removal, .number(RedisListScript.foreignKey)): break
+        case (.removal(let name), _):
+            if foreign.removeValue(forKey: name) != nil { allComparedAt = nil }
+            checkReply(name, value, isExpected: true)
         case (.length(let name, let count), _):
-            checkReply(name, value, isExpected: value.lastNumber == count)
+            checkReply(name, value, isExpected: value == .number(count))
         case (.contents(let name, let expected), _):
             checkReply(name, value, isExpected: value == expected)
         }
@@ -218,7 +210,7 @@ public struct QueueCopy: Machine {
 
     /// Forgets a list whose reply is wrong, so that it is rebuilt.
     private mutating func checkReply(_ name: TextKey, _ value: RedisValue, isExpected: Bool) {
-        let error = value.firstError
+        let error = value.errorText
         guard error != nil || !isExpected else { return }
         lastError = error ?? lastError
         lists.removeValue(forKey: name)
@@ -230,6 +222,7 @@ public struct QueueCopy: Machine {
     private mutating func synchronize(
         _ input: QueueCopyInput, _ now: Instant, _ out: inout Outbox<Effect>
     ) {
+        trustsNames = input.hasOlderWriters
         if live != input.live {
             live = input.live
             for (name, _) in lists where !isHome(of: name) { lists.removeValue(forKey: name) }
@@ -237,7 +230,7 @@ public struct QueueCopy: Machine {
             // verify the lists soon.
             checkAt = min(checkAt, now + Self.timeout)
             // This node may now be the home of queues that are empty but still have a list.
-            send("SMEMBERS", [Self.names], .names, &out)
+            send("SMEMBERS", [RedisListScript.names], .names, &out)
         }
         var budget = Self.batchBytes
         allComparedAt = now
@@ -246,18 +239,13 @@ public struct QueueCopy: Machine {
                 allComparedAt = nil
                 break
             }
-            if !queue.messages.isEmpty {
+            if !queue.messages.isEmpty, !foreign.contains(name) {
                 update(name, queue.messages, input.queues.payloads, &budget, &out)
             }
         }
-        for name in orphanedLists + lists.map(\.key)
-        where isHome(of: name) && input.queues.table[name]?.messages.isEmpty ?? true {
-            let text = Array(name.text.utf8)
-            // Use a transaction, because another node may be writing to the list.
-            send("MULTI", [], .nothing, &out)
-            send("DEL", [text], .nothing, &out)
-            send("SREM", [Self.names, text], .nothing, &out)
-            send("EXEC", [], .nothing, &out)
+        func isEmpty(_ name: TextKey) -> Bool { input.queues.length(of: name) == 0 }
+        for name in orphanedLists + lists.map(\.key) where isHome(of: name) && isEmpty(name) {
+            send(RedisListScript(key: name), .removal(name), &out)
             lists.removeValue(forKey: name)
         }
         orphanedLists = []
@@ -265,6 +253,13 @@ public struct QueueCopy: Machine {
         checkAt = now + Self.checkInterval
         for (name, list) in lists {
             send("LLEN", [Array(name.text.utf8)], .length(name, list.count), &out)
+        }
+        for (name, _) in foreign {
+            if isHome(of: name), !isEmpty(name) {
+                send(RedisListScript(key: name), .removal(name), &out)
+            } else {
+                foreign.removeValue(forKey: name)
+            }
         }
         if allComparedAt != nil { compareContents(input.queues, &out) }
     }
@@ -319,7 +314,9 @@ public struct QueueCopy: Machine {
     }
 
     private func isHome(of name: TextKey) -> Bool {
-        NodeID.home(of: name.text, among: live) == node && Array(name.text.utf8) != Self.names
+        NodeID.home(of: name.text, among: live) == node
+            && !name.text.utf8.elementsEqual(RedisListScript.names)
+            && !name.text.utf8.elementsEqual(RedisListScript.fingerprints)
     }
 
     /// Brings a list up to date with the queue's messages, within the budget.
@@ -331,16 +328,9 @@ public struct QueueCopy: Machine {
         if let list = lists[name], list.count == messages.count, list.last == messages.lastNumber {
             return
         }
-        let text = Array(name.text.utf8)
-        send("MULTI", [], .nothing, &out)
-        if lists.contains(name) {
-            send("SADD", [Self.names, text], .nothing, &out)
-        } else {
-            send("EVAL", [Self.beginList, Self.two, Self.names, text], .nothing, &out)
-        }
+        var script = RedisListScript(key: name, length: lists[name]?.count)
         var list = lists[name] ?? []
-        remove(&list, messages, text, &out)
-        var push = [text]
+        Self.remove(&list, messages, &script)
         var hasGap = false
         for (number, message) in messages.elements(from: (list.last ?? 0) + 1) {
             guard budget > 0 else {
@@ -353,21 +343,18 @@ public struct QueueCopy: Machine {
                 hasGap = true
                 continue
             }
-            push.append(body)
+            script.pushed.append(body)
             budget -= body.count
             list.append(number)
         }
-        if push.count > 1 { send("LPUSH", push, .nothing, &out) }
-        send("LLEN", [text], .nothing, &out)
-        send("EXEC", [], .length(name, list.count), &out)
+        send(script, .length(name, list.count), &out)
         budget -= 100
         lists[name] = list
     }
 
     /// Removes messages that are no longer in the queue.
-    private mutating func remove(
-        _ list: inout [UInt64], _ messages: MessageTable, _ text: [UInt8],
-        _ out: inout Outbox<Effect>
+    private static func remove(
+        _ list: inout [UInt64], _ messages: MessageTable, _ script: inout RedisListScript
     ) {
         var remaining: [UInt64] = []
         var others = messages.makeIterator()
@@ -380,20 +367,15 @@ public struct QueueCopy: Machine {
         guard !missing.isEmpty else { return }
         // Removed messages are usually the oldest, at the tail of the list, where one `LTRIM`
         // removes them all.
-        let oldest = missing.enumerated().prefix { $0.offset == $0.element }.count
-        for index in missing.dropFirst(oldest) {
-            let fromLeft = Array("\(list.count - 1 - index)".utf8)
-            send("LSET", [text, fromLeft, Self.tombstone], .nothing, &out)
-        }
-        if missing.count > oldest {
-            send("LREM", [text, Self.zero, Self.tombstone], .nothing, &out)
-        }
-        if oldest == list.count {
-            send("DEL", [text], .nothing, &out)
-        } else if oldest > 0 {
-            send("LTRIM", [text, Self.zero, Array("\(-oldest - 1)".utf8)], .nothing, &out)
-        }
+        script.trimmed = missing.enumerated().prefix { $0.offset == $0.element }.count
+        script.removed = missing.dropFirst(script.trimmed).map { list.count - 1 - $0 }
         list = remaining
+    }
+
+    private mutating func send(
+        _ script: RedisListScript, _ expected: ExpectedReply, _ out: inout Outbox<Effect>
+    ) {
+        send("EVAL", script.arguments(trustsNames: trustsNames), expected, &out)
     }
 
     private mutating func send(
@@ -410,11 +392,16 @@ public struct QueueCopyInput: Sendable {
     private(set) var queues: Queues
     let live: [NodeID]
     let hasLeader: Bool
+    /// Members may run a release that changes lists without recording their fingerprints.
+    let hasOlderWriters: Bool
 
-    package init(_ queues: Queues, live: [NodeID], hasLeader: Bool = true) {
+    package init(
+        _ queues: Queues, live: [NodeID], hasLeader: Bool = true, hasOlderWriters: Bool = false
+    ) {
         self.queues = queues
         self.live = live
         self.hasLeader = hasLeader
+        self.hasOlderWriters = hasOlderWriters
     }
 
     /// Adds blocks that `QueueCopy.missingBlocks` has named. The node's state does not change.
@@ -434,23 +421,5 @@ public indirect enum RedisValue: Equatable, Sendable {
     /// An error, with Redis's own message.
     case error(String)
 
-    /// The number itself, or the last element of a list if that is a number.
-    fileprivate var lastNumber: Int? {
-        switch self {
-        case .number(let number): number
-        case .list(let values): values.last?.lastNumber
-        case .text, .missing, .error: nil
-        }
-    }
-
-    fileprivate var firstError: String? {
-        switch self {
-        case .error(let text): return text
-        case .list(let values):
-            // The optimizer would spend seconds on a recursion through `lazy.compactMap`.
-            for value in values { if let text = value.firstError { return text } }
-            return nil
-        case .text, .number, .missing: return nil
-        }
-    }
+    fileprivate var errorText: String? { if case .error(let text) = self { text } else { nil } }
 }

@@ -144,7 +144,7 @@ extension Queues {
                 needsResolving: options.isFinal)
         // The grant is the place among the watchers, which ends with the client's connection.
         case .awaitJob(_, let wait):
-            CommandTraits(grantsResource: true, growsState: false, maxWait: wait)
+            CommandTraits(grantsResource: true, growsState: false, maxWait: wait, isRead: true)
         case .complete, .completeIfRoom, .fail, .report:
             CommandTraits(growsState: false, growsIfRoom: true, needsResolving: true)
         case .configure(let change): CommandTraits(growsState: !change.isReset)

@@ -137,6 +137,9 @@ extension Queues {
         return .unscheduled
     }
 
+    /// How many jobs count toward the limit of a queue.
+    package func length(of name: TextKey) -> Int { table.read(name) { $0.messages.count } ?? 0 }
+
     mutating func runSchedule(
         _ key: ScheduleKey, _ run: ScheduleRun, _ entry: inout AppliedEntry, _ work: inout QueueWork
     ) -> QueueAnswer {
@@ -156,9 +159,15 @@ extension Queues {
                 {
                     return nil
                 }
-                let answer = queue.send(schedule.definition.message, origin: origin, &entry, &work)
+                var message = schedule.definition.message
+                message.limit = entry.limits.scheduledJobLimit
+                let answer = queue.send(message, origin: origin, &entry, &work)
                 queue.deliver(&entry, &work)
                 return answer
+            }
+            // Other jobs have filled the queue since the leader looked. It proposes the run again.
+            if case .full(let length)? = answer, entry.version.supports(.heldRuns) {
+                return .full(length)
             }
             if case .sent(let number, _)? = answer { job = number }
         }

@@ -22,6 +22,10 @@ public struct ClusterFeature: Sendable {
     public static let imageDiskReports = Self(version: 29)
     /// Every member has marked its image directory, so one without a mark may be another cluster's.
     public static let directoryMarks = Self(version: 29)
+    /// A run of a schedule that finds its queue full stays due. Before, it is skipped.
+    public static let heldRuns = Self(version: 29)
+    /// Every member records what it has written to a list in Redis; see `RedisListScript`.
+    public static let redisFingerprints = Self(version: 29)
     /// A new room is personal until others use it, and a deletion can depend on that.
     public static let personalRooms = Self(version: 29)
     /// A mute or ban without an end is added to the user's others. Before, it replaces them.

@@ -172,6 +172,8 @@ public struct CommandTraits: Equatable, Sendable {
     public var since: UInt32 = 0
     /// The request lists all items of the service.
     package var isList = false
+    /// To its client, the command is a read. It is logged only so that it can wait.
+    package var isRead = false
     /// The command has data that is stored if there is room, and that the node drops otherwise.
     package var growsIfRoom = false
     /// The node completes the command before it proposes it: from its clock, its limits or the token.
@@ -184,6 +186,7 @@ public struct CommandTraits: Equatable, Sendable {
     package init(
         isValid: Bool = true, grantsResource: Bool = false, growsState: Bool = true,
         maxWait: Interval = Interval.zero, since: UInt32 = 0, isList: Bool = false,
+        isRead: Bool = false,
         growsIfRoom: Bool = false, needsResolving: Bool = false
     ) {
         self.isValid = isValid
@@ -192,6 +195,7 @@ public struct CommandTraits: Equatable, Sendable {
         self.maxWait = maxWait
         self.since = since
         self.isList = isList
+        self.isRead = isRead
         self.needsResolving = needsResolving
         self.growsIfRoom = growsIfRoom
     }

@@ -45,6 +45,8 @@ public struct StateLimits: Equatable, Sendable {
     public var idleQueueLife = Interval.seconds(60)
     /// How late a due time of a schedule may be before it counts as missed.
     public var scheduleGrace = Interval.seconds(10)
+    /// The number of jobs at which a queue is full for its schedules.
+    package var scheduledJobLimit = 1_000_000
     /// The maximum number of items of one service that one entry expires. Later entries expire the
     /// rest.
     public var expiriesPerEntry = 1_000

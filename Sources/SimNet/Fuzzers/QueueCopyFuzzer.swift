@@ -1,5 +1,5 @@
-/// The copy in Redis catches up with the queues, whatever happens to Redis, and preserves the lists
-/// of other programs.
+/// The copy in Redis catches up with the queues, whatever happens to Redis, and never changes a list
+/// that another program has made or added to.
 ///
 /// Two `QueueCopy` machines run against a `SimRedis`. Each round gives them a newer replicated state,
 /// may inject a fault, and then requires that Redis matches the state.
@@ -19,8 +19,12 @@ struct QueueCopyFuzzer: Checker {
         case restart
         /// Another program deletes a list.
         case deletedList
-        /// Another program changes an element of a list.
+        /// An element inside a list changes, as when two nodes write to it.
         case changedElement
+        /// Another program adds its job to a list, and may have emptied it before.
+        case foreignJob
+        /// Another program has worked off its lists.
+        case foreignListsGone
         /// A node crashes or returns.
         case membership
         case noLeader
@@ -35,11 +39,10 @@ struct QueueCopyFuzzer: Checker {
     private var clock = Instant.zero
     private var prng: Prng
     private var packs: [DataBlock] = []
-    /// How many lists of other programs had the name of a queue.
-    private var foreignCount = 0
-    /// How many commands changed Redis, and how many of them began a list anew.
+    /// The lists of other programs, which have the names of queues.
+    private var foreign = SortedMap<TextKey, [[UInt8]]>()
+    /// How many commands may have changed Redis.
     private var writes = 0
-    private var rebuilds = 0
 
     init(_ prng: Prng) {
         self.prng = prng
@@ -53,18 +56,22 @@ struct QueueCopyFuzzer: Checker {
     // MARK: Rounds
 
     mutating func runRound(_ complete: Queues) throws(Violation) {
-        let expected = complete.unacknowledgedBodies
+        var expected = complete.unacknowledgedBodies
         let queues = evicting(complete)
         let known = redis.lists
         addForeignLists(expected)
         let fault =
             prng.chance(1, in: 3) ? Fault.allCases[prng.int(in: 0..<Fault.allCases.count)] : nil
         if let fault { try inject(fault, queues) }
+        let copied = expected.keys.filter { !foreign.contains($0) }
+        for (name, list) in foreign { expected[name] = list }
         // Redis keeps a body that was given up until the list is verified.
         let hasLostBody = expected.values.contains { $0.contains(Queues.lostBody) }
-        let isDamaged = fault == .deletedList || fault == .changedElement || hasLostBody
+        let isDamaged =
+            [.deletedList, .changedElement, .foreignJob, .foreignListsGone].contains(fault)
+            || hasLostBody
         let start = clock
-        let rebuildsBefore = rebuilds
+        let rebuildsBefore = redis.rebuilds
         // A tick copies or verifies about 1 MiB.
         var ticks = 16 + 12 * (queues.nominalByteCount >> 20) + 4 * packs.count
         repeat {
@@ -78,20 +85,18 @@ struct QueueCopyFuzzer: Checker {
             try tick(queues, nil)
         } while !(redis.lists == expected && isComplete(since: start))
         exercised += expected.count
+        let added = copied.count { !known.contains($0) }
+        let rebuilds = redis.rebuilds - rebuildsBefore
         try Self.require(
-            redis.renamedCount == foreignCount,
-            "\(redis.renamedCount) lists were renamed, and other programs had \(foreignCount)")
-        let added = expected.keys.count { !known.contains($0) }
-        try Self.require(
-            fault != nil || hasLostBody || rebuilds - rebuildsBefore <= added,
-            "\(rebuilds - rebuildsBefore) lists were written anew, and only \(added) are new")
+            fault != nil || hasLostBody || rebuilds <= added,
+            "\(rebuilds) lists were written anew, and only \(added) are new")
         // Two more ticks remove the names of lists that are gone. Then nothing is left to write.
         for _ in 0..<2 { try tick(queues, nil) }
         let writesBefore = writes
         try tick(queues, nil)
         try Self.require(
             writes == writesBefore && redis.lists == expected
-                && redis.members.sorted() == expected.keys,
+                && redis.members.filter { !foreign.contains($0) }.sorted() == copied,
             "a complete copy is still written to, or lists \(redis.members.map(\.text))")
     }
 
@@ -114,26 +119,37 @@ struct QueueCopyFuzzer: Checker {
         }
     }
 
-    /// Sometimes another program already uses the name of a new queue, or that of the set.
+    /// Sometimes another program already uses the name of a new queue.
     private mutating func addForeignLists(_ expected: SortedMap<TextKey, [[UInt8]]>) {
-        let new = expected.keys.filter { !redis.members.contains($0) }
-        for name in new + (redis.members.isEmpty && !new.isEmpty ? [SimRedis.setKey] : [])
-        where prng.chance(1, in: 4) {
-            redis.lists[name] = [Array("foreign".utf8)]
-            foreignCount += 1
+        for name in expected.keys where !redis.lists.contains(name) && prng.chance(1, in: 4) {
+            addForeignJob(to: name)
         }
     }
 
+    private mutating func addForeignJob(to name: TextKey) {
+        redis.lists[name] = [Array("foreign".utf8)] + (redis.lists[name] ?? [])
+        foreign[name] = redis.lists[name]
+    }
+
     private mutating func inject(_ fault: Fault, _ queues: Queues) throws(Violation) {
-        let names = redis.members
+        let names = redis.members.filter { !foreign.contains($0) }
         let victim = names.isEmpty ? nil : names[prng.int(in: 0..<names.count)]
         switch fault {
         case .deletedList: if let victim { redis.lists[victim] = nil }
         case .changedElement:
-            guard let victim, let count = redis.lists[victim]?.count else { return }
-            redis.lists[victim]?[prng.int(in: 0..<count)] = Array("changed".utf8)
+            guard let victim, let count = redis.lists[victim]?.count, count > 2 else { return }
+            redis.lists[victim]?[prng.int(in: 1..<count - 1)] = Array("changed".utf8)
+        case .foreignJob:
+            guard let victim else { return }
+            if prng.chance(1, in: 2) { redis.lists[victim] = nil }
+            addForeignJob(to: victim)
+        case .foreignListsGone:
+            for name in foreign.keys { redis.lists[name] = nil }
+            foreign.removeAll()
+            // The copy looks at such keys every 30 seconds.
+            clock = clock + .seconds(30)
         case .restart:
-            foreignCount = redis.renamedCount
+            foreign.removeAll()
             redis.flush()
             for position in copies.indices { try step(position, .closed, nil) }
         case .membership:
@@ -189,7 +205,6 @@ struct QueueCopyFuzzer: Checker {
         var mustClose = isSilent[position]
         if case .closed = event { mustClose = false }
         isSilent[position] = false
-        defer { redis.disconnect() }
         while next < events.count {
             var out = Outbox<QueueCopy.Effect>()
             copies[position].step(events[next], at: clock, into: &out)
@@ -207,6 +222,9 @@ struct QueueCopyFuzzer: Checker {
                     {
                         mustClose = fault != nil
                     }
+                    try Self.require(
+                        foreign.allSatisfy { redis.lists[$0.key] == $0.value },
+                        "the copy changes a list of another program: \(Self.text(foreign))")
                     events.append(.answered(reply))
                     if fault == .brokenConnection, prng.chance(1, in: 4) {
                         events[events.count - 1] = .closed
@@ -234,9 +252,10 @@ struct QueueCopyFuzzer: Checker {
         guard fault != .readOnly else {
             return .error("READONLY You can't write against a replica")
         }
-        writes += 1
-        if verb == "EVAL" { rebuilds += 1 }
-        return redis.answer(command)
+        let reply = redis.answer(command)
+        // The copy keeps asking whether the key of another program is free.
+        if reply != .number(-1) { writes += 1 }
+        return reply
     }
 
     private static func text(_ lists: SortedMap<TextKey, [[UInt8]]>) -> String {

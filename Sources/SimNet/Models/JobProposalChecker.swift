@@ -3,7 +3,7 @@
 /// The log and the reference model take these decisions as given: which due times of a schedule get
 /// a job, when a new schedule first runs, and whether a worker's result, error or progress is
 /// dropped. This checker judges each of them in the step that makes it, by the node's own wall
-/// clock, and requires that a leader leaves no due time undecided.
+/// clock, and requires that a leader decides a due time if, and only if, its job has room.
 package struct JobProposalChecker: Checker {
     package static let name = "job-proposals"
     /// How many decisions were checked.
@@ -149,11 +149,17 @@ package struct JobProposalChecker: Checker {
             proposed.append(key)
             guard pending.deadline == deadline, (now, number) > leader.checked else { continue }
             leader.checked = (now, number)
+            try Self.require(
+                didApply || run.suspension != nil
+                    || roomAtDecision(node) != false && !Self.isFull(key.first, node),
+                "\(id) decides \(run) of schedule \(name), although a job has no room")
             if let schedule = table.all[key], schedule.revision == run.revision {
                 try check(run, of: schedule, at: wall, isStateKnown: !didApply, id, node)
             }
         }
-        let due = table.byNextRun.lazy.map(\.key).first { !proposed.contains($0.second) }
+        let due = table.byNextRun.lazy.map(\.key).first {
+            $0.first > wall || !proposed.contains($0.second) && !Self.isFull($0.second.first, node)
+        }
         guard let due, due.first <= wall, proposed.count < 64, Self.canPropose(node) else {
             return leader.overdue = nil
         }
@@ -165,8 +171,13 @@ package struct JobProposalChecker: Checker {
                 + "\(now - since) although it is due")
     }
 
+    private static func isFull(_ queue: TextKey, _ node: Node) -> Bool {
+        let length = node.state.services.state(of: Queues.self)?.length(of: queue) ?? 0
+        return length >= node.configuration.state.scheduledJobLimit
+    }
+
     private static func canPropose(_ node: Node) -> Bool {
-        room(node) != nil
+        room(node) == true
             && node.state.applied.term == node.raft.term && node.core.session != nil
             && node.halted == nil
             && !node.core.maintenance.isDraining
@@ -210,8 +221,7 @@ package struct JobProposalChecker: Checker {
                 issuer: creator.issuer, user: creator.user, issued: creator.issued, expires: wall)
             return node.configuration.access == .closed && node.state.isRevoked(access)
         }
-        let mayHaveJob = isMissed || isRevoked == true ? false : roomAtDecision(node)
-        let hasJob = (isStateKnown ? mayHaveJob : nil) ?? (run.due != nil)
+        let hasJob = isStateKnown ? !isMissed && isRevoked != true : run.due != nil
         var expected = ScheduleRun(
             revision: run.revision,
             expected: isStateKnown ? schedule.nextRun ?? wall : run.expected,

@@ -1,4 +1,5 @@
 import Glibc
+import Protocols
 import TestTiers
 import Testing
 
@@ -44,6 +45,64 @@ extension Live {
         }
 
         @Test(
+            "keys of other programs stay as they are, and the lists of the previous release go on",
+            .enabled(if: access("/usr/bin/redis-server", X_OK) == 0))
+        func foreignKeys() throws {
+            let server = try startRedis()
+            defer { server.kill() }
+            try eventually("Redis answers") { try redis("PING") == ["PONG"] }
+            _ = try redis("LPUSH", "list", "theirs")
+            _ = try redis("SET", "string", "theirs")
+            _ = try redis("LPUSH", "previous", "outdated")
+            _ = try redis("SADD", "parley:queues", "previous", "string")
+            let cluster = try Cluster(1, starts: false)
+            let node = cluster.nodes[0]
+            node.environment["REDIS_HOST"] = "127.0.0.1"
+            node.environment["REDIS_PORT"] = "\(port)"
+            node.environment["REDIS_PASSWORD"] = "secret"
+            try cluster.start()
+            func send(_ body: String, to names: String...) throws {
+                for name in names {
+                    #expect(try sendRequest("POST", node, "/queue/\(name)", body).status == 200)
+                }
+            }
+            func waitForList(_ name: String, _ list: [String]) throws {
+                try eventually("\(name) is \(list)") {
+                    try redis("LRANGE", name, "0", "-1") == list
+                }
+            }
+            let (one, two) = (#"{"n":1}"#, #"{"n":2}"#)
+            // A new cluster begins at an older version, at which recorded names are trusted.
+            try eventually("the version is raised") {
+                try HTTPAnswer.get(node.ports.http, "/cluster").json["cluster_version"] as? Int
+                    == Int(NodeConfiguration.newestVersion)
+            }
+            try send(one, to: "list", "string", "previous", "shared", "replaced")
+            for name in ["previous", "shared", "replaced"] { try waitForList(name, [one]) }
+            _ = try redis("LPUSH", "shared", "theirs")
+            _ = try redis("LSET", "replaced", "0", "theirs")
+            try send(two, to: "list", "string", "previous", "shared", "replaced")
+            try waitForList("previous", [two, one])
+            try eventually("four keys are left alone\n\(cluster.logTails)") {
+                try HTTPAnswer.get(node.ports.http, "/metrics").json["redis_foreign_keys"] as? Int
+                    == 4
+            }
+            #expect(try redis("GET", "string") == ["theirs"])
+            #expect(try redis("LRANGE", "list", "0", "-1") == ["theirs"])
+            #expect(try redis("LRANGE", "replaced", "0", "-1") == ["theirs"])
+            #expect(try redis("LRANGE", "shared", "0", "-1") == ["theirs", one])
+            #expect(try redis("SMEMBERS", "parley:queues") == ["previous"])
+            try node.waitForLog("another program uses its key")
+
+            // A job in the middle of a list is removed by its index.
+            let middle = try sendRequest("POST", node, "/queue/previous", one).json["id"] as? String
+            try send(two, to: "previous")
+            try waitForList("previous", [two, one, two, one])
+            _ = try sendRequest("DELETE", node, "/queue/previous/messages/\(middle ?? "")")
+            try waitForList("previous", [two, two, one])
+        }
+
+        @Test(
             "each queue is copied to a list, even after Redis and a node are killed",
             .enabled(
                 if: access("/usr/bin/redis-server", X_OK) == 0,
@@ -61,9 +120,6 @@ extension Live {
             var server = try startRedis()
             try nodes[0].waitForLog("queues are copied to Redis")
             let names = (0..<6).map { "jobs\($0)" }
-            // Existing lists from other programs are preserved under another name.
-            _ = try redis("LPUSH", "jobs0", "old")
-            _ = try redis("LPUSH", "parley:queues", "older")
             func send(_ number: Int, from index: Int) throws {
                 for name in names {
                     let answer = try sendRequest(
@@ -81,8 +137,6 @@ extension Live {
             }
             for number in 1...3 { try send(number, from: number - 1) }
             try waitForCopy([1, 2, 3])
-            #expect(try redis("LRANGE", "jobs0:before-parley", "0", "-1") == ["old"])
-            #expect(try redis("LRANGE", "parley:queues:before-parley", "0", "-1") == ["older"])
             for name in names {
                 #expect(try sendRequest("GET", nodes[0], "/queue/\(name)?ack=auto").status == 200)
             }

@@ -252,13 +252,15 @@ struct ConversationTests {
         #expect(driver.step(.edge(.tick)) == [.disconnected, .abort])
     }
 
-    @Test("a pending request gets 504 when the node closes the conversation")
-    func closedByNode() {
+    @Test(
+        "when the node closes the conversation, a pending change gets 504 and a read 503",
+        arguments: [("POST /lock", 504 as UInt16), ("GET /value", 503)])
+    func closedByNode(request: String, status: UInt16) {
         var driver = Driver()
-        _ = driver.receiveRequest("POST /lock")
+        _ = driver.receiveRequest(request)
         #expect(
             driver.step(.close(.serviceRestart))
-                == [written(504, closes: true), .disconnected, .edge(.disconnect)])
+                == [written(status, closes: true), .disconnected, .edge(.disconnect)])
     }
 
     @Test("a backup starts after a read barrier, and is paced by the client")

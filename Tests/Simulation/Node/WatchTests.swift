@@ -129,30 +129,4 @@ struct WatchTests {
         #expect(owners(net.received(1, last)) == [[]])
         #expect(net.received(1, last).last == .closed(.serviceRestart))
     }
-
-    @Test("waiters on a node that stays without a leader are closed once, so that they fail over")
-    func leaderless() {
-        var net = NodeNet.ready { $0.state.nodeSessionLife = .seconds(10) }
-        let cut = net.followers[0]
-        let (holder, waiter, watcher) = (
-            net.connectClient(net.leader), net.connectClient(cut), net.connectClient(cut)
-        )
-        _ = net.send(net.leader, holder, acquire("ann", lease: 600))
-        let options = AcquireOptions(
-            owner: "bob", isShared: false, lease: .seconds(30), wait: .seconds(600))
-        #expect(net.send(cut, waiter, .service(.lock("a", .acquire(options)), request: nil)) == [])
-        let known = net[cut].state.fingerprint(of: lock)
-        #expect(net.send(cut, watcher, .watch(lock, known: known, wait: .seconds(600))) == [])
-        net.isolate(cut)
-        net.run(9_000)
-        #expect(net.received(cut, waiter) == [] && net.received(cut, watcher) == [])
-        net.run(5_000)
-        #expect(net.received(cut, waiter) == [.closed(.serviceRestart)])
-        #expect(net.received(cut, watcher) == [.closed(.serviceRestart)])
-        let next = net.connectClient(cut)
-        #expect(
-            net.send(cut, next, .watch(lock, known: known, wait: .seconds(600)), for: 5_000) == [])
-        net.run(10_000)
-        #expect(net.received(cut, next) == [.closed(.serviceRestart)])
-    }
 }

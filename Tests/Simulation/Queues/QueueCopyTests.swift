@@ -1,78 +1,14 @@
 import Protocols
+import SimFuzzers
 import TestTiers
 import Testing
 
 @testable import ParleyQueues
 @testable import SimulationSupport
 
-/// An in-memory model of the few Redis commands that the copy uses.
-private struct ModelRedis {
-    /// The leftmost element comes first.
-    var lists: [String: [[UInt8]]] = [:]
-    var sets: [String: Set<String>] = [:]
-    /// The commands since MULTI.
-    private var queued: [[[UInt8]]]?
-
-    mutating func answer(_ command: [[UInt8]]) -> RedisValue {
-        let verb = String(decoding: command[0], as: UTF8.self)
-        if verb == "MULTI" {
-            queued = []
-            return .text(Array("OK".utf8))
-        }
-        if verb == "EXEC", let commands = queued {
-            queued = nil
-            return .list(commands.map { run($0) })
-        }
-        if queued != nil {
-            queued?.append(command)
-            return .text(Array("QUEUED".utf8))
-        }
-        return run(command)
-    }
-
-    private mutating func run(_ command: [[UInt8]]) -> RedisValue {
-        let arguments = command.map { String(decoding: $0, as: UTF8.self) }
-        let key = arguments.count > 1 ? arguments[1] : ""
-        var list = lists[key] ?? []
-        var reply = RedisValue.text(Array("OK".utf8))
-        switch arguments[0] {
-        case "SMEMBERS" where lists[key] != nil: return .error("WRONGTYPE")
-        case "SMEMBERS":
-            return .list((sets[key] ?? []).sorted().map { .text(Array($0.utf8)) })
-        case "SADD": sets[key, default: []].insert(arguments[2])
-        case "EVAL" where command[1] == QueueCopy.beginList:
-            // The effect of the script. RedisCopyTests runs the real one.
-            if let other = lists.removeValue(forKey: arguments[3]) {
-                lists[arguments[3] + ":before-parley"] = other
-            }
-            let name = arguments[4]
-            let isNew = sets[arguments[3], default: []].insert(name).inserted
-            let old = lists.removeValue(forKey: name)
-            if isNew, let old { lists[name + ":before-parley"] = old }
-            return .number(0)
-        case "SREM": sets[key]?.remove(arguments[2])
-        case "DEL": list = []
-        case "LPUSH": for value in command[2...] { list.insert(value, at: 0) }
-        case "LSET":
-            let position = Int(arguments[2])!
-            guard list.indices.contains(position) else { return .error("ERR index out of range") }
-            list[position] = command[3]
-        case "LREM": list.removeAll { $0 == command[3] }
-        case "LTRIM": list = Array(list.dropLast(-Int(arguments[3])! - 1))
-        case "LLEN": reply = .number(list.count)
-        case "LRANGE":
-            let (first, last) = (list.count + Int(arguments[2])!, list.count + Int(arguments[3])!)
-            reply = .list(list.indices.filter { first <= $0 && $0 <= last }.map { .text(list[$0]) })
-        default: return .error("ERR unknown command \(arguments[0])")
-        }
-        lists[key] = list.isEmpty ? nil : list
-        return reply
-    }
-}
-
 /// Three nodes that copy one set of queues to Redis, over connections that may break at any reply.
 private struct CopyHarness {
-    var redis = ModelRedis()
+    var redis = SimRedis()
     var queues = Queues()
     var copies = (1...3).map { QueueCopy(node: NodeID($0)) }
     var live = [NodeID(1), NodeID(2), NodeID(3)]
@@ -81,6 +17,7 @@ private struct CopyHarness {
     var prng: Prng
     /// One reply in this many is lost and breaks the connection; 0 for never.
     var breaks = 0
+    var hasOlderWriters = false
 
     init(seed: UInt64) { prng = Prng(seed: seed) }
 
@@ -112,7 +49,8 @@ private struct CopyHarness {
     mutating func tick() {
         now = now + .milliseconds(50)
         for position in copies.indices where live.contains(NodeID(UInt32(position + 1))) {
-            step(position, .tick(QueueCopyInput(queues, live: live)))
+            let input = QueueCopyInput(queues, live: live, hasOlderWriters: hasOlderWriters)
+            step(position, .tick(input))
         }
     }
 
@@ -129,9 +67,6 @@ private struct CopyHarness {
                     let answer = redis.answer(command)
                     if breaks > 0, prng.chance(1, in: UInt64(breaks)) {
                         events = [.closed]
-                        // The rest of the transaction never arrives, so none of it is executed.
-                        _ = redis.answer([Array("MULTI".utf8)])
-                        _ = redis.answer([Array("EXEC".utf8)])
                         break sending
                     }
                     events.append(.answered(answer))
@@ -140,11 +75,22 @@ private struct CopyHarness {
         }
     }
 
-    var expected: [String: [[UInt8]]] {
-        var lists: [String: [[UInt8]]] = [:]
+    /// Sends a job, and gives the copy time to follow.
+    mutating func send(_ byte: UInt8) {
+        _ = apply(.send(NewMessage([byte])), to: "jobs")
+        for _ in 0..<10 { tick() }
+    }
+
+    var jobs: [[UInt8]]? {
+        get { redis.lists[TextKey("jobs")] }
+        set { redis.lists[TextKey("jobs")] = newValue }
+    }
+
+    var expected: SortedMap<TextKey, [[UInt8]]> {
+        var lists = SortedMap<TextKey, [[UInt8]]>()
         for (name, queue) in queues.table where !queue.messages.isEmpty {
             var reader = PayloadReader(queues.payloads)
-            lists[name.text] = queue.messages.compactMap { reader.read($0.value.body) }.reversed()
+            lists[name] = queue.messages.compactMap { reader.read($0.value.body) }.reversed()
         }
         return lists
     }
@@ -159,7 +105,7 @@ struct QueueCopyTests {
             _ = harness.apply(.send(NewMessage(Array(text.utf8))), to: "jobs")
         }
         for _ in 0..<5 { harness.tick() }
-        #expect(harness.redis.lists["jobs"] == ["d", "c", "b", "a"].map { Array($0.utf8) })
+        #expect(harness.jobs == ["d", "c", "b", "a"].map { Array($0.utf8) })
         var options = ReceiveOptions()
         options.count = 2
         guard case .received(let found)? = harness.apply(.receive(options), to: "jobs") else {
@@ -168,11 +114,11 @@ struct QueueCopyTests {
         }
         _ = harness.apply(.acknowledge([found[1].receipt]), to: "jobs")
         for _ in 0..<5 { harness.tick() }
-        #expect(harness.redis.lists["jobs"] == ["d", "c", "a"].map { Array($0.utf8) })
+        #expect(harness.jobs == ["d", "c", "a"].map { Array($0.utf8) })
         _ = harness.apply(.purge, to: "jobs")
         for _ in 0..<5 { harness.tick() }
         #expect(harness.redis.lists.isEmpty)
-        #expect(harness.redis.sets["parley:queues"] == [])
+        #expect(harness.redis.members.isEmpty)
     }
 
     @Test(
@@ -193,17 +139,56 @@ struct QueueCopyTests {
         #expect(harness.copies.allSatisfy { $0.lastError == nil && $0.completeAt != nil })
     }
 
-    @Test("existing lists are preserved under backup names")
-    func keepsWhatWasThere() {
+    @Test("a list of another program stays as it is, and the queue is copied once it is gone")
+    func foreignList() {
         var harness = CopyHarness(seed: 1)
-        harness.redis.lists = ["jobs": [[1], [2]], "parley:queues": [[4]]]
-        _ = harness.apply(.send(NewMessage([3])), to: "jobs")
-        for _ in 0..<5 { harness.tick() }
-        #expect(
-            harness.redis.lists == [
-                "jobs": [[3]], "jobs:before-parley": [[1], [2]],
-                "parley:queues:before-parley": [[4]],
-            ])
+        harness.jobs = [[1], [2]]
+        harness.send(3)
+        _ = harness.apply(.purge, to: "jobs")
+        harness.send(4)
+        for _ in 0..<1_200 { harness.tick() }
+        #expect(harness.jobs == [[1], [2]] && harness.redis.lists.count == 1)
+        #expect(harness.copies.map(\.foreignKeyCount).sorted() == [0, 0, 1])
+        #expect(harness.copies.allSatisfy { $0.lastError == nil })
+        harness.jobs = nil
+        for _ in 0..<1_200 { harness.tick() }
+        #expect(harness.jobs == [[4]] && harness.copies.allSatisfy { $0.foreignKeyCount == 0 })
+    }
+
+    @Test(
+        "a list that another program has added to, or made anew, is neither rewritten nor deleted",
+        arguments: [[[9], [1]], [[9]]] as [[[UInt8]]], [false, true])
+    func takenOver(list: [[UInt8]], isPurged: Bool) {
+        var harness = CopyHarness(seed: 1)
+        harness.send(1)
+        harness.jobs = list
+        if isPurged { _ = harness.apply(.purge, to: "jobs") } else { harness.send(2) }
+        for _ in 0..<1_200 { harness.tick() }
+        #expect(harness.jobs == list)
+    }
+
+    @Test("a list of the previous release is continued, also if that changes it during an update")
+    func previousRelease() {
+        var harness = CopyHarness(seed: 1)
+        harness.jobs = [[7]]
+        harness.redis.members = [TextKey("jobs")]
+        harness.send(1)
+        #expect(harness.jobs == [[1]])
+        harness.hasOlderWriters = true
+        harness.jobs = [[2], [1]]
+        harness.send(2)
+        harness.hasOlderWriters = false
+        harness.send(3)
+        #expect(harness.jobs == [[3], [2], [1]])
+    }
+
+    @Test("nothing is copied while another program uses the key of the names")
+    func foreignNames() {
+        var harness = CopyHarness(seed: 1)
+        harness.redis.lists[TextKey("parley:queues")] = [[4]]
+        harness.send(1)
+        #expect(harness.redis.lists.values == [[[4]]])
+        #expect(harness.copies.allSatisfy { $0.lastError?.hasPrefix("WRONGTYPE") == true })
     }
 
     @Test("a list deleted by another client is repaired within a minute")
@@ -211,12 +196,12 @@ struct QueueCopyTests {
         var harness = CopyHarness(seed: 1)
         _ = harness.apply(.send(NewMessage(Array("a".utf8))), to: "jobs")
         for _ in 0..<5 { harness.tick() }
-        harness.redis.lists = [:]
+        harness.jobs = nil
         for _ in 0..<1_200 { harness.tick() }
         #expect(harness.redis.lists == harness.expected)
     }
 
-    @Test("contents changed by another client are repaired, even deep in a long list")
+    @Test("wrong contents are repaired, even deep in a long list")
     func repairsContents() {
         var harness = CopyHarness(seed: 1)
         for byte in UInt8(1)...5 {
@@ -226,8 +211,7 @@ struct QueueCopyTests {
         _ = harness.apply(.send(NewMessage(Array("a".utf8))), to: "short")
         for _ in 0..<20 { harness.tick() }
         #expect(harness.redis.lists == harness.expected)
-        harness.redis.lists["long"]?.swapAt(0, 1)
-        harness.redis.lists["short"] = [Array("b".utf8)]
+        harness.redis.lists[TextKey("long")]?.swapAt(1, 2)
         // The copy verifies one part after 5 s, and then one every 30 s.
         for _ in 0..<2_000 { harness.tick() }
         #expect(harness.redis.lists == harness.expected)

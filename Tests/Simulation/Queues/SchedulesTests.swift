@@ -213,6 +213,72 @@ struct SchedulesTests {
         #expect(net.jobs(.ready).count == before && net.schedule()?.skipped ?? 0 >= 2)
     }
 
+    @Test(
+        "a due run waits for room without proposals, and then `missed` decides",
+        arguments: [(MissedRuns.once, 30_000, 1), (.skip, 7_000, 1), (.skip, 30_000, 0)],
+        [false, true])
+    func held(expected: (missed: MissedRuns, fullFor: Int64, runs: Int), isQueueFull: Bool) {
+        var net = NodeNet.ready {
+            $0.limits.stateBytes = 20_000
+            $0.state.scheduledJobLimit = 1
+            // No renewal of a session gets into the log.
+            $0.state.nodeSessionLife = .seconds(600)
+        }
+        let client = net.connectClient(1)
+        var definition = everySecond
+        definition.missed = expected.missed
+        definition.startAt = wall((net.wall.milliseconds / 1_000 + 2) * 1_000)
+        definition.endAt = definition.startAt
+        _ = net.ask(.queue("a", .schedule("s", definition)), client)
+        let filler = [UInt8](repeating: 0x31, count: isQueueFull ? 1 : 20_000)
+        _ = net.ask(.queue(isQueueFull ? "a" : "b", .send(NewMessage(filler))), client)
+        let index = net[1].state.applied.index
+        net.run(expected.fullFor)
+        #expect(net[1].state.applied.index == index && !net.hasSpun)
+        _ = net.ask(.queue(isQueueFull ? "a" : "b", .purge), client)
+        net.run(500)
+        #expect(net.jobs(.ready).count == expected.runs)
+        #expect(net.schedule()?.skipped == 1 - expected.runs)
+    }
+
+    @Test("more held schedules than one step looks at delay no other, and all run in the end")
+    func manyHeld() {
+        var net = NodeNet.ready(1) { $0.state.scheduledJobLimit = 600 }
+        let client = net.connectClient(1)
+        var definition = everySecond
+        definition.startAt = wall((net.wall.milliseconds / 1_000 + 5) * 1_000)
+        definition.endAt = definition.startAt
+        for id in 0..<600 {
+            for command in [QueueCommand.send(NewMessage([0x31])), .schedule("\(id)", definition)] {
+                _ = net.send(1, client, .service(.queue("b", command), request: nil), for: 2)
+            }
+        }
+        net.run(5_000)
+        _ = net.ask(.queue("a", .schedule("s", everySecond)), client)
+        net.run(3_100)
+        #expect(net.schedule()?.runs ?? 0 >= 3)
+        _ = net.ask(.queue("b", .purge), client)
+        net.run(2_000)
+        let schedules = net[1].state.services.state(of: Queues.self)?.schedules.all
+        #expect(schedules?.count { $0.value.runs > 0 } == 601 && !net.hasSpun)
+    }
+
+    @Test(
+        "a run that finds its queue full stays due, and is skipped at version 28",
+        arguments: [28, 29])
+    func filledMeanwhile(version: UInt32) {
+        var table = ServiceLog<Queues>()
+        table.version = version
+        table.limits.scheduledJobLimit = 1
+        _ = table.apply(.schedule("s", everySecond, firstRun: wall(1_000)))
+        _ = table.apply(.send(NewMessage([0x31])))
+        let run = ScheduleRun(
+            revision: 1, expected: wall(1_000), due: wall(1_000), skipped: 0, next: wall(2_000))
+        #expect(table.apply(.runSchedule("s", run)) == (version == 28 ? .ran(job: nil) : .full(1)))
+        _ = table.apply(.purge)
+        #expect(table.apply(.runSchedule("s", run)) == (version == 28 ? .stale : .ran(job: 3)))
+    }
+
     @Test("large jobs that are due together do not overrun the state")
     func runsInFlight() {
         var net = NodeNet.ready { $0.limits.stateBytes = 700_000 }

@@ -71,12 +71,12 @@ struct StateDriver {
 /// The context for applying a command to a service directly, without a log.
 func applied(
     _ index: UInt64 = 1, seconds: Int64 = 0, epoch: UInt64 = 0,
-    version: UInt32 = NodeConfiguration.newestVersion
+    version: UInt32 = NodeConfiguration.newestVersion, limits: StateLimits = StateLimits()
 ) -> AppliedEntry {
     AppliedEntry(
         index: LogIndex(index), stamp: .zero + .seconds(seconds),
         numbering: Numbering(epoch: epoch), version: version,
-        ticket: Ticket(session: SessionID(1), sequence: index), limits: StateLimits())
+        ticket: Ticket(session: SessionID(1), sequence: index), limits: limits)
 }
 
 /// Applies commands to one service in sequence, as a log would.
@@ -85,6 +85,7 @@ struct ServiceLog<S: Service> {
     var index: UInt64 = 0
     var now: Int64 = 0
     var version = NodeConfiguration.newestVersion
+    var limits = StateLimits()
     /// Answers to commands that had to wait, by sequence number.
     var lateAnswers: [UInt64: S.Answer] = [:]
 
@@ -108,7 +109,7 @@ struct ServiceLog<S: Service> {
 
     private mutating func log(_ change: (inout S, inout AppliedEntry) -> Void) {
         index += 1
-        var entry = applied(index, seconds: now, version: version)
+        var entry = applied(index, seconds: now, version: version, limits: limits)
         change(&service, &entry)
         for settled in entry.settled {
             lateAnswers[settled.ticket.sequence] = try? S.Answer(decoding: settled.answer)

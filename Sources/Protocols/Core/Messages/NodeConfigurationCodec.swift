@@ -90,6 +90,7 @@ extension StateLimits: FieldGroup {
             \.imagesPerPage,
             \.queueWorkPerEntry, \.deduplicationWindow, \.idleQueueLife, \.scheduleGrace,
             \.workPerEntry, \.jobBlockBytes, \.itemsPerSlice,
+            \.scheduledJobLimit,
         ]
     }
 }

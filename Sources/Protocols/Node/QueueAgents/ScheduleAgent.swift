@@ -2,7 +2,18 @@
 ///
 /// Only this agent compares due times with a clock. It writes its decision into the log, where it
 /// applies at most once; see `ScheduleRun`.
+///
+/// A run whose job has no room is *held*: nothing is proposed, so it stays due, as during downtime.
+/// Held schedules gather at the front of the line. The search for due ones starts behind them, and
+/// a periodic review moves that start back when one of them has room:
+///
+/// ```
+/// byNextRun:   held  held  held │ held  due  due  later  later
+///              ── reviewed ───► │ searchFrom
+/// ```
 public struct ScheduleAgent: Equatable, Sendable {
+    private typealias Position = Pair<WallTime, ScheduleKey>
+
     /// The schedules whose run is in flight, by request number.
     private var pending = SortedMap<UInt64, ScheduleKey>()
     /// The size of the job that each of them adds to the state, and the sum.
@@ -11,6 +22,10 @@ public struct ScheduleAgent: Equatable, Sendable {
     /// Where and when the search for suspended schedules that may run again continues.
     private var reviewFrom: ScheduleKey?
     private var reviewAt = Instant.zero
+    /// The schedules before this one were held when they were last looked at.
+    private var searchFrom: Position?
+    /// Where the review of those continues.
+    private var reviewHeldFrom: Position?
     /// When the next schedule is due, if that is before the next periodic work.
     private var wakeAt: Instant?
     /// This machine's rules for time zones, which may be newer than those that schedules store.
@@ -20,7 +35,7 @@ public struct ScheduleAgent: Equatable, Sendable {
     private static let maxPending = 256
     /// How many runs one step computes.
     private static let maxProposed = 64
-    /// How many due schedules, and how many suspended ones, one step looks at.
+    /// How many schedules of each kind one step looks at: due, held and suspended.
     private static let maxScanned = 512
     private static let reviewInterval = Interval.milliseconds(200)
 }
@@ -31,7 +46,10 @@ extension ScheduleAgent: ServiceAgent {
     public func deadline(_ node: AgentContext) -> Instant? { wakeAt }
 
     /// Notices new schedules, a new term and jumps of the wall clock, so that other steps need not.
-    public mutating func runPeriodicWork(_ node: inout AgentContext) { runDueSchedules(&node) }
+    public mutating func runPeriodicWork(_ node: inout AgentContext) {
+        reviewHeld(&node)
+        runDueSchedules(&node)
+    }
 
     public mutating func resume(_ node: inout AgentContext) {
         if let wakeAt, wakeAt <= node.now { runDueSchedules(&node) }
@@ -71,26 +89,73 @@ extension ScheduleAgent: ServiceAgent {
 
     private mutating func runDueSchedules(_ node: inout AgentContext) {
         wakeAt = nil
-        guard node.isActiveLeader,
-            let schedules = node.state.services.state(of: Queues.self)?.schedules
-        else { return }
+        guard node.isActiveLeader, let queues = node.state.services.state(of: Queues.self) else {
+            return searchFrom = nil
+        }
+        let schedules = queues.schedules
         let now = node.wallTime
         let limit = min(pending.count + Self.maxProposed, Self.maxPending)
         defer { resumeSuspended(schedules, limit: limit, &node) }
-        for (entry, _) in schedules.byNextRun.prefix(Self.maxScanned) {
+        // The clock was set back.
+        if let searchFrom, searchFrom.first > now { self.searchFrom = nil }
+        guard let start = searchFrom ?? schedules.byNextRun.first?.key else { return }
+        var areAllHeld = true
+        for (count, (entry, _)) in schedules.byNextRun.elements(from: start).enumerated() {
             guard entry.first <= now else {
                 let wait = entry.first.milliseconds - max(now.milliseconds, 0)
                 if (1...1_000).contains(wait) { wakeAt = node.now + .milliseconds(wait) }
                 return
             }
-            guard pending.count < limit else {
-                if limit < Self.maxPending { wakeAt = node.now + .milliseconds(1) }
+            guard pending.count < limit, count < Self.maxScanned else {
+                // Otherwise, the outcome of a run continues the search.
+                if areAllHeld && count > 0 || pending.count == limit && limit < Self.maxPending {
+                    wakeAt = node.now + .milliseconds(1)
+                }
                 return
             }
             guard !pendingSizes.contains(entry.second), let schedule = schedules.all[entry.second]
-            else { continue }
-            propose(schedule, entry.second, at: now, &node)
+            else {
+                areAllHeld = false
+                continue
+            }
+            if isHeld(schedule, entry.second, queues, &node) {
+                if areAllHeld { searchFrom = entry }
+            } else {
+                areAllHeld = false
+                propose(schedule, entry.second, at: now, &node)
+            }
         }
+    }
+
+    /// Looks at the next few held schedules, and returns the search to the first that may run.
+    private mutating func reviewHeld(_ node: inout AgentContext) {
+        let resumed = reviewHeldFrom.take()
+        guard let end = searchFrom, let queues = node.state.services.state(of: Queues.self),
+            let start = resumed ?? queues.schedules.byNextRun.first?.key
+        else { return }
+        for (count, (entry, _)) in queues.schedules.byNextRun.elements(from: start).enumerated() {
+            guard entry < end else { return }
+            guard count < Self.maxScanned else { return reviewHeldFrom = entry }
+            guard let schedule = queues.schedules.all[entry.second],
+                isHeld(schedule, entry.second, queues, &node)
+            else { return searchFrom = entry }
+        }
+    }
+
+    /// True if the queue, the state or the creator's share of it has no room for a job. A revoked
+    /// creator's run needs none.
+    private func isHeld(
+        _ schedule: JobSchedule, _ key: ScheduleKey, _ queues: Queues, _ node: inout AgentContext
+    ) -> Bool {
+        // The job is charged to the creator, as if that caller had sent it.
+        var info = RequestInfo(caller: schedule.caller, growth: .full, size: schedule.jobSize)
+        // Like requests, runs may exceed the limit by about one message.
+        info.precedingSize = max(pendingBytes - Queues.maxScheduleBytes, 0)
+        let hasRoom =
+            queues.length(of: key.first) < node.configuration.state.scheduledJobLimit
+            && node.state.byteCount + info.precedingSize < node.stateLimit
+            && node.checkGrowth(info) == nil
+        return !hasRoom && !Self.isRevoked(schedule, &node)
     }
 
     /// Looks at the next few suspended schedules, and resumes those whose revocation was lifted.
@@ -113,26 +178,14 @@ extension ScheduleAgent: ServiceAgent {
     private mutating func propose(
         _ schedule: JobSchedule, _ key: ScheduleKey, at now: WallTime, _ node: inout AgentContext
     ) {
-        // The job is charged to the creator, as if that caller had sent it.
-        let caller = schedule.creator.map { TextKey($0.caller) }
-        let isRevoked = Self.isRevoked(schedule, &node)
-        let size = schedule.definition.body.count + NodeCore.commandOverhead
-        var info = RequestInfo(caller: caller, growth: .full, size: size)
-        // Like requests, runs may exceed the limit by about one message.
-        info.precedingSize = max(pendingBytes - Queues.maxScheduleBytes, 0)
-        let refusal = isRevoked ? nil : node.checkGrowth(info)
-        let fits = node.state.byteCount + info.precedingSize < node.stateLimit
-        // Other runs or requests are in flight. The job may fit once they are applied.
-        guard isRevoked || refusal?.info.error == .stateFull || refusal == nil && fits else {
-            return
-        }
         let zone = zone(of: schedule)
         let grace = node.configuration.state.scheduleGrace
         guard var run = schedule.run(at: now, grace: grace, zone: zone) else { return }
-        if refusal != nil { node.mark(.stateLimitHit) }
-        if isRevoked || refusal != nil { run = run.withoutJob }
-        if isRevoked { run.suspension = .begins }
-        submit(run, key, size: run.due == nil ? 0 : size, by: caller, &node)
+        if Self.isRevoked(schedule, &node) {
+            run = run.withoutJob
+            run.suspension = .begins
+        }
+        submit(run, key, size: run.due == nil ? 0 : schedule.jobSize, by: schedule.caller, &node)
     }
 
     private mutating func submit(
@@ -158,6 +211,12 @@ extension ScheduleAgent: ServiceAgent {
             expires: node.wallTime)
         return node.state.isRevoked(access)
     }
+}
+
+extension JobSchedule {
+    fileprivate var caller: TextKey? { creator.map { TextKey($0.caller) } }
+    /// About what one job adds to the state.
+    fileprivate var jobSize: Int { definition.body.count + NodeCore.commandOverhead }
 }
 
 extension ScheduleAgent {

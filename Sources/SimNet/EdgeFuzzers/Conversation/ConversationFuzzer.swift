@@ -259,10 +259,12 @@ struct ConversationFuzzer {
     private mutating func askService() throws(Violation) {
         let query = ServiceMessage.locks(.state, "a")
         let options = AcquireOptions(owner: "", isShared: false, lease: .seconds(1), wait: .zero)
-        let (request, needsClient): (ClientRequest, Bool) = prng.oneOf([
-            (.service(query, request: nil), false),
-            (.service(.lock("a", .acquire(options)), request: nil), true),
-            (.watch(query, known: 0, wait: .seconds(1)), true),
+        // Only a request that changes something can have an unknown outcome.
+        let (request, needsClient, statusIfClosed): (ClientRequest, Bool, UInt16) = prng.oneOf([
+            (.service(query, request: nil), false, 503),
+            (.service(.lock("a", .acquire(options)), request: nil), true, 504),
+            (.service(.queue("a", .awaitJob(1, wait: .seconds(1))), request: nil), true, 503),
+            (.watch(query, known: 0, wait: .seconds(1)), true, 503),
         ])
         let (event, first) = try begin(
             .service(ServiceRequest(query, service: Locks.number, nodeRequest: request)))
@@ -287,7 +289,7 @@ struct ConversationFuzzer {
                 Response(status: 403, body: Array("needs".utf8))
             ),
             (.answer(.sessionOpened(SessionID(1))), Response(status: 504)),
-            (.close(.serviceRestart), Response(status: 504, closes: true)),
+            (.close(.serviceRestart), Response(status: statusIfClosed, closes: true)),
         ])
         response.closes = response.closes || closes
         try step(reply, then: response)

@@ -40,7 +40,12 @@ extension ModelChecker {
             isCorrect = true
         case .invalidRequest?: isCorrect = isValid != true
         case .stateFull?: isCorrect = isValid != false && !pending.request.addsNothing
-        case .outcomeUnknown?, .sessionExpired?: isCorrect = isValid != false && !sent.isQuery
+        case .outcomeUnknown?:
+            // Waiting for the end of a job is a read, although it goes through the log.
+            let awaitsJob =
+                if case .awaitJob? = sent.command(to: Queues.self) { true } else { false }
+            isCorrect = isValid != false && !sent.isQuery && !awaitsJob
+        case .sessionExpired?: isCorrect = isValid != false && !sent.isQuery
         // A closed node may have to ask its leader before it can authorize a request.
         case .unavailable?:
             isCorrect =

@@ -65,6 +65,7 @@ package struct ModelChecker: Checker {
     /// The applied index of each node after its last step.
     private var applied = PerNode<LogIndex>(.zero)
     private var ticks = 0
+    var silences = PerNode(Silence())
     /// Those of the current step.
     private(set) var marks = MarkSet()
     /// The entry at which all service data was last compared.
@@ -151,6 +152,7 @@ package struct ModelChecker: Checker {
     /// A node starts with this applied index.
     package mutating func restarted(_ id: NodeID, _ applied: LogIndex) {
         self.applied[id] = applied
+        silences[id] = Silence()
         clientViews[id] = ClientViews()
         chat.restarted(id, applied)
     }
@@ -165,6 +167,7 @@ package struct ModelChecker: Checker {
             clientViews.update(id) { $0.hasHitRateLimit = true }
         }
         let before = self.applied[id]
+        silences.update(id) { $0.record(event, at: now) }
         let applied = node.state.applied.index
         guard applied != before || isDue(event) || effects.contains(where: \.isForClients) else {
             return
@@ -204,6 +207,7 @@ package struct ModelChecker: Checker {
         }
         if case .tick = event, node.halted == nil {
             try checkTimeouts(&clients, step)
+            if clients.mayHaveWaiters { try checkCutOff(clients, step, node) }
             try checkUndeliveredGrants(&clients, step, node)
             try checkRequestsAreHeld(clients, step, node)
         }

@@ -9,6 +9,8 @@ struct ModelEntry: Sendable {
     var index = LogIndex.zero
     var stamp = ClusterTime.zero
     var limits = StateLimits()
+    /// The cluster version, which decides the rules.
+    var version = NodeConfiguration.newestVersion
     /// Answers to commands that were waiting.
     var settled: [(commandID: CommandID, answer: [UInt8])] = []
     var choices = EntryChoices()

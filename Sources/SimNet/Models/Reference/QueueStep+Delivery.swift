@@ -173,6 +173,15 @@ extension QueueStep {
             message.attempts = definition.attempts
             message.options = definition.options
             let overlaps = queue.jobs.contains { $0.view.id == schedule.lastJob && !$0.isFinished }
+            message.limit = entry.limits.scheduledJobLimit
+            if !(overlaps && definition.skipsOverlap), queue.length >= message.limit,
+                entry.version.supports(.heldRuns)
+            {
+                // The run stays due.
+                deliver()
+                movesTimers = true
+                return .refused(.full(queue.length))
+            }
             if !(overlaps && definition.skipsOverlap),
                 case .done(.sent(let number, _)) = send(
                     message, origin: JobOrigin(schedule: id, due: due))

@@ -156,6 +156,7 @@ public struct OptionField: Sendable {
         OptionField("deduplication-window", \.state.deduplicationWindow),
         OptionField("idle-queue-life", \.state.idleQueueLife),
         OptionField("schedule-grace", \.state.scheduleGrace),
+        OptionField("scheduled-job-limit", \.state.scheduledJobLimit),
         OptionField("late-answer-life", \.state.lateAnswerLife),
         OptionField("late-answer-bytes", \.state.lateAnswerBytes),
         OptionField("late-answer-total", \.state.lateAnswerTotalBytes),

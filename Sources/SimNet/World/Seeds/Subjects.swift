@@ -45,6 +45,16 @@ extension Subject {
                 60% hot-spot yes; combined yes
                 """),
         Subject(
+            "schedules", "Schedules are due while their queue or the cluster is full.",
+            weight: 2, mixes: [.swarm],
+            reaches: "schedules stateLimitHit wallJump",
+            draws: """
+                focus queue; hot-spot yes
+                50% scheduled-job-limit 1<<16
+                66% state-limit 8K..16K
+                50% wallJump 1.5s..8s
+                """),
+        Subject(
             "sources", "Sources and job keys on queues that are paused and purged.",
             weight: 6, mixes: generalMixes + [.rare],
             reaches: "sources keys",

@@ -100,8 +100,9 @@ enum JobCommand {
     private static func show(
         _ path: String, within maxWait: Interval, _ nodes: NodeClient
     ) throws -> Int32 {
-        let query = maxWait > .zero ? "?wait=\(maxWait.inSeconds)" : ""
-        let response = try nodes.request("GET", path + query, maxWait: maxWait)
+        let response = try nodes.get(for: maxWait) {
+            $0 > .zero ? "\(path)?wait=\($0.inSeconds)" : path
+        }
         let code = try nodes.show(response) { _ in
             let job = JSONObject(response.body)
             let failures = job.objects("history").map { failure in

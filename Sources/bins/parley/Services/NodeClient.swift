@@ -90,6 +90,12 @@ struct NodeClient {
         return try request(method, path, body, maxWait: maxWait, &key)
     }
 
+    /// Sends a GET that may wait. If a node ends the wait, the next one gets the remaining time.
+    func get(for time: Interval, _ path: (_ left: Interval) -> String) throws -> HTTPResponse {
+        var key: CallKey?
+        return try response(to: exchange("GET", path, [], maxWait: time, isWait: true, &key))
+    }
+
     /// Sends a POST that is granted something, and does not wait. If its outcome stays unknown, it
     /// is repeated once more for `giveBack`, which also keeps a late attempt from being granted
     /// anything.
@@ -111,13 +117,17 @@ struct NodeClient {
     ) throws -> HTTPResponse {
         let outcome: Outcome
         do {
-            outcome = try exchange(method, path, body, maxWait: maxWait, &key)
+            outcome = try exchange(method, { _ in path }, body, maxWait: maxWait, &key)
         } catch {
             throw Self.failure(error, after: key?.doubt)
         }
+        return try response(to: outcome, after: key?.doubt)
+    }
+
+    private func response(to outcome: Outcome, after doubt: String? = nil) throws -> HTTPResponse {
         switch outcome {
         case .answered(let response):
-            guard let doubt = key?.doubt, response.status.code >= 400 else { return response }
+            guard let doubt, response.status.code >= 400 else { return response }
             throw Self.refusedRetry(doubt, response.detail)
         case .interrupted(let reason, _): throw HTTPClient.Failure.unknown(reason)
         case .tokenExpired(let refusal):
@@ -147,11 +157,21 @@ struct NodeClient {
         case tokenExpired(AccessRefusal)
     }
 
+    /// With `isWait`, all nodes share `maxWait`, and waiting at one does not count toward the timeout.
     private func exchange(
-        _ method: String, _ path: String, _ body: [UInt8], maxWait: Interval, _ key: inout CallKey?
+        _ method: String, _ target: (_ left: Interval) -> String, _ body: [UInt8],
+        maxWait: Interval, isWait: Bool = false, _ key: inout CallKey?
     ) throws -> Outcome {
         let servers = Self.reachableFirst(try addresses())
-        let deadline = Self.now + timeout
+        var deadline = Self.now + timeout
+        let waitEnd = Self.now + maxWait
+        func attempt(_ node: HTTPClient, within time: Interval) throws -> Outcome {
+            let start = Self.now
+            let left = isWait ? max(.zero, waitEnd - start) : maxWait
+            defer { if isWait { deadline = deadline + min(left, Self.now - start) } }
+            return try exchange(
+                with: node, method, target(left), body, within: time, maxWait: left, &key)
+        }
         var errors = servers.map { "\($0.endpoint): there is no such host" }
         while true {
             var clockRefusal: AccessRefusal?
@@ -165,9 +185,7 @@ struct NodeClient {
                     let share = max(.milliseconds(100), (deadline - Self.now) / Int64(count))
                     do {
                         guard method == "POST" || method == "DELETE" || key != nil else {
-                            return try exchange(
-                                with: node, method, path, body, within: share, maxWait: maxWait,
-                                &key)
+                            return try attempt(node, within: share)
                         }
                         // A change that is sent to a hung node would be in doubt.
                         try interruptible(isWait: true) {
@@ -179,9 +197,7 @@ struct NodeClient {
                             let isShort = timeout <= Self.attemptTimeout
                             time = isShort ? share : min(time, Self.attemptTimeout)
                         }
-                        time = max(time, share)
-                        return try exchange(
-                            with: node, method, path, body, within: time, maxWait: maxWait, &key)
+                        return try attempt(node, within: max(time, share))
                     } catch HTTPClient.Failure.unavailable(let reason) {
                         isAnyUnavailable = true
                         if !causes.contains(reason) { causes.append(reason) }
@@ -335,7 +351,7 @@ struct NodeClient {
         while true {
             let remaining = max(.zero, deadline - Self.now)
             do {
-                switch try exchange("POST", path(remaining), [], maxWait: remaining, &key) {
+                switch try exchange("POST", path, [], maxWait: remaining, isWait: true, &key) {
                 case .answered(let response):
                     let code = response.status.code
                     // The failed node may have acquired the lock for us. It then blocks this
