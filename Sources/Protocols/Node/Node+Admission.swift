@@ -30,6 +30,7 @@ extension Node {
         downgradeCall(of: &candidate.request, from: connection)
         downgradeRenewals(in: &candidate.request)
         core.inspect { candidate.request.addImageQuota(of: $0) }
+        downgradeJobDefaults(in: &candidate.request)
         describe(candidate.request, in: &candidate.info)
         candidate.info.changedBlocks = core.state.changedBlocks(of: candidate.request)
         guard core.configuration.access != .open else { return }

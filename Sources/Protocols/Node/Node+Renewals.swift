@@ -6,7 +6,9 @@ extension Node {
         guard !core.state.effectiveVersion.supports(.repeatedLeases), core.session != nil,
             core.raft.leader != nil, case .service(let message, let numbering) = request
         else { return }
-        let downgraded = message.mapCommands { $0.withDowngradedLockRenewal }
+        let downgraded = message.mapCommands {
+            $0.withDowngradedLockRenewal.withDowngradedJobRenewal
+        }
         request = .service(downgraded, request: numbering)
     }
 }

@@ -4,7 +4,8 @@ public struct JobOptions: Wire {
     public var keep = Interval.zero
     /// The maximum duration of one delivery, however often it is extended; zero for none.
     public var timeLimit = Interval.zero
-    /// The delay after the first failed attempt. It doubles with each further one.
+    /// The delay after the first failed attempt. It doubles with each further one. Zero for the
+    /// default; see `ownBackoff`.
     public var backoff = Interval.zero
     /// The jobs of a group are delivered one at a time, in order. Empty for none.
     public var group = ""
@@ -25,17 +26,6 @@ public struct JobOptions: Wire {
         try ensure("time_limit", timeLimit, in: .zero...Self.timeLimits.upperBound)
         try ensure("backoff", backoff, in: Self.backoffs)
         try ensure("group", bytes: group.utf8.count, atMost: TextRules.maximumName)
-    }
-
-    /// The delay after a failed attempt, which is counted from 1.
-    func delay(afterAttempt attempt: Int) -> Interval {
-        var delay = backoff
-        var doublings = attempt - 1
-        while doublings > 0, delay > .zero, delay < Queues.maxBackoff {
-            delay = min(delay * 2, Queues.maxBackoff)
-            doublings -= 1
-        }
-        return delay
     }
 
     public func write(to writer: inout ByteWriter) {

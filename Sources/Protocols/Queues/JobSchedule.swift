@@ -74,7 +74,7 @@ public struct ScheduleDefinition: Wire {
     /// The body of each job.
     public var body: [UInt8]
     public var priority = 0
-    public var attempts = 5
+    public var attempts = Queues.defaultAttempts
     public var options = JobOptions()
     /// Inclusive bounds of the due times.
     public var startAt: WallTime?

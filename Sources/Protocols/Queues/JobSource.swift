@@ -5,7 +5,7 @@ public struct SourceDefinition: Wire {
     /// The kinds of events that get a job, in ascending order.
     public var events = RoomChange.Kind.defaults
     public var priority = 0
-    public var attempts = 5
+    public var attempts = Queues.defaultAttempts
     /// Events are skipped while the queue holds this many messages.
     public var limit = Queues.maxLength
     /// Without a group: that of each job is its room.

@@ -53,7 +53,10 @@ extension Queue {
                         reportedError: failure.error, worker: failure.worker, trace: failure.trace))
             }
             guard failure.isFinal || message.deliveries >= message.attempts else {
-                let delay = failure.delay ?? message.details.options.delay(afterAttempt: attempt)
+                let delay =
+                    failure.delay
+                    ?? message.details.options.pause(
+                        afterAttempt: attempt, of: number, reason, entry)
                 message.state = .ready(after: delay, entry)
                 return
             }

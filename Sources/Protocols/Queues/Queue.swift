@@ -112,10 +112,10 @@ struct Queue: Equatable, Sendable {
             guard isCurrent(receipt) else { return refuse([receipt], &entry, &work) }
             refund(receipt.message, delay: delay, entry)
             answer = .givenBack
-        case .extend(let receipt, let time), .report(let receipt, let time, _),
-            .extendBlocked(let receipt, let time):
+        case .extend(let receipt, _), .report(let receipt, _, _), .extendBlocked(let receipt, _),
+            .renew(let receipt, _):
             guard isCurrent(receipt) else { return refuse([receipt], &entry, &work) }
-            extend(receipt, by: time, command, entry)
+            if let renewal = command.renewal { renew(receipt, renewal, entry) }
             answer = .extended
         case .revive:
             let numbers = nextDeadLetters(&entry)
@@ -213,6 +213,7 @@ struct Queue: Equatable, Sendable {
         let count = min(options.count, control.throttle.allowance(at: stamp))
         let leaseEnd =
             stamp + (options.isProvisional ? Queues.confirmationTimeout : options.visibility)
+        let duration = entry.version.supports(.repeatedLeases) ? options.visibility : nil
         var found: [Delivery] = []
         var bytes = 0
         var reader = PayloadReader()
@@ -225,6 +226,7 @@ struct Queue: Equatable, Sendable {
                 if hasJobs { message.startedAt = stamp }
                 message.lease(receipt.delivery, to: ticket, until: leaseEnd)
                 message.isProvisional = options.isProvisional
+                message.leaseDuration = duration
                 let body = reader.read(message.body)
                 found.append(
                     Delivery(
@@ -267,27 +269,6 @@ struct Queue: Equatable, Sendable {
             return false
         }
         return true
-    }
-
-    private mutating func extend(
-        _ receipt: QueueReceipt, by time: Interval, _ command: QueueCommand,
-        _ entry: borrowing AppliedEntry
-    ) {
-        // The worker evidently has this message. Detach it from its ticket, so that it is not
-        // revoked along with other messages that the same batch received.
-        let ticket = entry.replays(.renewalOwnsGrant) ? entry.ticket : Ticket.noCommand
-        let stamp = entry.stamp
-        let end = entry.stamp + time
-        updateMessage(receipt.message) { message in
-            // The handler starts only now, and gets its whole time limit.
-            if message.isProvisional { message.startedAt = stamp }
-            message.lease(receipt.delivery, to: ticket, until: end)
-            if case .report(_, _, let progress) = command { message.details.progress = progress }
-            if case .extendBlocked = command, message.deadline != nil {
-                message.details.blockedAt = stamp
-                message.state = .inFlight(receipt.delivery, ticket, until: end)
-            }
-        }
     }
 
     /// Ends a delivery without counting it as an attempt.

@@ -65,6 +65,8 @@ public enum QueueCommand: Wire {
     case repack(block: UInt64, [MovedPayload])
     /// Like one `acknowledge` for each receipt: a stale one does not affect the others.
     case acknowledgeEach([QueueReceipt])
+    /// Like `extend`, `report` or `extendBlocked`, but the duration may be missing, or a minimum.
+    indirect case renew(QueueReceipt, JobRenewal)
 
     /// The first byte of `receive`.
     static let receiveKind: UInt8 = 1
@@ -83,6 +85,7 @@ public enum QueueCommand: Wire {
             return .giveBack(receipt, delay: failure.delay ?? .zero)
         case .report(let receipt, let time, _), .extendBlocked(let receipt, let time):
             return .extend(receipt, time)
+        case .renew(let receipt, let renewal): return renewal.exactCommand(for: receipt).plain
         case .schedule(let id, var definition, _, _):
             definition.timing = definition.timing.withoutZoneRules
             if definition.isPaused == false { definition.isPaused = nil }
@@ -143,6 +146,7 @@ public enum QueueCommand: Wire {
         case .extendBlocked(let receipt, let time): writer.write(kind: 25, receipt, time)
         case .repack(let block, let payloads): writer.write(kind: 26, block, payloads)
         case .acknowledgeEach(let receipts): writer.write(kind: 27, receipts)
+        case .renew(let receipt, let renewal): writer.write(kind: 28, receipt, renewal)
         }
     }
 
@@ -181,6 +185,7 @@ public enum QueueCommand: Wire {
         case 25: self = .extendBlocked(try reader.read(), try reader.read())
         case 26: self = .repack(block: try reader.read(), try reader.read())
         case 27: self = .acknowledgeEach(try reader.read())
+        case 28: self = .renew(try reader.read(), try reader.read())
         default: throw .malformed
         }
     }
@@ -194,7 +199,8 @@ public struct NewMessage: Wire {
     /// The message is not delivered until this time has passed.
     public var delay = Interval.zero
     /// After this many deliveries without an acknowledgement, the message becomes a dead letter.
-    public var attempts = 5
+    /// May be `Queues.unspecifiedAttempts`.
+    public var attempts = Queues.defaultAttempts
     /// The message is rejected if the queue already holds this many.
     public var limit = Queues.maxLength
     /// `dedup` over HTTP, or empty. Another message with the same ID within five minutes is
@@ -223,7 +229,7 @@ extension NewMessage {
 
     func validate() throws(FieldError) {
         try ensure("priority", priority, in: Queues.priorities)
-        try ensure("attempts", attempts, in: Queues.attempts)
+        try ensure("attempts", Queues.resolved(attempts: attempts), in: Queues.attempts)
         try ensure("limit", limit, in: 1...Queues.maxLimit)
         try ensure("The body", bytes: body.count, atMost: Queues.maxAnswerBytes)
         if let at {
@@ -299,7 +305,7 @@ public struct ReceiveOptions: Wire {
     /// The maximum number of messages.
     public var count = 1
     /// The visibility timeout: messages not acknowledged within it are delivered again.
-    public var visibility = Interval.seconds(30)
+    public var visibility = Queues.defaultVisibility
     /// How long to wait if the queue has no message; zero to return immediately.
     public var wait = Interval.zero
     /// Removes the messages on delivery, without an acknowledgement. If the answer is lost, so are

@@ -14,9 +14,17 @@ struct QueuedMessage: Equatable, Sendable {
     var deliveries: Int16 = 0
     /// It is in flight, and its worker has not confirmed the delivery.
     var isProvisional = false
+    /// `leaseDuration`, or zero. In this form it fits into the padding.
+    private var leaseMilliseconds: UInt32 = 0
     var state = State.ready {
-        didSet { isProvisional = false }
+        didSet {
+            isProvisional = false
+            leaseMilliseconds = 0
+        }
     }
+
+    /// Precedes the duration of the lease in a snapshot.
+    private static var leaseMarker: UInt8 { 0x41 }
 
     /// The size of a packed message without its content. The state and the history without its
     /// errors add nothing to it, so that failures cannot grow a full state.
@@ -81,7 +89,7 @@ extension QueuedMessage {
         }
         self.init(
             body: .inline(new.body), sentAt: stamp, boxedDetails: details,
-            priority: Int16(new.priority), attempts: Int16(new.attempts),
+            priority: Int16(new.priority), attempts: Int16(Queues.resolved(attempts: new.attempts)),
             state: new.delay > .zero ? .delayed(until: stamp + new.delay) : .ready)
     }
 
@@ -134,6 +142,13 @@ extension QueuedMessage {
         return startedAt.map { max($0, boxedDetails?.value.blockedAt ?? $0) + limit }
     }
 
+    /// What a renewal without a duration repeats. Nil unless the message is in flight, and for a
+    /// lease from before `ClusterFeature.repeatedLeases`.
+    @inline(__always) var leaseDuration: Interval? {
+        get { leaseMilliseconds == 0 ? nil : .milliseconds(Int64(leaseMilliseconds)) }
+        set { leaseMilliseconds = UInt32(clamping: newValue?.milliseconds ?? 0) }
+    }
+
     /// Hides the message until `end`, or until its time limit if that comes first.
     mutating func lease(_ delivery: UInt64, to ticket: Ticket, until end: ClusterTime) {
         state = .inFlight(delivery, ticket, until: min(end, deadline ?? end))
@@ -182,11 +197,12 @@ extension QueuedMessage {
     // MARK: Snapshots
 
     /// True if the encoding of older cluster versions would lose something.
-    var isExtended: Bool { startedAt != nil || hasDetails }
+    var isExtended: Bool { startedAt != nil || hasDetails || leaseMilliseconds > 0 }
 
     func write(to writer: inout ByteWriter) {
         writer.write(fields: body, Int(priority), Int(attempts), sentAt, Int(deliveries), state)
         if isProvisional { writer.write(byte: addedFieldsMarker) }
+        if let leaseDuration { writer.write(kind: Self.leaseMarker, leaseDuration) }
         if isExtended { writer.write(fields: startedAt, boxedDetails?.value) }
     }
 
@@ -203,6 +219,11 @@ extension QueuedMessage {
         state = try reader.read()
         guard isExtended else { return }
         isProvisional = reader.hasAddedFields()
+        if reader.hasAddedFields(Self.leaseMarker) {
+            let duration = try Interval(from: &reader)
+            guard jobState == .active, duration <= Queues.maxDelay else { throw .malformed }
+            leaseDuration = duration
+        }
         startedAt = try reader.read()
         if let details = try JobDetails?(from: &reader) { boxedDetails = Box(details) }
         guard self.isExtended, !isProvisional || jobState == .active else { throw .malformed }
@@ -214,7 +235,7 @@ extension QueuedMessage: Unpackable {
     func pack(into writer: inout ByteWriter) {
         writer.write(fields: state, sentAt, Int(priority), Int(attempts), Int(deliveries))
         writer.write(fields: startedAt, hasDetails)
-        if case .inFlight = state { writer.write(isProvisional) }
+        if case .inFlight = state { writer.write(fields: isProvisional, UInt64(leaseMilliseconds)) }
         boxedDetails?.value.write(to: &writer)
         body.write(to: &writer)
     }
@@ -229,7 +250,10 @@ extension QueuedMessage: Unpackable {
         deliveries = Int16(try reader.signed())
         startedAt = try reader.read()
         let hasDetails = try reader.flag()
-        if case .inFlight = state { isProvisional = try reader.flag() }
+        if case .inFlight = state {
+            isProvisional = try reader.flag()
+            leaseMilliseconds = UInt32(truncatingIfNeeded: try reader.number())
+        }
         if hasDetails { boxedDetails = Box(try JobDetails(from: &reader)) }
         body = try reader.read()
     }

@@ -31,6 +31,11 @@ extension Queues {
         case .report(_, let time, let progress):
             try ensure("visibility", positive: time, atMost: maxDelay)
             try ensure("progress", bytes: progress.count, atMost: maxProgressBytes)
+        case .renew(let receipt, let renewal):
+            try ensure(
+                renewal.progress == nil || !renewal.isBlocked,
+                "blocked cannot be used with progress")
+            try validate(renewal.exactCommand(for: receipt), for: name)
         case .awaitJob(_, let wait): try ensure("wait", positive: wait, atMost: maxWait)
         case .configure(let change): try change.validate()
         case .schedule(let id, let definition, let firstRun, _):
@@ -68,6 +73,8 @@ extension Queues {
         case .report(_, let time, let progress):
             try ensure("visibility", time, in: minVisibility...maxDelay)
             try ensure(JSONSyntax.isValue(progress), "progress must be JSON")
+        case .renew(let receipt, let renewal):
+            try checkAdmission(renewal.exactCommand(for: receipt), for: name)
         case .schedule(let id, let definition, _, _):
             if case .cron(let text, _) = definition.timing {
                 try ensure((try? CronExpression(text)) != nil, "cron must be a cron expression")
@@ -114,7 +121,7 @@ extension Queues {
         case .acknowledge(let receipts): return holds { receipts.allSatisfy($0.isCurrent) }
         case .giveBack(let receipt, _), .refund(let receipt, _), .extend(let receipt, _),
             .complete(let receipt, _), .fail(let receipt, _), .report(let receipt, _, _),
-            .completeIfRoom(let receipt, _), .extendBlocked(let receipt, _):
+            .completeIfRoom(let receipt, _), .extendBlocked(let receipt, _), .renew(let receipt, _):
             return holds { $0.isCurrent(receipt) }
         case .receive(let options):
             // The time is unknown here, so all recorded deliveries count against the rate.
@@ -147,6 +154,10 @@ extension Queues {
             CommandTraits(grantsResource: true, growsState: false, maxWait: wait, isRead: true)
         case .complete, .completeIfRoom, .fail, .report:
             CommandTraits(growsState: false, growsIfRoom: true, needsResolving: true)
+        case .renew(_, let renewal):
+            CommandTraits(
+                growsState: false, since: ClusterFeature.repeatedLeases.version,
+                growsIfRoom: renewal.progress != nil, needsResolving: renewal.progress != nil)
         case .configure(let change): CommandTraits(growsState: !change.isReset)
         case .schedule, .putSource: CommandTraits(needsResolving: true)
         case .deleteSource: CommandTraits(growsState: false, needsResolving: true)
@@ -163,7 +174,7 @@ extension Queues {
     public static func entrySharing(of command: QueueCommand) -> EntrySharing {
         switch command {
         case .send, .receive, .acknowledge, .giveBack, .extend, .refund, .complete, .fail, .report,
-            .completeIfRoom, .extendBlocked, .acknowledgeEach:
+            .completeIfRoom, .extendBlocked, .acknowledgeEach, .renew:
             .always
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .unschedule, .awaitJob, .configure,
             .schedule, .runSchedule, .cancelNamed, .releaseJobs, .putSource, .deleteSource,

@@ -49,6 +49,7 @@ public struct Queues: Service {
 
     /// The shortest visibility timeout that a client may request.
     public static let minVisibility = Interval.milliseconds(100)
+    public static let defaultVisibility = Interval.seconds(30)
     /// How long a worker has to confirm a provisional delivery.
     public static let confirmationTimeout = Interval.seconds(1)
     /// The default of `NewMessage.limit`.
@@ -102,7 +103,8 @@ public struct Queues: Service {
         var work = QueueWork(lastNumber: lastNumber, entry)
         defer { lastNumber = work.lastNumber }
         switch command {
-        case .schedule(let id, let definition, let firstRun, let creator):
+        case .schedule(let id, var definition, let firstRun, let creator):
+            definition.attempts = Self.resolved(attempts: definition.attempts)
             let key = Pair(name, TextKey(id))
             return .done(
                 putSchedule(key, definition, firstRun: firstRun, creator: creator, &entry, &work))
@@ -110,7 +112,8 @@ public struct Queues: Service {
             return .done(removeSchedule(Pair(name, TextKey(id)), &entry, &work))
         case .runSchedule(let id, let run):
             return .done(runSchedule(Pair(name, TextKey(id)), run, &entry, &work))
-        case .putSource(let id, let definition, let creator, let moderated):
+        case .putSource(let id, var definition, let creator, let moderated):
+            definition.attempts = Self.resolved(attempts: definition.attempts)
             let key = Pair(name, TextKey(id))
             return .done(
                 putSource(key, definition, creator: creator, moderated: moderated, &entry, &work))

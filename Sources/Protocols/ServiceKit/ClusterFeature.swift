@@ -16,6 +16,8 @@ public struct ClusterFeature: Sendable {
     public static let peerGrants = Self(version: 29)
     /// Mirrors follow their host's edits, deletions and history limits.
     public static let mirroredChanges = Self(version: 29)
+    /// A job has 25 attempts by default, and pauses between them even without a backoff.
+    public static let retryPauses = Self(version: 29)
     /// A large upload gets its space as its bytes arrive. Before, it reserves its declared length.
     public static let gradualReservations = Self(version: 29)
     /// A member whose disk takes no images tells the others.

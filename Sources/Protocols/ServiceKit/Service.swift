@@ -105,6 +105,9 @@ public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     /// The command without the parts that depend on the node that received it. A retry with the
     /// same idempotency key must have the same identity.
     static func identity(of command: ServiceMessage) -> ServiceMessage
+    /// The identity for an idempotency key, which unlike a call can be retried across a raise of the
+    /// cluster version. It also leaves out the defaults that have changed. Defaults to `identity`.
+    static func keyIdentity(of command: ServiceMessage) -> ServiceMessage
     /// By default a command may grow the state and is answered immediately.
     static func traits(of command: Command) -> CommandTraits
     /// By default a command has a log entry to itself. One that may wait always has.
@@ -132,6 +135,9 @@ extension Service {
     public static var canUndoInBatch: Bool { false }
     public static var rollsBackSingleCommand: Bool { true }
     public static func identity(of command: ServiceMessage) -> ServiceMessage { command }
+    public static func keyIdentity(of command: ServiceMessage) -> ServiceMessage {
+        identity(of: command)
+    }
     public static func requiresWriteAccess(_ query: Query) -> Bool { false }
     public mutating func configure(_ limits: StateLimits) {}
     public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {

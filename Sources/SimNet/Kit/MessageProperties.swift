@@ -28,7 +28,7 @@ extension QueueCommand {
         case .receive(let options): options.wait == .zero
         case .acknowledge, .complete, .giveBack, .fail, .refund, .extend, .report, .revive, .purge,
             .purgeDead, .cancelJob, .retryJob, .unschedule, .cancelNamed, .releaseJobs,
-            .deleteSource, .extendBlocked, .repack, .acknowledgeEach:
+            .deleteSource, .extendBlocked, .repack, .acknowledgeEach, .renew:
             true
         case .configure(let change): !RequestRules.storesSettings(change)
         case .send, .awaitJob, .schedule, .runSchedule, .putSource, .runSource, .allowSourceJobs,

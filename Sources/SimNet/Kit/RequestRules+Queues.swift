@@ -41,6 +41,8 @@ extension RequestRules {
         case .report(_, let time, let progress):
             return visibilities.contains(time) && progress.count <= maxProgressBytes
                 && !malformedJSON.contains(progress)
+        case .renew(let receipt, let renewal):
+            return isValid(renewal.exactCommand(for: receipt), name)
         case .awaitJob(_, let wait):
             return wait > .zero && waits.contains(wait) && isPrintable(name)
         case .configure(let change):
@@ -70,7 +72,9 @@ extension RequestRules {
         let options = message.options
         return message.body.count <= 1 << 20 && message.body.first == UInt8(ascii: "{")
             && !malformedJSON.contains(message.body) && (0...9).contains(message.priority)
-            && (1...1_000).contains(message.attempts) && (1...100_000_000).contains(message.limit)
+            && ((1...1_000).contains(message.attempts)
+                || message.attempts == Queues.unspecifiedAttempts)
+            && (1...100_000_000).contains(message.limit)
             && message.deduplicationID.utf8.count <= maxNameBytes
             && options.group.utf8.count <= maxNameBytes
             && keepTimes.contains(options.keep)

@@ -59,6 +59,10 @@ package struct JobProposalChecker: Checker {
     private mutating func checkRequest(
         _ message: ServiceMessage, _ id: NodeID, _ node: Node, _ now: Instant
     ) throws(Violation) {
+        var message = message
+        if !node.state.effectiveVersion.supports(.retryPauses) {
+            message = message.withFormerJobDefaults.withDowngradedJobRenewal
+        }
         guard let sent = message.command(to: Queues.self),
             let (number, pending) = node.core.requests.commands.last,
             pending.deadline == now + node.configuration.limits.requestTimeout,
@@ -242,6 +246,12 @@ extension QueueCommand {
         case .fail(let receipt, let failure):
             .fail(receipt, JobFailure(delay: failure.delay, isFinal: failure.isFinal))
         case .report(let receipt, let time, _): .extend(receipt, time)
+        case .renew(let receipt, let renewal):
+            .renew(
+                receipt,
+                JobRenewal(
+                    duration: renewal.duration, mayShorten: renewal.mayShorten,
+                    isBlocked: renewal.isBlocked))
         default: self
         }
     }

@@ -22,7 +22,7 @@ package let serviceSimulations = [
 package func makeServiceCheckers() -> [any ServiceChecker] {
     serviceSimulations.map { $0.makeChecker() } + [
         ImageChecker(), WaiterChecker(), JobChecker(), GroupChecker(), ThrottleChecker(),
-        AttemptChecker(),
+        AttemptChecker(), RetryChecker(),
         ScheduleChecker(), SourceChecker(), KeyChecker(), CounterChecker(), UploadJobChecker(),
     ]
 }

@@ -18,7 +18,7 @@ def test_a_dead_letter_shows_its_workers_and_its_last_trace(cluster: Cluster, na
     def queue(action: str, *words: str, given: str = "") -> str:
         return parley(cluster.nodes, "queue", action, name, *words, given=given)
 
-    id = queue("send", "{}", "--attempts", "2")
+    id = queue("send", "{}", "--attempts", "2", "--backoff", "0")
     for number, trace in enumerate(["earlier", "top\n" + "漢" * 9_000 + "\nbottom\r\n"]):
         receipt = queue("receive", "--visibility", "10m").split()[0] + "\r"
         queue("nack", receipt, "--worker", f"web:{number}", "--trace", "-", given=trace)

@@ -55,6 +55,23 @@ private func dueTime(_ seconds: Int64) -> WallTime { WallTime(milliseconds: seco
 
 @Suite("Checkers of jobs")
 struct JobCheckerTests {
+    @Test("a job pauses after a failure and after an expired lease")
+    func pauses() throws {
+        func offer(_ delivery: UInt64, count: Int) -> QueueAnswer {
+            var message = Delivery(receipt: receipt(1, delivery), count: count, body: body)
+            message.details = DeliveryDetails(attempts: 25)
+            return .received([message])
+        }
+        let receive = QueueCommand.receive(ReceiveOptions())
+        var history = History(RetryChecker())
+        try history.command(receive, offer(2, count: 5), at: 0)
+        history.rejects { try $0.command(receive, offer(3, count: 6), at: 31) }
+        try history.command(receive, offer(3, count: 6), at: 38)
+        try history.command(.giveBack(receipt(1, 3), delay: .zero), .givenBack, at: 40)
+        history.rejects { try $0.command(receive, offer(4, count: 7), at: 50) }
+        try history.command(receive, offer(4, count: 7), at: 56)
+    }
+
     @Test("a provisional delivery costs an attempt exactly if it was confirmed")
     func attempts() throws {
         var options = ReceiveOptions()

@@ -61,7 +61,13 @@ struct JobRoutesTests {
         var source = SourceDefinition(rooms: "ticket/")
         (source.events, source.limit) = ([.edited, .roomDeleted], 7)
         source.options.backoff = .seconds(2)
+        var immediate = NewMessage(message.body)
+        immediate.attempts = Queues.unspecifiedAttempts
+        immediate.options.ownBackoff = .zero
+        let routine = JobRenewal(duration: .seconds(5), mayShorten: false, isBlocked: true)
         let commands: [QueueCommand] = [
+            .send(immediate), .renew(receipt, routine),
+            .renew(receipt, JobRenewal(progress: [0x31])),
             .send(named), .cancelNamed("ticket/7"), .putSource("a/b", source), .deleteSource("s"),
             .putSource("s", SourceDefinition(rooms: "")),
             .complete(receipt, result: nil), .acknowledgeEach([receipt, receipt]),

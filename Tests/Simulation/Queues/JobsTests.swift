@@ -128,8 +128,9 @@ struct JobsTests {
         table.send("{}") { $0.options.timeLimit = .seconds(15) }
         _ = table.apply(.report(table.take()[0], .seconds(60), progress: [0x31]))
         table.expire(at: 15)
+        table.expire(at: 16)
         _ = table.take()
-        table.expire(at: 25)
+        table.expire(at: 26)
         #expect(table.job(1)?.history.map(\.error) == ["time limit exceeded", "lease expired"])
         #expect(table.job(1)?.progress == [0x31])
     }
@@ -270,6 +271,7 @@ struct JobsTests {
         #expect(restored.service == table.service)
         #expect(restored.view() == table.view())
         restored.expire(at: 20)
+        restored.expire(at: 21)
         #expect(restored.drain() == [4, 5, 6, 7, 8])
     }
 
@@ -277,9 +279,10 @@ struct JobsTests {
     func olderVersion() throws {
         var table = Table()
         table.version = 11
-        #expect(
-            QueueCommand.send(NewMessage([7])).encoded() == [0, 1, 7, 0, 0, 10, 128, 137, 122, 0])
-        table.send("x")
+        var message = NewMessage([7])
+        message.attempts = 5
+        #expect(QueueCommand.send(message).encoded() == [0, 1, 7, 0, 0, 10, 128, 137, 122, 0])
+        table.send("x") { $0.attempts = 5 }
         #expect(table.receive()?.encoded() == [2, 1, 1, 2, 2, 0])
         table.expire(at: 10)
         var parts = table.service.makeParts()

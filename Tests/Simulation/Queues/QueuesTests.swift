@@ -64,12 +64,13 @@ struct QueuesTests {
         #expect(table.service.nextExpiry == .zero + .seconds(10))
         table.expire(at: 10)
         #expect(table.texts(first) == [])
+        table.expire(at: 11)
         #expect(table.receive() == .received([delivery(1, 3, count: 2)]))
         #expect(table.apply(.acknowledge([QueueReceipt(message: 1, delivery: 2)])) == .stale)
         #expect(
             table.apply(.acknowledge([QueueReceipt(message: 1, delivery: 3)])) == .acknowledged)
         // The empty queue keeps its totals for a minute.
-        table.expire(at: 70)
+        table.expire(at: 71)
         #expect(table.service.byteCount == 0 && table.service.nextExpiry == nil)
     }
 
@@ -165,8 +166,9 @@ struct QueuesTests {
         #expect(
             table.apply(.giveBack(QueueReceipt(message: 1, delivery: 2), delay: .zero))
                 == .givenBack)
+        table.expire(at: 1)
         _ = table.receive()
-        table.expire(at: 10)
+        table.expire(at: 11)
         #expect(table.receive() == .empty)
         #expect(table.view().dead == 1)
         var dead = delivery(1, 0, count: 2)

@@ -23,7 +23,7 @@ extension QueueEdge {
                     "provisional": options.isProvisional ? "true" : nil,
                 ])
         case .acknowledge, .complete, .giveBack, .refund, .fail, .extend, .report, .completeIfRoom,
-            .extendBlocked:
+            .extendBlocked, .renew:
             return workerRequest(for: command, name)
         case .acknowledgeEach(let receipts):
             let body = JSONWriter.object { $0.field("receipts", receipts.map(\.text)) }
@@ -66,10 +66,11 @@ extension QueueEdge {
             query: [
                 "delay": new.at == nil ? secondsText(new.delay) : nil,
                 "at": new.at.map { CivilTime($0).text }, "priority": "\(new.priority)",
-                "dedup": new.deduplicationID.unlessEmpty, "attempts": "\(new.attempts)",
+                "dedup": new.deduplicationID.unlessEmpty,
+                "attempts": new.attempts == Queues.unspecifiedAttempts ? nil : "\(new.attempts)",
                 "limit": "\(new.limit)", "keep": new.options.keep.unlessZero.map(secondsText),
                 "time_limit": new.options.timeLimit.unlessZero.map(secondsText),
-                "backoff": new.options.backoff.unlessZero.map(secondsText),
+                "backoff": new.options.ownBackoff.map(secondsText),
                 "group": new.options.group.unlessEmpty, "key": new.jobKey.unlessEmpty,
                 "replace": new.replaces ? "true" : nil,
             ], body: new.body)
@@ -111,15 +112,18 @@ extension QueueEdge {
                 if let worker = failure.worker { $0.field("worker", worker) }
                 if failure.isFinal { $0.field("final", true) }
             }
-        case .extend(let receipt, let time):
-            return request("extend", receipt, ["visibility": secondsText(time)])
-        case .extendBlocked(let receipt, let time):
-            return request("extend", receipt, ["visibility": secondsText(time)]) {
-                $0.field("blocked", true)
-            }
-        case .report(let receipt, let time, let progress):
-            return request("extend", receipt, ["visibility": secondsText(time)]) {
-                $0.field("progress", RawJSON(stored: progress))
+        case .extend(let receipt, _), .extendBlocked(let receipt, _), .report(let receipt, _, _),
+            .renew(let receipt, _):
+            guard let renewal = command.renewal else { return nil }
+            let query: KeyValuePairs<String, String?> = [
+                "visibility": renewal.duration.map(secondsText),
+                "shorten": renewal.mayShorten ? nil : "false",
+            ]
+            return request("extend", receipt, query) {
+                if renewal.isBlocked { $0.field("blocked", true) }
+                if let progress = renewal.progress {
+                    $0.field("progress", RawJSON(stored: progress))
+                }
             }
         default: return nil
         }

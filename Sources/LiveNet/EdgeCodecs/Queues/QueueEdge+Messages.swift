@@ -105,7 +105,7 @@ extension QueueEdge {
         message.delay = request[delay]
         message.at = request[at]
         message.priority = request[QueueFields.priority]
-        message.attempts = request[QueueFields.attempts]
+        message.attempts = QueueFields.attempts(in: request)
         message.limit = request[QueueFields.limit]
         message.options = JobOptions(request)
         if let key = request[dedup] { message.deduplicationID = key }

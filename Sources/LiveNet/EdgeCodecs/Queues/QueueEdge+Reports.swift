@@ -40,19 +40,19 @@ extension QueueEdge {
         ) { .queue($0.key, giveBack($0)) },
         HTTPRoute(
             "queue.extend", .post, "/queue/{name}/extend", "Extend the lease of a job",
-            query: [QueueFields.visibility],
+            query: [leaseDuration, CommonFields.shorten],
             body: .object(
                 [QueueFields.receipt, progress, isBlocked],
                 example: #"{"receipt": "8-9", "progress": {"done": 3}}"#),
             echoes: deliveries, responses: [.ok("it is recorded", extended), stale]
         ) { request in
             let receipt = request[QueueFields.receipt]
-            let lease = request[QueueFields.visibility]
-            if request[isBlocked] { return .queue(request.key, .extendBlocked(receipt, lease)) }
+            let renewal = JobRenewal(
+                duration: request[leaseDuration], mayShorten: request[CommonFields.shorten],
+                progress: request[progress], isBlocked: request[isBlocked])
             return .queue(
                 request.key,
-                request[progress].map { .report(receipt, lease, progress: $0) }
-                    ?? .extend(receipt, lease))
+                renewal.isExact ? renewal.exactCommand(for: receipt) : .renew(receipt, renewal))
         },
         HTTPRoute(
             "queue.ackToken", .post, "/queue/ack/{ack_token}",
@@ -108,13 +108,17 @@ extension QueueEdge {
         "require_result", .boolean, default: false,
         "If the cluster has no room for the result, the status is 507 and the job stays leased. Otherwise the result would be dropped."
     )
+    private static let leaseDuration = Field(
+        "visibility", .seconds(Queues.minVisibility...Queues.maxDelay),
+        "The lease: seconds from now during which no other worker gets the job. By default, the last duration of this delivery."
+    )
     private static let isBlocked = Field(
         "blocked", .boolean, default: false,
         "The worker waits for room. `time_limit` does not shorten this lease, and counts again from now."
     ).excludes(progress)
     private static let retryDelay = Field(
         "delay", .seconds(.zero...Queues.maxJobDelay),
-        "Seconds before the job becomes available again, instead of its backoff.")
+        "Seconds before the job becomes available again, instead of its own pause.")
     private static let refund = Field(
         "refund", .boolean, default: false, "This delivery does not count as an attempt.")
     private static let isFinal = Field(

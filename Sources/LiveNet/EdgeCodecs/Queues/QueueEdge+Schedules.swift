@@ -151,7 +151,7 @@ extension QueueEdge {
         var definition = ScheduleDefinition(request[data], try timing(request))
         if request[missed] == "skip" { definition.missed = .skip }
         definition.priority = request[QueueFields.priority]
-        definition.attempts = request[QueueFields.attempts]
+        definition.attempts = QueueFields.attempts(in: request)
         definition.options = JobOptions(request)
         definition.skipsOverlap = request[skipsOverlap]
         definition.isPaused = request[isSchedulePaused]

@@ -17,7 +17,7 @@ extension QueueEdge {
             var definition = SourceDefinition(rooms: request[rooms])
             definition.events = RoomChange.Kind.allCases.filter(request[events].contains)
             definition.priority = request[QueueFields.priority]
-            definition.attempts = request[QueueFields.attempts]
+            definition.attempts = QueueFields.attempts(in: request)
             definition.limit = request[QueueFields.limit]
             definition.options = JobOptions(request)
             return .queue(request.key, .putSource(request.item, definition))

@@ -20,8 +20,9 @@ enum QueueFields {
         "time_limit", .seconds(JobOptions.timeLimits),
         "Seconds after which a delivery fails, even if its lease is extended.")
     static let backoff = Field(
-        "backoff", .seconds(JobOptions.backoffs), default: 0,
-        "Seconds to wait after the first failure, doubled after each further one.")
+        "backoff", .seconds(JobOptions.backoffs),
+        "Seconds to wait after the first failure, doubled after each further one up to an hour. By default that is 0.5 to 1. With 0, there is no pause."
+    )
     static let group = Field(
         "group", name, "The jobs of a group are delivered one at a time, in order.")
     static let key = Field(
@@ -31,7 +32,8 @@ enum QueueFields {
     static let options: [AnyField] = [priority, attempts, keep, timeLimit, backoff]
 
     static let visibility = Field(
-        "visibility", .seconds(Queues.minVisibility...Queues.maxDelay), default: 30,
+        "visibility", .seconds(Queues.minVisibility...Queues.maxDelay),
+        default: Queues.defaultVisibility,
         "The lease: seconds from now during which no other worker gets the job.")
     static let receiptType = FieldType<QueueReceipt>.parsed(
         "the receipt that came with the job", example: "8-9"
@@ -40,6 +42,10 @@ enum QueueFields {
         required: "receipt", receiptType, "Identifies one delivery of a job.")
 
     static let name = FieldType.label.bytes(1...TextRules.maximumName)
+
+    static func attempts(in request: RouteRequest) -> Int {
+        request.has(attempts) ? request[attempts] : Queues.unspecifiedAttempts
+    }
 
     static func wait(_ description: String) -> Field<Interval> {
         Field("wait", .seconds(.zero...Queues.maxWait), default: 0, description).alias(
@@ -52,7 +58,7 @@ extension JobOptions {
         self.init()
         keep = request[QueueFields.keep]
         timeLimit = request[QueueFields.timeLimit] ?? .zero
-        backoff = request[QueueFields.backoff]
+        ownBackoff = request[QueueFields.backoff]
         group = request[QueueFields.group] ?? ""
     }
 }

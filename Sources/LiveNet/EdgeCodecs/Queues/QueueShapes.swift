@@ -42,7 +42,7 @@ enum QueueShapes {
     static let options = Shape<JobOptions> {
         $0.member(QueueFields.keep) { $0.keep }
         $0.member(QueueFields.timeLimit) { $0.timeLimit.unlessZero }
-        $0.member(QueueFields.backoff) { $0.backoff.unlessZero }
+        $0.member(QueueFields.backoff) { $0.ownBackoff }
     }
 
     /// A tuple would be copied for each member.
@@ -75,7 +75,7 @@ enum QueueShapes {
         $0.optional(QueueFields.group) { $0.options.group.unlessEmpty }
         $0.optional(QueueFields.key) { $0.name.unlessEmpty }
         $0.optional(QueueFields.timeLimit) { $0.options.timeLimit.unlessZero }
-        $0.optional(QueueFields.backoff) { $0.options.backoff.unlessZero }
+        $0.optional(QueueFields.backoff) { $0.options.ownBackoff }
         $0.optional("schedule", schedule) { $0.origin?.schedule }
         $0.optional("scheduled_at", scheduledAt) { $0.origin?.due }
     }

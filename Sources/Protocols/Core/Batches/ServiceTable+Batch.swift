@@ -32,7 +32,7 @@ extension ServiceTable {
         defer { entry.work += commands.count > 1 ? commands.count * Work.rollback : Work.item }
         guard let key = batch.key.map(TextKey.init) else { return apply(commands, &entry) }
         let fingerprint = IdempotencyKeys.fingerprint(
-            of: commands.map { type(of: $0.service)?.identity(of: $0) ?? $0 })
+            of: commands.map { type(of: $0.service)?.keyIdentity(of: $0) ?? $0 })
         var earlier: [TextKey] = []
         switch change(IdempotencyKeys.self, { $0.lookUp(key, fingerprint: fingerprint, entry) }) {
         case .answered(let answer)?: return answer

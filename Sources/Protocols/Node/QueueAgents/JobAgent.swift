@@ -76,6 +76,9 @@ struct JobAgent: ServiceAgent {
         case .complete(let receipt, _): return .complete(receipt, result: nil)
         case .fail(let receipt, let failure):
             return .fail(receipt, JobFailure(delay: failure.delay, isFinal: failure.isFinal))
+        case .renew(let receipt, var renewal):
+            renewal.progress = nil
+            return .renew(receipt, renewal)
         default: return command.plain
         }
     }

@@ -120,6 +120,6 @@ extension ServiceMessage {
             options.readBlocks = nil
             return .queue(key, .receive(options))
         }
-        return command(to: Queues.self).map { .queue(key, $0.plain) } ?? self
+        return withFormerJobDefaults.command(to: Queues.self).map { .queue(key, $0.plain) } ?? self
     }
 }

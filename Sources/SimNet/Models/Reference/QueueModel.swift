@@ -13,6 +13,8 @@ struct QueueModel: Sendable {
         var receiver: CommandID?
         /// The latest delivery was provisional, and is not confirmed.
         var isProvisional = false
+        /// The last duration of its lease that took effect.
+        var leaseDuration: Interval?
         /// When a worker last reported that it waits for room.
         var blockedAt = ClusterTime.zero
         /// Its place within its group.

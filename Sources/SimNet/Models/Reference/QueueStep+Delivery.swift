@@ -59,6 +59,7 @@ extension QueueStep {
             queue.jobs[index].view.startedAt = stamp
             lease(index, for: isProvisional ? .seconds(1) : options.visibility, to: commandID)
             queue.jobs[index].isProvisional = isProvisional
+            remember(options.visibility, at: index)
             let job = queue.jobs[index]
             var delivery = Delivery(
                 receipt: QueueReceipt(message: job.view.id, delivery: job.delivery),

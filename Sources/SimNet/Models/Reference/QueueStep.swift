@@ -55,7 +55,7 @@ struct QueueStep {
         case .acknowledgeEach(let receipts): outcome = acknowledgeEach(receipts, by: commandID)
         case .complete(let receipt, _), .giveBack(let receipt, _), .fail(let receipt, _),
             .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _),
-            .extendBlocked(let receipt, _):
+            .extendBlocked(let receipt, _), .renew(let receipt, _):
             outcome = work(command, on: [receipt], by: commandID)
         case .completeIfRoom(let receipt, let result):
             return apply(.complete(receipt, result: result), by: commandID)
@@ -108,7 +108,7 @@ struct QueueStep {
         let id = nextNumber()
         var view = JobView(id: id, state: new.delay > .zero ? .delayed : .ready, sentAt: stamp)
         view.body = new.body
-        view.attempts = new.attempts
+        view.attempts = new.attempts == Queues.unspecifiedAttempts ? 25 : new.attempts
         view.priority = new.priority
         view.group = options.group
         view.origin = origin
@@ -174,17 +174,8 @@ struct QueueStep {
         case .refund(_, let delay):
             queue.jobs[index].view.deliveries -= 1
             requeue(index, after: delay)
-        case .extend(_, let time), .report(_, let time, _), .extendBlocked(_, let time):
-            if case .report(_, _, let progress) = command {
-                queue.jobs[index].view.progress = progress
-            }
-            if queue.jobs[index].isProvisional { queue.jobs[index].view.startedAt = stamp }
-            queue.jobs[index].isProvisional = false
-            lease(index, for: time, to: nil)
-            if case .extendBlocked = command {
-                queue.jobs[index].blockedAt = stamp
-                queue.jobs[index].view.dueAt = stamp + time
-            }
+        case .extend, .report, .extendBlocked, .renew:
+            if let renewal = command.renewal { renew(index, renewal) }
             return .done(.extended)
         default:
             if case .complete(_, let result) = command {
@@ -312,12 +303,7 @@ struct QueueStep {
         queue.totals.failed += 1
         guard failure.isFinal || attempt >= job.view.attempts else {
             queue.jobs[index] = job
-            // The backoff doubles with each attempt, up to an hour unless it begins above that.
-            let first = job.options.backoff
-            let hour = Interval.seconds(3_600)
-            let backoff = (1..<attempt).reduce(first) { delay, _ in min(delay * 2, max(first, hour))
-            }
-            return requeue(index, after: failure.delay ?? backoff)
+            return requeue(index, after: failure.delay ?? pause(of: job, reason))
         }
         job.view.state = .dead
         job.view.dueAt = nil

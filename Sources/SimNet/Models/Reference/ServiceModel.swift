@@ -60,6 +60,7 @@ struct ServiceModel: Sendable {
     mutating func begin(_ index: LogIndex, _ stamp: ClusterTime) {
         entry.index = index
         entry.stamp = stamp
+        entry.version = images.version
         entry.settled = []
     }
 
@@ -373,7 +374,8 @@ struct ServiceModel: Sendable {
             plain.roles = change.roles
             return .room(command.key, plain)
         }
-        return command.command(to: Queues.self).map { .queue(command.key, $0.plain) } ?? command
+        let job = command.withFormerJobDefaults.command(to: Queues.self)
+        return job.map { .queue(command.key, $0.plain) } ?? command
     }
 
     /// True if one more idempotency key can be stored. The last tenth of the table is for callers

@@ -27,6 +27,19 @@ struct JobChecker: QueueHistoryChecker {
         func mayHave(_ body: [UInt8]?) -> Bool {
             body == sent?.body || isLost && body == Queues.lostBody
         }
+
+        /// What it was sent with, or what is shown if that is a default of either cluster version.
+        /// `RetryChecker` judges those.
+        func expectedDetails(_ shownAttempts: Int?, _ shownOptions: JobOptions?) -> DeliveryDetails
+        {
+            var attempts = sent?.attempts ?? 0
+            var options = sent?.options ?? JobOptions()
+            if attempts == Queues.unspecifiedAttempts { attempts = shownAttempts == 5 ? 5 : 25 }
+            if options.ownBackoff == .zero, shownOptions?.ownBackoff == nil {
+                options.ownBackoff = nil
+            }
+            return DeliveryDetails(attempts: attempts, options: options)
+        }
     }
 
     var pendingRequests: [OperationID: [QueueRequest]] = [:]
@@ -53,6 +66,9 @@ struct JobChecker: QueueHistoryChecker {
             }
         case .extendBlocked(let receipt, _)?:
             jobs[receipt.message, default: Job()].mayBeBlocked = true
+        case .renew(let receipt, let renewal)?:
+            jobs[receipt.message, default: Job()].payloads += renewal.progress.map { [$0] } ?? []
+            if renewal.isBlocked { jobs[receipt.message]?.mayBeBlocked = true }
         case .cancelJob(let id)?: jobs[id, default: Job()].mayBeCanceled = true
         case .purge?: purges[request.queue, default: RequestSpan()].begin()
         default: break
@@ -106,10 +122,10 @@ struct JobChecker: QueueHistoryChecker {
         try requireNotCanceled(id, request)
         let job = jobs[id] ?? Job()
         if let sent = job.sent {
-            let details = DeliveryDetails(attempts: sent.attempts, options: sent.options)
+            let details = job.expectedDetails(delivery.details?.attempts, delivery.details?.options)
             try Self.require(
                 job.mayHave(delivery.body) && delivery.details ?? details == details
-                    && (1...sent.attempts).contains(delivery.count),
+                    && (1...details.attempts).contains(delivery.count),
                 "job \(id) of queue \(request.queue) was sent as \(sent) and delivered as \(delivery)"
             )
         }
@@ -143,7 +159,8 @@ struct JobChecker: QueueHistoryChecker {
         // A dead letter may be sent again at any time.
         guard delivery.count < details.attempts else { return }
         let backoff = min(
-            details.options.backoff * (1 << min(delivery.count - 1, 10)), .seconds(3_600))
+            (details.options.ownBackoff ?? .zero) * (1 << min(delivery.count - 1, 10)),
+            .seconds(3_600))
         jobs[id]?.pause = (
             receipt.delivery, Self.earliestEnd(of: delay ?? backoff, from: request.at)
         )
@@ -176,7 +193,8 @@ struct JobChecker: QueueHistoryChecker {
         }
         guard let sent = job.sent else { return }
         try require(
-            job.mayHave(view.body ?? sent.body) && view.attempts == sent.attempts
+            job.mayHave(view.body ?? sent.body)
+                && view.attempts == job.expectedDetails(view.attempts, nil).attempts
                 && view.priority == sent.priority && view.group == sent.options.group,
             "this job was sent as \(sent)")
         if view.state == .active, sent.options.timeLimit > .zero, !job.mayBeBlocked {

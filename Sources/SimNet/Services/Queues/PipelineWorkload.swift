@@ -75,6 +75,8 @@ package struct PipelineWorkload: ServiceWorkload {
         if prng.chance(1, in: 4) { new.options.group = prng.pick(["a", "b"]) }
         if prng.chance(1, in: 8) { new.delay = .milliseconds(Int64(prng.int(in: 1..<4_000))) }
         new.attempts = Queues.attempts.upperBound
+        // The default pause of a job whose lease has often expired would outlast the run.
+        new.options.backoff = .milliseconds(1)
         if handler == .returnsResult { new.options.keep = .seconds(1) }
         return new
     }

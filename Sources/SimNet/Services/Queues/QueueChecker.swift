@@ -32,6 +32,7 @@ struct QueueChecker: QueueHistoryChecker {
 
     mutating func stepped(_ id: NodeID, _ node: Node) {
         deduplicationWindow = node.configuration.state.deduplicationWindow
+        leases.version.observe(node)
     }
 
     mutating func lost(jobs: [UInt64]) {

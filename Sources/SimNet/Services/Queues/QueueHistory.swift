@@ -121,15 +121,20 @@ struct DeliveryLeases<Key: Hashable & Sendable>: Sendable {
     private let extensionMayEnd: Bool
     private var leases: [Key: [Lease]] = [:]
     private var keyOfMessage: [UInt64: Key] = [:]
+    /// At cluster version 28, every renewal may shorten a lease.
+    var version = VersionWitness()
 
     init(extensionMayEnd: Bool) { self.extensionMayEnd = extensionMayEnd }
 
     mutating func began(_ request: QueueRequest) {
         guard let command = request.command else { return }
+        if command.renewal?.isExact == false, !extensionMayEnd, !version.mayLack(.repeatedLeases) {
+            return
+        }
         for receipt in command.receipts {
             let extensionMayEnd = extensionMayEnd
             update(receipt) { lease in
-                guard let time = command.visibility else {
+                guard let time = command.visibility, command.renewal?.isExact == true else {
                     lease.until = .zero
                     lease.limit = .zero
                     return
@@ -143,7 +148,8 @@ struct DeliveryLeases<Key: Hashable & Sendable>: Sendable {
     }
 
     mutating func ended(_ request: QueueRequest, _ answer: QueueAnswer?) {
-        guard let command = request.command, let time = command.visibility, !request.mayRepeat
+        guard let command = request.command, let time = command.visibility, !request.mayRepeat,
+            command.renewal?.isExact == true
         else { return }
         update(command.receipts[0]) { lease in
             lease.openExtensions -= 1
@@ -195,7 +201,7 @@ extension QueueCommand {
         case .acknowledge(let receipts), .acknowledgeEach(let receipts): receipts
         case .complete(let receipt, _), .giveBack(let receipt, _), .fail(let receipt, _),
             .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _),
-            .completeIfRoom(let receipt, _), .extendBlocked(let receipt, _):
+            .completeIfRoom(let receipt, _), .extendBlocked(let receipt, _), .renew(let receipt, _):
             [receipt]
         case .send, .receive, .revive, .purge, .purgeDead, .cancelJob, .retryJob, .awaitJob,
             .configure, .schedule, .unschedule, .runSchedule, .cancelNamed, .releaseJobs,
@@ -205,12 +211,7 @@ extension QueueCommand {
     }
 
     /// The new visibility timeout, if the command extends a lease.
-    var visibility: Interval? {
-        switch self {
-        case .extend(_, let time), .report(_, let time, _), .extendBlocked(_, let time): time
-        default: nil
-        }
-    }
+    var visibility: Interval? { renewal?.duration }
 }
 
 extension QueueAnswer {

@@ -90,11 +90,12 @@ struct QueueWorkload: ServiceWorkload {
     func message(_ text: String, _ prng: inout Prng) -> NewMessage {
         var message = NewMessage(options.message(text))
         message.priority = prng.chance(1, in: 4) ? prng.int(in: 0..<10) : 0
-        message.attempts = prng.pick([1, 1, 2, 3, 4, 9])
+        message.attempts = prng.pick([1, 1, 2, 3, 4, 9, Queues.unspecifiedAttempts])
         if prng.chance(1, in: 5) { message.delay = options.randomDuration(1..<3_000, &prng) }
         if prng.chance(1, in: 8) { message.limit = prng.int(in: 1..<10) }
         if prng.chance(1, in: 8) { message.deduplicationID = "k\(prng.below(3))" }
         if prng.chance(2, in: 3) { message.options = jobOptions(&prng) }
+        if prng.chance(1, in: 6) { message.options.ownBackoff = .zero }
         return message
     }
 
@@ -141,7 +142,16 @@ struct QueueWorkload: ServiceWorkload {
         case 9:
             command = prng.pick([QueueCommand.extend, QueueCommand.extendBlocked])(
                 receipt, visibility)
-        case 10, 11: command = .report(receipt, visibility, progress: options.value(text))
+        case 11:
+            // As the libraries' routine renewal, or as a script that does not repeat the duration.
+            var renewal = JobRenewal()
+            if prng.chance(1, in: 2) {
+                renewal = JobRenewal(duration: visibility, mayShorten: false)
+            }
+            if prng.chance(1, in: 3) { renewal.progress = options.value(text) }
+            renewal.isBlocked = renewal.progress == nil && prng.chance(1, in: 4)
+            command = .renew(receipt, renewal)
+        case 10: command = .report(receipt, visibility, progress: options.value(text))
         case 12: command = .refund(receipt, delay: delay)
         case 13, 14: command = .giveBack(receipt, delay: delay)
         case 15, 16: command = .cancelJob(receipt.message)
@@ -285,7 +295,7 @@ struct QueueWorkload: ServiceWorkload {
             (.revive, .revived), (.cancelJob, .canceled), (.cancelJob, .notFound),
             (.retryJob, .retried), (.retryJob, .notDead), (.retryJob, .notFound),
             (.awaitJob, .notFound), (.schedule, .tooFrequent), (.extendBlocked, .extended),
-            (.receive, .unread):
+            (.receive, .unread), (.renew, .extended):
             break
         default: return false
         }

@@ -39,7 +39,7 @@ extension Subject {
         Subject(
             "queues", "Jobs with all options on a few queues.",
             weight: 14, mixes: generalMixes + [.rare],
-            reaches: "custody jobs groups throttle schedules",
+            reaches: "custody jobs groups throttle schedules retries",
             draws: """
                 focus queue
                 60% hot-spot yes; combined yes

@@ -29,7 +29,7 @@ enum QueueCommand {
         nack      return a message to the queue. With --final it becomes a dead letter at once; with
                   --refund, this delivery does not count as an attempt, so --refund --delay postpones
                   it. --worker defaults to this host and the calling process
-        extend    hide a message for --visibility from now on
+        extend    hide a message for --visibility from now on (default: as long as last time)
         stats     show the message counts of one queue, or of all queues
         purge     delete all messages of a queue
         \(JobCommand.descriptions)

@@ -77,8 +77,9 @@ struct JobOptions {
 
     static let usageWithoutGroup = """
           --priority 0-9      higher priorities are delivered first (default 0)
-          --attempts N        deliveries before the job becomes a dead letter (default 5)
+          --attempts N        deliveries before the job becomes a dead letter (default 25)
           --backoff TIME      wait this long after the first failure, and twice as long after each further one
+                              (default: 0.5s to 1s; 0s for no pause)
           --time-limit TIME   end a delivery after this time, even if it is extended
           --keep TIME         keep the finished job and its result for this time
         """
@@ -90,7 +91,15 @@ struct JobOptions {
         case "--priority", "--attempts":
             let range = option == "--priority" ? Queues.priorities : Queues.attempts
             try fields.add(name, json: "\(arguments.number(of: option, in: range))")
-        case "--backoff", "--time-limit", "--keep":
+        case "--backoff":
+            let text = try arguments.value(of: option)
+            guard text != "0", text != "0s" else {
+                try fields.add(name, json: "0")
+                break
+            }
+            fields.add(
+                name, seconds: try Arguments.duration(text, of: option, upTo: Queues.maxDelay))
+        case "--time-limit", "--keep":
             let maximum = option == "--keep" ? Queues.maxKeep : Queues.maxDelay
             fields.add(name, seconds: try arguments.duration(of: option, upTo: maximum))
         case "--group": fields.add(name, text: try arguments.value(of: option))

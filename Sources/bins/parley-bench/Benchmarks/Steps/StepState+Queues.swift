@@ -82,6 +82,7 @@ extension StepState {
             .ask("refund") { queue(.refund(receipts[$0], delay: .zero)) },
             .ask("extend") { queue(.extend(receipts[$0], .seconds(9))) },
             .ask("extend while blocked") { queue(.extendBlocked(receipts[$0], .seconds(9))) },
+            .ask("renew") { queue(.renew(receipts[$0], JobRenewal())) },
             .ask("report") { queue(.report(receipts[$0], .seconds(9), progress: data)) },
             .ask("fail") { queue(.fail(receipts[$0], JobFailure(error: "e", isFinal: true))) },
             .ask("cancel") { queue(.cancelJob(receipts[$0].message)) },
