@@ -10,6 +10,7 @@
 /// read lease, which the leader grants for 200 ms at a time; see `Leases`.
 public struct Cache: Service {
     private var table = CacheTable()
+    private var removals = RecentRemovals()
     /// The version of the last write; 0 under `OldRule.fenceAsCacheVersion`.
     private var lastVersion: UInt64 = 0
     /// The maximum number of keys in a list.
@@ -17,8 +18,10 @@ public struct Cache: Service {
 
     public static let number: UInt8 = 5
     public static let name = "cache"
-    /// A command that fails changes nothing.
+    /// A deletion that finds no value must still be recorded. Other failures change nothing.
     public static let rollsBackSingleCommand = false
+    /// The recent removals.
+    public static let keepsRecords = true
     /// Nodes answer queries from their local copy.
     public static let allowsLocalReads = true
     public static let maxValueBytes = 1 << 20
@@ -36,11 +39,14 @@ public struct Cache: Service {
 
     package func checkInvariants(_ check: inout Invariants) {
         table.checkInvariants(&check, lastVersion: lastVersion > 0 ? lastVersion : .max)
+        removals.checkInvariants(&check, lastVersion: lastVersion)
     }
 
     public var count: Int { table.count }
     public var byteCount: Int { table.byteCount }
     public var nominalByteCount: Int { table.nominalByteCount }
+    /// Removals do not count against the state's limit, or deleting could fill a cluster.
+    public var snapshotExcess: Int { removals.snapshotBytes }
     public var nextExpiry: ClusterTime? { table.nextExpiry }
 
     public subscript(key: String) -> CachedValue? { table[TextKey(key)] }
@@ -48,14 +54,14 @@ public struct Cache: Service {
     /// Checks the bounds of the value's size and lifetime.
     public static func validate(_ command: CacheCommand, for key: String) throws(FieldError) {
         if let life = command.life { try ensure("ttl", positive: life, atMost: maxLifetime) }
-        guard case .put(let bytes, _, _) = command else { return }
+        guard let bytes = command.bytes else { return }
         try ensure("data", bytes: bytes.count, atMost: maxValueBytes)
     }
 
     /// A value must be JSON, and live long enough to be read.
     public static func checkAdmission(_ command: CacheCommand, for key: String) throws(FieldError) {
         if let life = command.life { try ensure("ttl", life, in: minLifetime...maxLifetime) }
-        guard case .put(let bytes, _, _) = command else { return }
+        guard let bytes = command.bytes else { return }
         try ensure(JSONSyntax.isValue(bytes), "data must be JSON")
     }
 
@@ -63,7 +69,8 @@ public struct Cache: Service {
     public static func isSuccess(_ answer: CacheAnswer) -> Bool {
         switch answer {
         case .written, .removed, .incremented: true
-        case .value, .absent, .changed, .current, .list, .notInteger, .overflow: false
+        case .value, .absent, .changed, .current, .list, .notInteger, .overflow, .missed, .outdated:
+            false
         }
     }
 
@@ -74,6 +81,8 @@ public struct Cache: Service {
             guard let value = table[TextKey(key)] else { return isFirst }
             return isFirst && value.integer?.addingReportingOverflow(amount).overflow == false
         }
+        // The removal of another key in the same batch may leave it in doubt.
+        if case .fill = command { return false }
         let version = table.version(of: TextKey(key))
         if case .remove = command, version == 0 { return false }
         return isFirst && command.expected ?? version == version
@@ -84,6 +93,7 @@ public struct Cache: Service {
         switch command {
         case .put, .increment: CommandTraits()
         case .remove: CommandTraits(growsState: false)
+        case .fill: CommandTraits(since: ClusterFeature.recentRemovals.version)
         }
     }
 
@@ -100,18 +110,41 @@ public struct Cache: Service {
             guard version == expected else { return .done(.changed(version: version)) }
         }
         switch command {
-        case .put(let bytes, _, let lifetime):
+        case .fill(_, let missVersion, _) where isOutdated(key, missedAt: missVersion):
+            return .done(.outdated)
+        case .put(let bytes, _, let lifetime), .fill(let bytes, _, let lifetime):
             let version = nextVersion(entry)
             let stamp = entry.stamp
             table.set(key, CachedValue(bytes, version: version, end: lifetime.map { stamp + $0 }))
             return .done(.written(version: version))
-        case .remove:
-            guard table.version(of: key) > 0 else { return .done(.absent) }
-            table.remove(key)
-            return .done(.removed(version: nextVersion(entry)))
+        case .remove: return .done(remove(key, entry))
         case .increment(let amount, let lifetime):
             return .done(increment(key, by: amount, lifetime: lifetime, &entry))
         }
+    }
+
+    /// This cache cannot tell what followed a version that it has not issued, as after a restore.
+    private func isOutdated(_ key: TextKey, missedAt version: UInt64) -> Bool {
+        version > lastVersion || removals.mayContain(key, after: version)
+    }
+
+    private mutating func remove(_ key: TextKey, _ entry: borrowing AppliedEntry) -> CacheAnswer {
+        let isPresent = table.version(of: key) > 0
+        // A client may be computing the missing value right now.
+        guard isPresent || entry.version.supports(.recentRemovals) else { return .absent }
+        let version = nextVersion(entry)
+        discard(key, at: version, entry)
+        return isPresent ? .removed(version: version) : .absent
+    }
+
+    /// Removes a value, and outdates the misses before `version`. Every value must go this way.
+    private mutating func discard(
+        _ key: TextKey, at version: UInt64, _ entry: borrowing AppliedEntry
+    ) {
+        table.remove(key)
+        guard entry.version.supports(.recentRemovals) else { return }
+        // A value from `OldRule.fenceAsCacheVersion` may be ahead of the counter.
+        removals.record(key, at: min(version, lastVersion), limit: entry.limits.cacheRemovals)
     }
 
     private mutating func increment(
@@ -127,7 +160,7 @@ public struct Cache: Service {
             }
             guard !result.overflow else { return .overflow }
             sum = result.partialValue
-            end = value.end
+            if value.end != nil || !entry.version.supports(.lifetimeByIncrement) { end = value.end }
         }
         let version = nextVersion(entry)
         table.set(key, CachedValue(Array(String(sum).utf8), version: version, end: end))
@@ -149,7 +182,8 @@ public struct Cache: Service {
         {
             budget -= 1
             entry.work += Work.item
-            table.remove(key)
+            // Only a miss from before the write is outdated, so old values push out no deletion.
+            discard(key, at: table.version(of: key), entry)
             entry.changed.append(ServiceKey(Self.number, key))
         }
     }
@@ -158,9 +192,16 @@ public struct Cache: Service {
 
     public static func isList(_ query: CacheQuery) -> Bool { query == .list }
 
+    /// A cluster that records no removals cannot promise anything about a miss.
+    public static func downgrade(_ query: ServiceMessage, to version: UInt32) -> ServiceMessage {
+        let isLoad = (try? CacheQuery(decoding: query.body)) == .load
+        return isLoad && !version.supports(.recentRemovals) ? .cached(query.key) : query
+    }
+
     public func answer(_ query: CacheQuery, of key: String, at time: ClusterTime) -> CacheAnswer {
         switch query {
         case .value: return self[key].map { .value($0) } ?? .absent
+        case .load: return self[key].map { .value($0) } ?? .missed(version: lastVersion)
         case .invalidation: return .current
         case .list:
             var keys: [CachedKey] = []
@@ -193,16 +234,30 @@ public struct Cache: Service {
     private enum PartKind: UInt8 {
         case value = 1
         case lastVersion
+        case removalFloor
+        case removal
     }
 
-    /// Writes the last version if there is one, then one value per part, in key order.
+    /// Writes the last version and the removals if there are any, then the values in key order.
     public struct Parts: SnapshotParts {
         fileprivate var lastVersion: UInt64?
+        fileprivate var removalFloor: UInt64?
+        fileprivate var removals: OrderedMap<RecentRemovals.Record, Nothing>.Iterator
         fileprivate var values: MergedIterator<TextKey, CachedValue>
 
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             if let version = lastVersion.take() {
                 writer.item { $0.write(kind: PartKind.lastVersion.rawValue, version) }
+                return true
+            }
+            if let floor = removalFloor.take() {
+                writer.item { $0.write(kind: PartKind.removalFloor.rawValue, floor) }
+                return true
+            }
+            if let record = removals.next()?.key {
+                writer.item {
+                    $0.write(kind: PartKind.removal.rawValue, record.first, record.second)
+                }
                 return true
             }
             guard let (key, value) = values.next() else { return false }
@@ -213,7 +268,9 @@ public struct Cache: Service {
 
     public func makeParts() -> Parts {
         Parts(
-            lastVersion: lastVersion > 0 ? lastVersion : nil, values: table.elements(from: .lowest))
+            lastVersion: lastVersion > 0 ? lastVersion : nil,
+            removalFloor: removals.floor > 0 ? removals.floor : nil,
+            removals: removals.records.makeIterator(), values: table.elements(from: .lowest))
     }
 
     /// Restores the next part. Keys must arrive in ascending order.
@@ -225,10 +282,22 @@ public struct Cache: Service {
             guard lastVersion > 0 else { throw .malformed }
             return
         }
-        guard kind == PartKind.value.rawValue else { throw .malformed }
+        guard kind == PartKind.value.rawValue else { return try restoreRemoval(kind, &reader) }
         let key = TextKey(try reader.stream.read())
         guard table.isAfterLast(key) else { throw .malformed }
         let value: CachedValue = try reader.stream.read()
         table.set(key, value)
+    }
+
+    private mutating func restoreRemoval(
+        _ kind: UInt8, _ reader: inout SnapshotReader
+    ) throws(DecodeError) {
+        let version: UInt64 = try reader.stream.read()
+        guard version <= lastVersion, count == 0 else { throw .malformed }
+        switch PartKind(rawValue: kind) {
+        case .removalFloor?: try removals.restore(floor: version)
+        case .removal?: try removals.restore(Pair(version, try reader.stream.read() as UInt64))
+        default: throw .malformed
+        }
     }
 }

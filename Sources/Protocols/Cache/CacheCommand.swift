@@ -5,12 +5,23 @@ public enum CacheCommand: Wire {
     case put([UInt8], ifVersion: UInt64?, life: Interval?)
     /// Removes a value; with `ifVersion`, only if it has that version.
     case remove(ifVersion: UInt64?)
-    /// Adds to an integer. A missing value counts as 0, and only then does `life` apply.
+    /// Adds to an integer. A missing value counts as 0. `life` applies unless the value has an end.
     case increment(by: Int, life: Interval?)
+    /// Stores a value that was computed after `CacheAnswer.missed`, unless the key may have changed
+    /// since.
+    case fill([UInt8], missVersion: UInt64, life: Interval?)
+
+    /// The value that it writes, unless that depends on the current one.
+    public var bytes: [UInt8]? {
+        switch self {
+        case .put(let bytes, _, _), .fill(let bytes, _, _): bytes
+        case .remove, .increment: nil
+        }
+    }
 
     var life: Interval? {
         switch self {
-        case .put(_, _, let life), .increment(_, let life): life
+        case .put(_, _, let life), .increment(_, let life), .fill(_, _, let life): life
         case .remove: nil
         }
     }
@@ -20,6 +31,7 @@ public enum CacheCommand: Wire {
         switch self {
         case .put(_, let version, _), .remove(let version): version
         case .increment: nil
+        case .fill: 0
         }
     }
 
@@ -28,6 +40,7 @@ public enum CacheCommand: Wire {
         case .put(let value, let version, let life): writer.write(kind: 0, version, life, value)
         case .remove(let version): writer.write(kind: 1, version)
         case .increment(let amount, let life): writer.write(kind: 2, amount, life)
+        case .fill(let value, let version, let life): writer.write(kind: 3, version, life, value)
         }
     }
 
@@ -39,6 +52,10 @@ public enum CacheCommand: Wire {
             self = .put(try reader.read(), ifVersion: version, life: life)
         case 1: self = .remove(ifVersion: try reader.read())
         case 2: self = .increment(by: try reader.read(), life: try reader.read())
+        case 3:
+            let version: UInt64 = try reader.read()
+            let life: Interval? = try reader.read()
+            self = .fill(try reader.read(), missVersion: version, life: life)
         default: throw .malformed
         }
     }
@@ -53,6 +70,8 @@ public enum CacheQuery: UInt8, WireCase {
     case invalidation = 1
     /// The keys in order, starting at this key.
     case list = 2
+    /// The value of a key, for a client that computes it if it is `missed`.
+    case load = 3
 }
 
 /// The result of a command or a query.
@@ -76,6 +95,10 @@ public enum CacheAnswer: Wire {
     case notInteger
     /// Nothing was added, because the sum would not be a 64-bit integer.
     case overflow
+    /// There is no value, and every later change of the cache has a greater version.
+    case missed(version: UInt64)
+    /// Nothing was stored, because the key may have been removed since the miss.
+    case outdated
 
     /// The first byte of `value`.
     static let valueKind: UInt8 = 0
@@ -92,6 +115,8 @@ public enum CacheAnswer: Wire {
         case .incremented(let sum, let version, let life): writer.write(kind: 7, sum, version, life)
         case .notInteger: writer.write(byte: 8)
         case .overflow: writer.write(byte: 9)
+        case .missed(let version): writer.write(kind: 10, version)
+        case .outdated: writer.write(byte: 11)
         }
     }
 
@@ -107,6 +132,8 @@ public enum CacheAnswer: Wire {
         case 7: self = try reader.read(Self.incremented)
         case 8: self = .notInteger
         case 9: self = .overflow
+        case 10: self = .missed(version: try reader.read())
+        case 11: self = .outdated
         default: throw .malformed
         }
     }

@@ -14,6 +14,10 @@ public struct ClusterFeature: Sendable {
     public static let repeatedLeases = Self(version: 29)
     /// A closed host records its peers' tokens, and names their users as guests.
     public static let peerGrants = Self(version: 29)
+    /// The cache records removals, also of absent keys, and can `fill` a key that has had none.
+    public static let recentRemovals = Self(version: 29)
+    /// An increment gives its lifetime to an existing value that has none.
+    public static let lifetimeByIncrement = Self(version: 29)
     /// Mirrors follow their host's edits, deletions and history limits.
     public static let mirroredChanges = Self(version: 29)
     /// A job has 25 attempts by default, and pauses between them even without a backoff.

@@ -40,6 +40,9 @@ public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     var nominalByteCount: Int { get }
     /// By how much a snapshot may be larger than `byteCount`. Defaults to 0.
     var snapshotExcess: Int { get }
+    /// True if that excess is a bounded record of requests, which grows even in a full cluster.
+    /// Defaults to false.
+    static var keepsRecords: Bool { get }
     /// Executes a command. The result must depend only on the state and the arguments.
     mutating func apply(
         _ command: Command, to key: String, _ entry: inout AppliedEntry
@@ -49,6 +52,8 @@ public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     /// Use the time only to report how long something remains valid, never to decide whether it
     /// exists: only a log entry removes things, so that all nodes do so at the same index.
     func answer(_ query: Query, of key: String, at time: ClusterTime) -> Answer
+    /// The query to answer instead, in a cluster that is not at the newest version yet.
+    static func downgrade(_ query: ServiceMessage, to version: UInt32) -> ServiceMessage
     /// Whether nodes may answer queries locally under a read lease, without contacting the leader.
     /// All writes in the cluster then wait for the nodes that hold a lease. Defaults to false.
     static var allowsLocalReads: Bool { get }
@@ -131,6 +136,8 @@ extension Service {
     public static var since: UInt32 { 0 }
     public var nominalByteCount: Int { byteCount }
     public var snapshotExcess: Int { 0 }
+    public static var keepsRecords: Bool { false }
+    public static func downgrade(_ query: ServiceMessage, to _: UInt32) -> ServiceMessage { query }
     public static var allowsLocalReads: Bool { false }
     public static var canUndoInBatch: Bool { false }
     public static var rollsBackSingleCommand: Bool { true }

@@ -59,6 +59,8 @@ public struct StateLimits: Equatable, Sendable {
     public var locksPerPage = 500
     /// The maximum number of cache keys in a list.
     public var cacheKeysPerPage = 100
+    /// How many deleted or expired keys the cache remembers, in about 32 bytes each.
+    public var cacheRemovals = 10_000
     /// The maximum number of images or uploads in a list.
     public var imagesPerPage = 500
     /// The size at which a block of registers is split.

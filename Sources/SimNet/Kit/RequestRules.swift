@@ -81,7 +81,7 @@ package enum RequestRules {
     private static func isValid(_ command: CacheCommand, _ key: String) -> Bool? {
         switch command {
         case .remove: true
-        case .put(let value, _, let lifetime):
+        case .put(let value, _, let lifetime), .fill(let value, _, let lifetime):
             isPrintable(key) && value.count <= 1 << 20 && !malformedJSON.contains(value)
                 && lifetime.map(cacheLifetimes.contains) ?? true
         case .increment(_, let lifetime):

@@ -24,6 +24,7 @@ package func makeServiceCheckers() -> [any ServiceChecker] {
         ImageChecker(), WaiterChecker(), JobChecker(), GroupChecker(), ThrottleChecker(),
         AttemptChecker(), RetryChecker(),
         ScheduleChecker(), SourceChecker(), KeyChecker(), CounterChecker(), UploadJobChecker(),
+        LoadChecker(),
     ]
 }
 

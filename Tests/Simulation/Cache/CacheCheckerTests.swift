@@ -62,6 +62,28 @@ struct CacheCheckerTests {
         try history.respond(2, try history.invoke(2, nil), .absent)
     }
 
+    @Test("storing a value is a violation only if a change came between its miss and its request")
+    func staleLoad() throws {
+        var checker = LoadChecker()
+        var operation = 0
+        func perform(_ request: ServiceMessage, _ answer: CacheAnswer) throws {
+            operation += 1
+            let reply = ServiceMessage(Cache.self, "a", answer: answer, toQuery: request.isQuery)
+            try checker.observed(ClientID(1), .invoked(operation: operation, request), at: .zero)
+            try checker.observed(ClientID(1), .returned(operation: operation, reply), at: .zero)
+        }
+        func fill(_ version: UInt64) -> ServiceMessage {
+            .cache("a", .fill([0x31], missVersion: version, life: nil))
+        }
+        let load = ServiceMessage(Cache.self, "a", query: CacheQuery.load)
+        try perform(load, .missed(version: 1))
+        try perform(.cache("a", .remove(ifVersion: nil)), .absent)
+        try perform(fill(1), .outdated)
+        #expect(throws: Violation.self) { try perform(fill(1), .written(version: 3)) }
+        try perform(load, .missed(version: 2))
+        try perform(fill(2), .written(version: 3))
+    }
+
     @Test("a conditional write that succeeds on a stale version is a violation")
     func lostUpdate() throws {
         var history = OperationHistory()

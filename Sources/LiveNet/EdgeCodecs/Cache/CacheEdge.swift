@@ -13,15 +13,16 @@ public enum CacheEdge: ServiceEdge {
 
     public static let routes = [
         HTTPRoute(
-            "cache.get", .get, "/cache/{key}", "Read a value", headers: CommonFields.readConditions,
+            "cache.get", .get, "/cache/{key}", "Read a value", query: [isLoad],
+            headers: CommonFields.readConditions,
             responses: [
                 .ok("the value", value, headers: CommonFields.entityTag + CommonFields.age),
                 CommonFields.notModified, HTTPResponseSpec(404, "there is no value"),
                 CommonFields.conditionFailed,
             ], isShareable: true
-        ) { .cached($0.key) },
+        ) { ServiceMessage(Cache.self, $0.key, query: $0[isLoad] ? CacheQuery.load : .value) },
         HTTPRoute(
-            "cache.set", .post, "/cache/{key}", "Write a value", query: [lifetime],
+            "cache.set", .post, "/cache/{key}", "Write a value", query: [lifetime, missVersion],
             headers: CommonFields.writeConditions,
             body: .object([data], example: #"{"data": "any JSON value"}"#),
             echoes: [value.schema],
@@ -30,7 +31,11 @@ public enum CacheEdge: ServiceEdge {
                 CommonFields.conditionFailed,
             ], isShareable: true
         ) {
-            .cache($0.key, .put($0[data], ifVersion: $0[CommonFields.ifMatch], life: $0[lifetime]))
+            if let version = $0[missVersion] {
+                return .cache($0.key, .fill($0[data], missVersion: version, life: $0[lifetime]))
+            }
+            return .cache(
+                $0.key, .put($0[data], ifVersion: $0[CommonFields.ifMatch], life: $0[lifetime]))
         },
         HTTPRoute(
             "cache.delete", .delete, "/cache/{key}", "Delete a value",
@@ -68,7 +73,14 @@ public enum CacheEdge: ServiceEdge {
     private static let lifetime = Field(
         "ttl", lifetimes, "Seconds until the value expires. Without it, the value stays.")
     private static let firstLifetime = Field(
-        "ttl", lifetimes, "If this request creates the value: seconds until it expires.")
+        "ttl", lifetimes, "Seconds until the value expires, unless it already has a lifetime.")
+    private static let isLoad = Field(
+        "load", .boolean, default: false,
+        "You will compute a missing value, so a 404 has the `miss_version` with which to store it.")
+    private static let missVersion = Field(
+        "miss_version", .unsigned,
+        "From a read with `load`. If the key may have changed since that read, the status is 412."
+    ).excludes(CommonFields.ifMatch)
     private static let amount = Field(
         "by", .integer(Int.min...Int.max), default: 1, "The amount, which may be negative.")
 
@@ -82,6 +94,9 @@ public enum CacheEdge: ServiceEdge {
         }
         $0.member("cache_state", "Always `S`, for clients of older systems.") { _ in "S" }
         $0.member("version", CommonFields.version) { $0.value.version }
+    }
+    static let miss = Shape<UInt64> {
+        $0.member("miss_version", "For a read with `load`: send it with the computed value.") { $0 }
     }
     private static let written = Shape<(key: String, data: RawJSON?, version: UInt64)> {
         $0.status("data updated")
@@ -117,8 +132,13 @@ public enum CacheEdge: ServiceEdge {
         case .put(let value, let version, let lifetime)?:
             HTTPRequest(
                 .post, "cache", message.key, query: ["ttl": lifetime.map(secondsText)],
-                body: Array("{\"data\":".utf8) + value + Array("}".utf8)
+                body: body(with: value)
             ).ifVersion(version)
+        case .fill(let value, let version, let lifetime)?:
+            HTTPRequest(
+                .post, "cache", message.key,
+                query: ["ttl": lifetime.map(secondsText), "miss_version": "\(version)"],
+                body: body(with: value))
         case .remove(let version)?: HTTPRequest(.delete, "cache", message.key).ifVersion(version)
         case .increment(let amount, let lifetime)?:
             HTTPRequest(
@@ -126,8 +146,18 @@ public enum CacheEdge: ServiceEdge {
                 query: ["by": "\(amount)", "ttl": lifetime.map(secondsText)])
         case nil where message.body == CacheQuery.list.encoded():
             HTTPRequest(.get, "cache", query: ["after": message.key.unlessEmpty])
+        case nil where message.body == CacheQuery.load.encoded():
+            HTTPRequest(.get, "cache", message.key, query: ["load": "true"])
         case nil: HTTPRequest(.get, "cache", message.key)
         }
+    }
+
+    private static func body(with value: [UInt8]) -> [UInt8] {
+        Array("{\"data\":".utf8) + value + Array("}".utf8)
+    }
+
+    private static func absent(_ key: String) -> HTTPProblem {
+        HTTPProblem(.notFound, "No such key", "\(key) has no value.")
     }
 
     /// The value, the result of a change, or 412 with the current version.
@@ -138,12 +168,13 @@ public enum CacheEdge: ServiceEdge {
         switch answer.answer(of: Cache.self) {
         case .value(let value)?:
             return Self.value.response((key, value, context.isLocalRead)).tagged(value.version)
-        case .absent?:
-            return HTTPProblem(.notFound, "No such key", "\(key) has no value.").response
+        case .absent?: return absent(key).response
+        case .missed(let version)?: return absent(key).response(with: miss, version)
+        case .outdated?:
+            let detail = "\(key) may have changed since it was read, so the value is not stored."
+            return HTTPProblem(HTTPStatus(412), "Outdated value", detail).response
         case .written(let version)?:
-            let command = context.request.command(to: Cache.self)
-            let data: RawJSON? =
-                if case .put(let new, _, _)? = command { RawJSON(new) } else { nil }
+            let data = context.request.command(to: Cache.self)?.bytes.map { RawJSON($0) }
             return written.response((key, data, version)).tagged(version)
         case .removed?: return deleted.response(key)
         case .changed(let version)?:

@@ -50,6 +50,7 @@ public struct Calls: Service {
     /// Clients never address this service directly.
     public static let scope = Permission.everything
     public static let since = ClusterFeature.calls.version
+    public static let keepsRecords = true
 
     public init() {}
 

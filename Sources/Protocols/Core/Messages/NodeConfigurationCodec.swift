@@ -90,7 +90,7 @@ extension StateLimits: FieldGroup {
             \.imagesPerPage,
             \.queueWorkPerEntry, \.deduplicationWindow, \.idleQueueLife, \.scheduleGrace,
             \.workPerEntry, \.jobBlockBytes, \.itemsPerSlice,
-            \.scheduledJobLimit,
+            \.scheduledJobLimit, \.cacheRemovals,
         ]
     }
 }

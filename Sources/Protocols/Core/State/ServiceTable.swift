@@ -23,6 +23,7 @@ public struct ServiceTable: Sendable {
         let number: UInt8
         let type: any Service.Type
         let since: UInt32
+        let keepsRecords: Bool
         var values = ServiceSummary.empty
     }
 
@@ -30,7 +31,9 @@ public struct ServiceTable: Sendable {
     /// order.
     public init(_ types: [any Service.Type]) {
         others = types.map { $0.init() }
-        summaries = types.map { Summary(number: $0.number, type: $0, since: $0.since) }
+        summaries = types.map {
+            Summary(number: $0.number, type: $0, since: $0.since, keepsRecords: $0.keepsRecords)
+        }
     }
 
     /// See `Service.configure`.
@@ -49,9 +52,10 @@ public struct ServiceTable: Sendable {
 
     /// See `Service.snapshotExcess`.
     private(set) var snapshotExcess = 0
-    /// Only the items of queues and the slots of calls have such an excess.
-    var hasJobs: Bool { snapshotExcess > callBytes }
-    var callBytes: Int { index(of: Calls.number).map { summaries[$0].values.snapshotExcess } ?? 0 }
+    /// The part of that which `Service.keepsRecords` describes.
+    private(set) var recordBytes = 0
+    /// The rest belongs to the items of queues.
+    var hasJobs: Bool { snapshotExcess > recordBytes }
 
     public var sizes: [ServiceSize] {
         all.map { ServiceSize(name: Swift.type(of: $0).name, count: $0.count, bytes: $0.byteCount) }
@@ -291,7 +295,11 @@ public struct ServiceTable: Sendable {
         let old = exchange(&summaries[index].values, with: new)
         otherByteCount += new.byteCount - old.byteCount
         otherNominalByteCount += new.nominalByteCount - old.nominalByteCount
-        snapshotExcess += new.snapshotExcess - old.snapshotExcess
+        if new.snapshotExcess != old.snapshotExcess {
+            let growth = new.snapshotExcess - old.snapshotExcess
+            snapshotExcess += growth
+            if summaries[index].keepsRecords { recordBytes += growth }
+        }
         if payloadOwner ?? index == index {
             payloadSizes = new.payloadSizes
             payloadOwner = payloadSizes == BlockSizes() ? nil : index

@@ -22,9 +22,17 @@ extension ReplicatedState {
             work += Work.escaping(answer.count)
             return query.answered(answer)
         }
-        let answer = services.answer(query, at: time)
+        let answer =
+            clusterVersion < NodeConfiguration.newestVersion
+            ? answerDowngraded(query, at: time) : services.answer(query, at: time)
         work += services.work(of: query, answerBytes: answer?.count ?? 0)
         return answer.map(query.answered)
+    }
+
+    private func answerDowngraded(_ query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
+        services.type(of: query.service).flatMap {
+            services.answer($0.downgrade(query, to: effectiveVersion), at: time)
+        }
     }
 
     /// The commands that wait for the answer of a service.

@@ -11,7 +11,7 @@ extension ReplicatedState: StoredState {
         summary.blocks = services.blockSizes
         summary.history = services.chat.rooms.blockSizes
         summary.hasJobs = services.hasJobs
-        summary.callBytes = services.callBytes
+        summary.recordBytes = services.recordBytes
         return summary
     }
 

@@ -195,10 +195,10 @@ extension NodeStorage {
             limits.log = min(limits.log, logRoom / 2)
             limits.logForGrowth = min(limits.logForGrowth, (logRoom - budget.margin / 2) / 2)
         }
-        // The table of calls grows even in a full cluster. That must not take the workers' room.
+        // Calls and removals are recorded even in a full cluster. That must not take the workers' room.
         if limits.headroom > 0 {
-            limits.stateForJobs += summary.callBytes
-            limits.headroom += summary.callBytes
+            limits.stateForJobs += summary.recordBytes
+            limits.headroom += summary.recordBytes
         }
         disk.limits = limits
         emit(.limitsChanged)

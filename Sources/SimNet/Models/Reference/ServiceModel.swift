@@ -8,6 +8,7 @@ struct ServiceModel: Sendable {
     var rooms: RoomModel
     private(set) var cache = SortedMap<TextKey, CachedValue>()
     private var lastCacheVersion: UInt64 = 0
+    private var removals = RemovalModel()
     private(set) var registers = SortedMap<TextKey, RegisterValue>()
     /// The answers to batches with an idempotency key.
     private var keyedBatches = SortedMap<TextKey, KeyedBatch>()
@@ -265,9 +266,18 @@ struct ServiceModel: Sendable {
             guard expected ?? current == current else {
                 return .refused(.changed(version: current))
             }
-            guard current > 0 else { return .refused(.absent) }
+            let isRecorded = images.version.supports(.recentRemovals)
+            guard current > 0 || isRecorded else { return .refused(.absent) }
             cache[key] = nil
-            return .done(.removed(version: nextCacheVersion()))
+            let version = nextCacheVersion()
+            if isRecorded { removals.versions[key] = version }
+            return current > 0 ? .done(.removed(version: version)) : .refused(.absent)
+        case .fill(let value, let miss, let lifetime):
+            let isOutdated =
+                miss > lastCacheVersion
+                || removals.outdates(key, missedAt: miss, limit: entry.limits.cacheRemovals)
+            guard current > 0 || !isOutdated else { return .refused(.outdated) }
+            return apply(.put(value, ifVersion: 0, life: lifetime), to: key)
         case .increment(let amount, let lifetime):
             // A value whose time is up counts as missing, even if no entry has removed it yet.
             let value = cache[key].flatMap {
@@ -279,7 +289,8 @@ struct ServiceModel: Sendable {
             }
             let (sum, isOverflow) = old.addingReportingOverflow(amount)
             guard !isOverflow else { return .refused(.overflow) }
-            let end = value == nil ? lifetime.map { entry.stamp + $0 } : value?.end
+            let takesLifetime = value == nil || images.version.supports(.lifetimeByIncrement)
+            let end = value?.end ?? (takesLifetime ? lifetime.map { entry.stamp + $0 } : nil)
             let version = nextCacheVersion()
             cache[key] = CachedValue(Array("\(sum)".utf8), version: version, end: end)
             return .done(.incremented(sum, version: version, life: end.map { $0 - entry.stamp }))
@@ -467,7 +478,12 @@ struct ServiceModel: Sendable {
         locks.expire(&entry)
         queues.expire(&entry)
         images.expire(stalled: due(images.expiries))
-        for key in due(cache.map { ($0.value.end, $0.key) }) { cache[key] = nil }
+        for key in due(cache.map { ($0.value.end, $0.key) }) {
+            if images.version.supports(.recentRemovals) {
+                removals.versions[key] = cache[key]?.version
+            }
+            cache[key] = nil
+        }
         for key in due(keyedBatches.map { ($0.value.expiresAt, $0.key) }) {
             keyedBatches[key] = nil
         }
@@ -505,6 +521,8 @@ struct ServiceModel: Sendable {
 
     /// The last entry that changed the answer to this query.
     func lastChange(of request: ServiceMessage) -> LogIndex {
+        // A miss depends on all keys, and on the cluster version.
+        if request.isLoadQuery { return entry.index }
         let name = ChangedKey(
             service: request.service, key: request.isListQuery ? nil : request.key)
         return max(lastExpiry, changes[name] ?? .zero)
@@ -523,7 +541,8 @@ struct ServiceModel: Sendable {
 
     var tables: ServiceTables {
         ServiceTables(
-            locks: locks, queues: queues, images: images, cache: cache, registers: registers)
+            locks: locks, queues: queues, images: images, cache: cache,
+            lastCacheVersion: lastCacheVersion, registers: registers)
     }
 
     /// Those of `answers` that no later one has replaced, as the end of a wait or a bulk does.

@@ -4,6 +4,7 @@ struct ServiceTables: Sendable {
     let queues: QueueModel
     let images: ImageModel
     let cache: SortedMap<TextKey, CachedValue>
+    let lastCacheVersion: UInt64
     let registers: SortedMap<TextKey, RegisterValue>
 
     /// The cluster time at which a query was answered, if the answer reveals it. It is known to be
@@ -49,9 +50,11 @@ struct ServiceTables: Sendable {
         case Cache.number where request.body == CacheQuery.invalidation.encoded():
             return request.answer(CacheAnswer.current.encoded())
         case Cache.number:
-            guard case .value? = try? CacheQuery(decoding: request.body) else { return nil }
+            guard (try? CacheQuery(decoding: request.body)) != nil else { return nil }
+            let hasVersion = request.isLoadQuery && images.version.supports(.recentRemovals)
+            let miss: CacheAnswer = hasVersion ? .missed(version: lastCacheVersion) : .absent
             let value = cache[TextKey(request.key)].map { CacheAnswer.value($0) }
-            return request.answer((value ?? .absent).encoded())
+            return request.answer((value ?? miss).encoded())
         case Registers.number:
             let value = registers[TextKey(request.key)] ?? RegisterValue()
             return request.answer(RegisterAnswer.value(value).encoded())
@@ -61,6 +64,8 @@ struct ServiceTables: Sendable {
 }
 
 extension ServiceMessage {
+    var isLoadQuery: Bool { service == Cache.number && body == CacheQuery.load.encoded() }
+
     /// True for a query that lists all keys.
     var isListQuery: Bool {
         switch service {

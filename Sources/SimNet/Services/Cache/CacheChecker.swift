@@ -40,7 +40,7 @@ struct CacheChecker: RequestChecker {
             return nil
         }
         let command = request.command(to: Cache.self)
-        if case .put(let value, _, _)? = command {
+        if let value = command?.bytes {
             keys[request.key, default: KeyState()].contents.insert(value)
         }
         if case .increment? = command { keys[request.key, default: KeyState()].isCounter = true }
@@ -77,7 +77,7 @@ struct CacheChecker: RequestChecker {
                 "read \(value), but that version was \(keyState.values[value.version] as Any)")
             keyState.values[value.version] = value.bytes
             keyState.knownVersion = max(keyState.knownVersion, value.version)
-        case .absent, .changed(version: 0):
+        case .absent, .missed, .changed(version: 0):
             try check(
                 pending.knownVersion == 0 || keyState.pendingRemovals > 0
                     || keyState.lastRemoval >= pending.knownVersion,
@@ -87,14 +87,12 @@ struct CacheChecker: RequestChecker {
             keyState.knownVersion = max(keyState.knownVersion, version)
         case .written(let version):
             try check(version > pending.knownVersion, "wrote version \(version)")
-            if case .put(let value, let expected, _)? = pending.command {
-                if let expected, expected > 0 {
-                    try check(
-                        pending.knownVersion <= expected,
-                        "wrote version \(version) over expected version \(expected)")
-                }
-                keyState.values[version] = value
+            if case .put(_, let expected?, _)? = pending.command, expected > 0 {
+                try check(
+                    pending.knownVersion <= expected,
+                    "wrote version \(version) over expected version \(expected)")
             }
+            keyState.values[version] = pending.command?.bytes
             if pending.command?.removesValue == true {
                 keyState.lastRemoval = max(keyState.lastRemoval, version)
             }
@@ -108,7 +106,7 @@ struct CacheChecker: RequestChecker {
             keyState.values[version] = Array("\(sum)".utf8)
             if life != nil { keyState.lastRemoval = max(keyState.lastRemoval, version) }
             keyState.knownVersion = max(keyState.knownVersion, version)
-        case .current, .list, .notInteger, .overflow: break
+        case .current, .list, .notInteger, .overflow, .outdated: break
         }
         keys[pending.key] = keyState
     }
@@ -118,7 +116,7 @@ extension CacheCommand {
     /// True if the command removes the value, immediately or through expiry.
     fileprivate var removesValue: Bool {
         switch self {
-        case .put(_, _, let life): life != nil
+        case .put(_, _, let life), .fill(_, _, let life): life != nil
         // A sum expires when the value before it would have.
         case .remove, .increment: true
         }

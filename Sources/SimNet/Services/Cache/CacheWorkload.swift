@@ -8,6 +8,7 @@ struct CacheWorkload: ServiceWorkload {
     private var versions: [UInt64]
     /// Where the next page of the last list begins.
     private var nextPage: String?
+    private var loader = LoadingClient()
     /// The client has written a value since faults stopped.
     private var hasWritten = false
     /// It has also read a value since then.
@@ -30,6 +31,10 @@ struct CacheWorkload: ServiceWorkload {
         }
         if !isQuiescing, let start = nextPage.take() {
             return ServiceMessage(Cache.self, start, query: CacheQuery.list)
+        }
+        if !isQuiescing, !options.mayMeetOldNodes {
+            if let request = loader.store(value, options, &prng) { return request }
+            if prng.chance(1, in: 4) { return loader.next(value, options, &prng) }
         }
         if !isQuiescing, options.isIrregular, prng.chance(1, in: 3) {
             return unusualRequest(keys[index], value, &prng)
@@ -61,8 +66,11 @@ struct CacheWorkload: ServiceWorkload {
         case 5: return .cached(window)
         case 6:
             let number = prng.pick(["7", "-0", "1.0", "1e2", "\(Int.min)", "9223372036854775808"])
+            // A reset often has no lifetime, and gets one from the next increment.
+            let isReset = prng.chance(1, in: 2)
+            let bytes = Array((isReset ? "0" : number).utf8)
             return .cache(
-                window, .put(Array(number.utf8), ifVersion: nil, life: life ?? .seconds(2)))
+                window, .put(bytes, ifVersion: nil, life: isReset ? nil : life ?? .seconds(2)))
         default:
             return .cache(window, .increment(by: prng.pick([1, 1, 0, -1, .max, .min]), life: life))
         }
@@ -142,14 +150,18 @@ struct CacheWorkload: ServiceWorkload {
         case (.absent?, nil):
             version = 0
             if isQuiescing { hasRead = true }
-        case (.absent?, .remove?), (.removed?, .remove?): version = 0
-        case (.written(let written)?, .put?):
+        case (.missed(let miss)?, nil):
+            loader.missed(request.key, at: miss)
+            version = 0
+        case (.absent?, .remove?), (.removed?, .remove?), (.outdated?, .fill?): version = 0
+        case (.written(let written)?, .put?), (.written(let written)?, .fill?):
             version = written
             if isQuiescing { hasWritten = true }
         case (.changed(let current)?, .some(let command)):
             switch command {
             case .put(_, let expected?, _), .remove(let expected?):
                 guard expected != current else { return false }
+            case .fill: guard current > 0 else { return false }
             case .put, .remove, .increment: return false
             }
             version = current

@@ -48,6 +48,7 @@ extension Promises {
         leftovers: Once all clients have left and their sessions have expired, a node keeps nothing for them.
         linearizability: Registers behave like a single copy on which each operation takes effect atomically between its request and its answer (Herlihy & Wing 1990). `RegisterSearch` describes the algorithm.
         liveness: Once the faults stop, a healthy majority elects a leader, serves every client and converges.
+        loads: No client stores a computed value if its key was written or deleted while it computed that value.
         log-matching: If two logs have an entry with the same index and term, they are identical up to that entry (Raft section 5.3).
         members: A removed member never returns under the same ID, each ID belongs to one incarnation, and all nodes compute quorums from the agreed membership. `World.checkRemovals` verifies that a member leaves only when no data depends on it.
         memory: Every queue, buffer and log stays within its limit.

@@ -142,6 +142,7 @@ public struct OptionField: Sendable {
         OptionField("lock-query-owners", \.state.lockOwnersPerQuery, in: 1...1 << 40),
         OptionField("lock-page", \.state.locksPerPage, in: 1...1 << 40),
         OptionField("cache-page", \.state.cacheKeysPerPage, in: 1...1 << 40),
+        OptionField("cache-removals", \.state.cacheRemovals, in: 1...1 << 40),
         OptionField("register-block", \.state.registerBlockBytes, in: 0...64 << 10),
         OptionField("idempotency-key-life", \.state.idempotencyKeyLife),
         OptionField("idempotency-keys", \.state.idempotencyKeyCount),

@@ -146,6 +146,7 @@ let sharedDraws: KeyValuePairs<String, Draws> = [
     50% lock-query-owners 1..3
     50% lock-page 1..3
     50% cache-page 1..4
+    50% cache-removals 1..4
     50% register-block 0..399
     50% idempotency-key-life 3s..30s
     50% idempotency-keys 1..23

@@ -72,9 +72,9 @@ extension Subject {
                 idempotency-keys 1..3 | idempotency-key-life 1s..6s
                 """),
         Subject(
-            "cache", "Values, counters and watches on a few keys.",
+            "cache", "Values, loads, counters and watches on a few keys.",
             weight: 7, mixes: generalMixes + [.rare],
-            reaches: "freshness counters readAlone",
+            reaches: "freshness loads counters readAlone",
             draws: """
                 focus cache
                 50% hot-spot yes; combined yes

@@ -17,7 +17,7 @@ enum CacheCommand {
         delete   delete the value
         increment
                  add N (default 1) to an integer, and print the sum. A missing value counts as 0,
-                 and --ttl applies only then
+                 and --ttl applies unless the value has one
 
           --ttl TIME       expire the value after this time (default: never)
           --if-version N   only if the value has this version; 0: only if it does not exist

@@ -17,7 +17,9 @@ extension StepState {
                     .ask("increment") {
                         .cache("k\($0 * 997 % size)", .increment(by: 1, life: nil))
                     },
+                    .ask("fill") { .cache("new\($0)", .fill([49], missVersion: 0, life: nil)) },
                     .ask("get") { _ in .cached("large") },
+                    .ask("load") { _ in ServiceMessage(Cache.self, "large", query: .load) },
                     .ask("invalidate") { _ in ServiceMessage(Cache.self, "k0", query: .invalidation)
                     },
                     .ask("list") { _ in ServiceMessage(Cache.self, "", query: .list) },

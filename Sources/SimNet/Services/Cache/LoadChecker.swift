@@ -1,0 +1,70 @@
+/// No client stores a computed value if its key was written or deleted while it computed that value.
+///
+/// A change that began after a miss was answered, and ended before the value was sent, happened while
+/// the loader ran. Whether it left a value, removed one or found none makes no difference.
+struct LoadChecker: RequestChecker {
+    static let name = "loads"
+    /// How many loads were overtaken by a change.
+    private(set) var exercised = 0
+
+    struct PendingRequest: Sendable {
+        let key: String
+        /// Nil for a read.
+        let command: CacheCommand?
+        /// Its position among all requests.
+        let number: Int
+        /// A change that has made the value of this `fill` stale.
+        var overtakenBy: CacheCommand?
+    }
+
+    private struct KeyState: Sendable {
+        /// For each version, how many requests had begun when a miss first reported it.
+        var misses: [UInt64: Int] = [:]
+        /// Of the confirmed changes, the one that began last.
+        var lastChange: PendingRequest?
+    }
+
+    var pendingRequests: [OperationID: PendingRequest] = [:]
+    private var keys: [String: KeyState] = [:]
+    private var requestCount = 0
+
+    mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> PendingRequest? {
+        guard request.service == Cache.number else { return nil }
+        requestCount += 1
+        var pending = PendingRequest(
+            key: request.key, command: request.command(to: Cache.self), number: requestCount)
+        if case .fill(_, let version, _)? = pending.command, let state = keys[request.key],
+            let missedAt = state.misses[version], let change = state.lastChange,
+            change.number > missedAt
+        {
+            pending.overtakenBy = change.command
+        }
+        return pending
+    }
+
+    mutating func onAnswer(
+        _ answer: ServiceMessage?, to pending: PendingRequest, _ client: ClientID, at now: Instant
+    ) throws(Violation) {
+        guard let answer = answer?.answer(of: Cache.self) else { return }
+        if let change = pending.overtakenBy {
+            exercised += 1
+            if case .written = answer {
+                throw Violation(
+                    Self.name,
+                    "client \(client.rawValue) has stored \(pending.key), although \(change) "
+                        + "followed its miss")
+            }
+        }
+        switch answer {
+        case .missed(let version) where keys[pending.key]?.misses[version] == nil:
+            keys[pending.key, default: KeyState()].misses[version] = requestCount
+        case .written, .removed, .incremented, .absent:
+            // Before the first miss of a key, nobody can be loading it.
+            guard pending.command != nil, let state = keys[pending.key],
+                pending.number > state.lastChange?.number ?? 0
+            else { return }
+            keys[pending.key]?.lastChange = pending
+        default: break
+        }
+    }
+}
