@@ -1,23 +1,22 @@
 """A web shop whose prices come from the cache and are never outdated: shop.py DATABASE PORT
 
-The usual way, "change the database, then delete the cached price", has a race. A loader reads
-the old price, the change deletes nothing, and then the loader stores the old price. Here:
+`cache.load` stores nothing if the key is deleted while its loader runs. So it would be enough to
+delete the price after each change, unless the shop dies in between. Therefore:
 
 1. A change deletes the cached price inside its transaction, before the commit.
-2. A loader first leaves a mark in the cache. Then it reads the database, after any open change.
-   It stores the price only if its mark is still there, with the same version.
+2. A loader reads the database after any open change.
 
-If the mark came before the deletion, it is gone, and nothing is stored. If it came afterwards,
-the loader reads the new price. No step depends on a clock, and any process may die at any time.
+If a load began before the deletion, nothing is stored. If it began afterwards, the loader reads
+the new price. No step depends on a clock, and any process may die at any time.
 """
 
 import sqlite3
 import sys
 from collections.abc import Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from parley import Conflict, Parley, ParleyError
+from parley import Parley, ParleyError
 
 
 class Shop:
@@ -40,15 +39,7 @@ class Shop:
             self.cache.delete(f"price:{item}")
 
     def price(self, item: str) -> int | None:
-        key = f"price:{item}"
-        entry = self.cache.entry(key)
-        if entry and entry.data != "loading":
-            return None if entry.data is None else int(entry.data)
-        marker_version = entry.version if entry else self.cache.set(key, "loading", ttl=60)
-        cents = self.stored_price(item)
-        with suppress(Conflict):
-            self.cache.set(key, cents, ttl=3600, version=marker_version)
-        return cents
+        return self.cache.load(f"price:{item}", lambda: self.stored_price(item), ttl=3600)
 
     def stored_price(self, item: str) -> int | None:
         with self.transaction() as db:

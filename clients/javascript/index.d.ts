@@ -203,11 +203,11 @@ export interface Cache {
   set(key: string, value: unknown, options?: WriteOptions & { ttl?: number }): Promise<number>;
   /** Without `version`, succeeds even if the key is absent. */
   delete(key: string, options?: WriteOptions): Promise<void>;
-  /** Adds `by` (default: 1) and returns the sum. `ttl` applies only if the key was absent. */
+  /** Adds `by` (default: 1) and returns the sum. `ttl` applies unless the value has one. */
   increment(key: string, options?: CallOptions & { by?: number; ttl?: number }): Promise<number>;
   /**
-   * Returns the value. On a miss, stores and returns the result of `loader`. Calls that overlap
-   * share one result, also a failure.
+   * Returns the value. On a miss, returns the result of `loader` in any case, and stores it unless
+   * the key has changed meanwhile. Calls that overlap share one result, also a failure.
    */
   load<T>(
     key: string,

@@ -5,7 +5,11 @@ import { race } from "./time.js";
 /**
  * @typedef {import("./index.js").Json} Json
  *
- * @typedef {{value: Json} | {error: unknown} | undefined} Outcome Undefined if the load has failed
+ * @typedef {object} Loaded
+ * @property {Json} value
+ * @property {number} currentAt A call that began later may follow a deletion that has made it stale.
+ *
+ * @typedef {Loaded | {error: unknown} | undefined} Outcome Undefined if the load has failed
  *   after its caller's abort. A loader often uses that caller's signal, so the others try theirs.
  *
  * @typedef {object} Entry
@@ -13,6 +17,13 @@ import { race } from "./time.js";
  * @property {Promise<Outcome>} [running]
  * @property {{error: unknown}} [failure] The latest one.
  */
+
+let lastMoment = 0;
+
+/** Returns a higher number each time, to order the calls and the steps of loads. */
+export function moment() {
+  return ++lastMoment;
+}
 
 export class Loads {
   /** @type {Map<string, Entry>} */
@@ -22,11 +33,12 @@ export class Loads {
    * Each caller reads for itself, because an earlier read may have missed that caller's writes.
    * @param {string} key
    * @param {() => Promise<{data: Json} | undefined>} read
-   * @param {() => Promise<Json>} fill Runs to its end, even if all callers have left.
+   * @param {() => Promise<Loaded>} fill Runs to its end, even if all callers have left.
    * @param {AbortSignal | undefined} signal
    */
   get(key, read, fill, signal) {
     return this.#use(key, async (entry) => {
+      const began = moment();
       const earlier = entry.failure;
       const found = await read();
       if (found) return found.data;
@@ -36,21 +48,21 @@ export class Loads {
         signal?.throwIfAborted();
         const outcome = await race(entry.running ??= this.#start(key, fill, signal), signal);
         if (outcome && "error" in outcome) throw outcome.error;
-        if (outcome) return outcome.value;
+        if (outcome && began < outcome.currentAt) return outcome.value;
       }
     });
   }
 
   /**
    * @param {string} key
-   * @param {() => Promise<Json>} fill
+   * @param {() => Promise<Loaded>} fill
    * @param {AbortSignal | undefined} signal
    * @returns {Promise<Outcome>}
    */
   #start(key, fill, signal) {
     return this.#use(key, async (entry) => {
       try {
-        return { value: await fill() };
+        return await fill();
       } catch (error) {
         return signal?.aborted ? undefined : entry.failure = { error };
       } finally {

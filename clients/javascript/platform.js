@@ -53,7 +53,8 @@
  * @typedef {import("./headroom.js").JobContext} JobContext
  *
  * @typedef {object} Platform
- * @property {{getStore(): JobContext | undefined, run<T>(job: JobContext, action: () => T): T}}
+ * @property {{getStore(): JobContext | undefined,
+ *   run<T>(job: JobContext | undefined, action: () => T): T}}
  *   [currentJob] Follows a handler across `await`. Browsers cannot do that.
  * @property {string} ownerPrefix Identifies this program to people who look at `/locks`.
  * @property {string} processName Identifies it in the history of a job.

@@ -1,9 +1,10 @@
 // The cache and the registers.
 
-import { checkFunction, checkOptions } from "./arguments.js";
+import { checkFunction, checkOptions, toJSON } from "./arguments.js";
 import { call } from "./call.js";
-import { Conflict } from "./errors.js";
-import { Loads } from "./loads.js";
+import { ParleyError } from "./errors.js";
+import { parseJSON } from "./json.js";
+import { Loads, moment } from "./loads.js";
 import { getMany } from "./many.js";
 import { build } from "./request.js";
 
@@ -54,31 +55,60 @@ export function createCache(client) {
       const { ttl, signal, timeout } = checkOptions("cache.load", options);
       const get = () => read(client, "cache.get", key, { signal, timeout });
       // The shared load has no signal: one caller's abort must not cancel it for the others.
-      return await loads.get(key, get, () => fill(key, loader, { ttl, timeout }), signal);
+      return await loads.get(key, get, () => fill(client, key, loader, { ttl, timeout }), signal);
     },
   };
 
-  /**
-   * @param {string} key
-   * @param {() => unknown} loader
-   * @param {{ttl?: number, timeout?: number}} options
-   */
-  async function fill(key, loader, options) {
-    // Another load may have finished while the caller's read was in flight.
-    const found = await read(client, "cache.get", key, options);
-    if (found) return found.data;
-    const data = await loader();
-    if (data === undefined) throw new TypeError(`The loader for "${key}" returned undefined.`);
-    const request = build("cache.set", key, { body: { data }, ttl: options.ttl, ifNoneMatch: "*" });
-    try {
-      return (await client.request(request, options)).json.new_data;
-    } catch (error) {
-      if (!(error instanceof Conflict)) throw error;
-      return (await read(client, "cache.get", key, options) ?? { data }).data;
-    }
-  }
-
   return cache;
+}
+
+/**
+ * Runs a loader, unless the key has a value by now.
+ * @param {Client} client
+ * @param {string} key
+ * @param {() => unknown} loader
+ * @param {{ttl?: number, timeout?: number}} options
+ * @returns {Promise<import("./loads.js").Loaded>}
+ */
+async function fill(client, key, loader, { ttl, timeout }) {
+  // Another load may have finished while the caller's read was in flight.
+  const readAt = moment();
+  const found = await client.request(build("cache.get", key, { load: true }), { timeout }, [404]);
+  if (found.status !== 404) return { value: found.json.data, currentAt: readAt };
+  const loadedAt = moment();
+  const data = await loader();
+  if (data === undefined) throw new TypeError(`The loader for "${key}" returned undefined.`);
+  // As later readers will see it: a date becomes a string, for example.
+  const value = parseJSON(toJSON({ data })).data;
+  const missVersion = found.json.miss_version;
+  // The cluster is too old to tell whether the key has changed.
+  if (missVersion === undefined) return { value, currentAt: loadedAt };
+  const request = build("cache.set", key, { body: { data: value }, ttl, missVersion });
+  const storedAt = moment();
+  const cached = await store(client, key, request, timeout);
+  return { value: cached ? cached.data : value, currentAt: cached ? storedAt : loadedAt };
+}
+
+/**
+ * Sends a loaded value. Returns it, or the one that the key has got meanwhile, if either is cached.
+ * @param {Client} client
+ * @param {string} key
+ * @param {import("./request.js").Request} request
+ * @param {number | undefined} timeout
+ * @returns {Promise<{data: import("./index.js").Json} | undefined>}
+ */
+async function store(client, key, request, timeout) {
+  const send = () => client.request(request, { timeout }, [412]);
+  try {
+    // A job must not wait for room for this.
+    const { currentJob } = await client.platform();
+    const { status, json } = await (currentJob ? currentJob.run(undefined, send) : send());
+    if (status !== 412) return { data: json.new_data };
+    return await read(client, "cache.get", key, { timeout });
+  } catch (error) {
+    if (!(error instanceof ParleyError)) throw error;
+    client.log(`The loaded value of "${key}" may not be stored.`, error);
+  }
 }
 
 /**

@@ -355,3 +355,12 @@ def test_a_page_shows_an_attachment_after_its_node_has_failed(
         for number in range(2):
             expect(tab.page.locator("img").nth(number)).to_have_js_property("naturalWidth", 640)
     assert [url for url in urls if access.rpartition(".")[2] in url] == []
+
+
+def test_a_cached_row_follows_its_changes(load: Load) -> None:
+    page = load("cache*:price:")
+    with contextlib.closing(sqlite3.connect(":memory:")) as db:
+        db.execute("CREATE TABLE prices AS SELECT 'tea' AS item, 1 AS cents")
+        assert page.price(db, "tea") == page.parley.cache.get("price:tea") == 1
+        page.change_price(db, "tea", 2)
+        assert page.price(db, "tea") == 2

@@ -30,7 +30,7 @@ from ._grants import Grants
 from ._guard import LeaseGuard
 from ._images import File, ImageInfo
 from ._jobs import JobInfo, JobState
-from ._loads import Turn
+from ._loads import Turn, moment
 from ._locks import Hold
 from ._messages import Message, RoomInfo
 from ._queues import JobID
@@ -164,30 +164,34 @@ class AsyncCache:
         await cluster.run_async(_values.delete_value, cluster, key, version)
 
     async def increment(self, key: str, by: int = 1, *, ttl: Duration | None = None) -> int:
-        """Adds to an integer and returns the sum. `ttl` applies only if the key was absent."""
+        """Adds to an integer and returns the sum. `ttl` applies unless the value has one."""
         cluster = self._core.cluster
         return await cluster.run_async(_values.increment, cluster, key, by, ttl)
 
     async def load(
         self, key: str, loader: Callable[[], Awaitable[T]], *, ttl: Duration | None = None
     ) -> T:
-        """Returns the value. On a miss, overlapping callers share one run of `loader`."""
+        """Returns the value. On a miss, overlapping callers share one run of `loader`.
+
+        Its result is returned in any case, and stored unless the key has changed meanwhile.
+        """
+        began = moment()
         while not (entry := await self.entry(key)):
             cluster = self._core.cluster
-            with Turn(cluster, (asyncio.get_running_loop(), key)) as turn:
+            with Turn(cluster, (asyncio.get_running_loop(), key), began) as turn:
                 if not turn.is_loader:
                     if values := await turn.wait_async():
                         return cast(T, values[0])
+                    continue
                 # Another load may have ended since the first read.
-                elif entry := await self.entry(key):
-                    break
-                else:
-                    value = self._core.value(await _resolved(loader()))
-                    turn.begin_storing()
-                    stored = await cluster.run_async(
-                        _values.set_if_absent, cluster, key, value, ttl
-                    )
-                    return cast(T, turn.share(stored))
+                found = await cluster.run_async(_values.read_for_load, cluster, key)
+                if isinstance(found, Entry):
+                    return cast(T, found.data)
+                turn.begin_loading()
+                value = self._core.value(await _resolved(loader()))
+                turn.begin_storing()
+                value, is_cached = await cluster.run_async(_values.fill, cluster, found, value, ttl)
+                return cast(T, turn.share(value, is_cached))
         return cast(T, entry.data)
 
 

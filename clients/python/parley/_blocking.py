@@ -28,7 +28,7 @@ from ._grants import Grants
 from ._headroom import current_job
 from ._images import File, ImageInfo
 from ._jobs import JobInfo, JobState
-from ._loads import Turn
+from ._loads import Turn, moment
 from ._locks import Hold
 from ._messages import Message, RoomInfo
 from ._outcomes import error_fields
@@ -153,25 +153,29 @@ class Cache:
         self._core.run(_values.delete_value, key, version)
 
     def increment(self, key: str, by: int = 1, *, ttl: Duration | None = None) -> int:
-        """Adds to an integer and returns the sum. `ttl` applies only if the key was absent."""
+        """Adds to an integer and returns the sum. `ttl` applies unless the value has one."""
         return self._core.run(_values.increment, key, by, ttl)
 
     def load(self, key: str, loader: Callable[[], T], *, ttl: Duration | None = None) -> T:
-        """Returns the value. On a miss, overlapping callers share one run of `loader`."""
+        """Returns the value. On a miss, overlapping callers share one run of `loader`.
+
+        Its result is returned in any case, and stored unless the key has changed meanwhile.
+        """
+        began = moment()
         while not (entry := self.entry(key)):
-            with Turn(self._core.cluster, key) as turn:
+            with Turn(self._core.cluster, key, began) as turn:
                 if not turn.is_loader:
                     if values := turn.wait():
                         return cast(T, values[0])
+                    continue
                 # Another load may have ended since the first read.
-                elif entry := self.entry(key):
-                    break
-                else:
-                    check_has_run(value := loader(), "loader")
-                    value = self._core.value(value)
-                    turn.begin_storing()
-                    stored = self._core.run(_values.set_if_absent, key, value, ttl)
-                    return cast(T, turn.share(stored))
+                if isinstance(found := self._core.run(_values.read_for_load, key), Entry):
+                    return cast(T, found.data)
+                turn.begin_loading()
+                check_has_run(value := loader(), "loader")
+                value = self._core.value(value)
+                turn.begin_storing()
+                return cast(T, turn.share(*self._core.run(_values.fill, found, value, ttl)))
         return cast(T, entry.data)
 
 

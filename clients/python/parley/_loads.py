@@ -2,6 +2,7 @@
 
 import asyncio
 import copy
+import itertools
 from contextvars import ContextVar
 from types import TracebackType
 from typing import Any, Self
@@ -10,6 +11,8 @@ from ._cluster import Cluster
 from ._errors import LeaseLost
 from ._threads import Result
 
+#: Returns a higher number each time, to order the calls and the steps of loads.
+moment = itertools.count().__next__
 #: The loads that the current code is part of. It must not wait for those.
 _enclosing = ContextVar[tuple["_Load", ...]]("parley_loads", default=())
 
@@ -19,8 +22,8 @@ class _Load:
         self.ended = Result[None]()
         # A waiter that is canceled must not cancel it for the others.
         self.ended.set_running_or_notify_cancel()
-        #: A caller that comes now may have seen the stored value deleted, so it must not get that.
-        self.is_storing = False
+        #: A call that began later may follow a deletion that has made the value stale.
+        self.current_at = 0
         self.has_waiters = False
         #: Empty if the load has not computed one.
         self.values: list[Any] = []
@@ -31,21 +34,22 @@ class _Load:
 class Turn:
     """One caller's part in a load. Inside `with`, it either runs the loader or waits.
 
-    If the caller that runs the loader is canceled, the waiters get nothing, and start over.
+    If the caller that runs the loader is canceled, the waiters get nothing, and start over. So do
+    those for which the value may be stale.
     """
 
-    def __init__(self, cluster: Cluster, key: object) -> None:
+    def __init__(self, cluster: Cluster, key: object, began: int) -> None:
         self._loads, self._key = cluster.loads, key
         self._own = self._load = _Load()
-        self._is_late = False
+        self._began = began
+        self._loading_at = 0
 
     def __enter__(self) -> Self:
         self._outer = _enclosing.get()
         _enclosing.set((*self._outer, self._own))
         if (load := self._loads.setdefault(self._key, self._own)) not in (self._own, *self._outer):
-            # In this order, because the other thread writes and reads them the other way around.
             load.has_waiters = True
-            self._load, self._is_late = load, load.is_storing
+            self._load = load
         return self
 
     def __exit__(self, _: object, error: BaseException | None, trace: TracebackType | None) -> None:
@@ -62,11 +66,16 @@ class Turn:
     def is_loader(self) -> bool:
         return self._load is self._own
 
-    def begin_storing(self) -> None:
-        self._own.is_storing = True
+    def begin_loading(self) -> None:
+        self._loading_at = moment()
 
-    def share(self, value: Any) -> Any:
+    def begin_storing(self) -> None:
+        self._own.current_at = moment()
+
+    def share(self, value: Any, is_cached: bool) -> Any:
         """Returns the value. The waiters get copies, because each caller may change its own."""
+        if not is_cached:
+            self._own.current_at = self._loading_at
         if self._own.has_waiters:
             self._own.values.append(copy.deepcopy(value))
         return value
@@ -84,4 +93,4 @@ class Turn:
         if self._load.error is not None:
             # Otherwise its traceback would grow with each waiter.
             raise self._load.error.with_traceback(self._load.traceback)
-        return [] if self._is_late else copy.deepcopy(self._load.values)
+        return copy.deepcopy(self._load.values) if self._began < self._load.current_at else []

@@ -5,10 +5,11 @@ import json
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from ._arguments import Duration
+from ._arguments import Duration, log
 from ._bulks import MAX_OPERATIONS
 from ._calls import call
 from ._cluster import Cluster
+from ._errors import ParleyError
 from ._json import encode
 from ._requests import Answer, Request, build_request, request_from
 from ._transport import Sender
@@ -19,6 +20,14 @@ class Entry(NamedTuple):
 
     data: Any
     version: int
+
+
+class Miss(NamedTuple):
+    """A read that has found no value to return from `load`."""
+
+    key: str
+    #: None if the cluster is too old to tell whether the key changes afterwards.
+    version: int | None
 
 
 class Register(NamedTuple):
@@ -76,15 +85,37 @@ async def increment(cluster: Sender, key: str, by: int, ttl: Duration | None) ->
     return int((await call(cluster, "cache.increment", key, None, {"by": by, "ttl": ttl}))["data"])
 
 
-async def set_if_absent(cluster: Sender, key: str, value: object, ttl: Duration | None) -> Any:
-    """Stores a loaded value unless the key has been set meanwhile. Returns the stored value."""
-    answer = await cluster.send(set_request(key, value, ttl, 0))
-    if not answer.is_error(412):
-        answer.check()
-    elif other := await entry(cluster, key):
-        return other.data
+async def read_for_load(cluster: Sender, key: str) -> Entry | Miss:
+    answer = await cluster.send(build_request("cache.get", key, load=True))
+    return parse_entry(answer) or Miss(key, answer.problem.get("miss_version"))
+
+
+async def fill(
+    cluster: Sender, miss: Miss, value: object, ttl: Duration | None
+) -> tuple[Any, bool]:
+    """Stores a loaded value if it can. Returns the value for the caller, and whether it is cached.
+
+    If the key has been set meanwhile, that is its value.
+    """
+    key = miss.key
+    request = request_from(
+        "cache.set", key, {"data": value}, {"ttl": ttl, "miss_version": miss.version}
+    )
+    # A job must not wait for room for this.
+    request.job = None
+    is_cached = False
+    try:
+        if miss.version is not None:
+            answer = await cluster.send(request)
+            if not answer.is_error(412):
+                answer.check()
+                is_cached = True
+            elif other := await entry(cluster, key):
+                return other.data, True
+    except ParleyError as error:
+        log.warning("The loaded value of %r may not be stored: %s", key, error)
     # Return it as later readers will see it: a tuple becomes a list, for example.
-    return json.loads(encode(value))
+    return json.loads(encode(value)), is_cached
 
 
 async def register(cluster: Sender, key: str) -> Register | None:

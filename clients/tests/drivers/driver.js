@@ -53,6 +53,7 @@ async function handle(job) {
       throw error;
     }
   }
+  if (data.load) print({ loaded: await new Parley().cache.load(data.load, () => 1) });
   if (data.error) throw new (data.final ? PermanentError : Error)(data.error);
   let result = data.nan ? NaN : data.result;
   for (let depth = 0; depth < (data.nesting ?? 0); depth++) result = [result];
@@ -109,6 +110,18 @@ const commands = {
   async create_all(parley, { keys }) {
     const create = (/** @type {string} */ key) => parley.cache.set(key, 1, { version: 0 });
     await Promise.all(keys.map(create));
+  },
+  load(parley, { key, value, until, later }) {
+    const waitFor = async (/** @type {string | undefined} */ path) => {
+      while (path && !existsSync(path)) await sleep(10);
+    };
+    const first = parley.cache.load(key, async () => {
+      if (until) print({ loading: true });
+      await waitFor(until);
+      return value;
+    }, { ttl: 60 });
+    const second = () => parley.cache.load(key, () => "later", { ttl: 60 });
+    return Promise.all(later ? [first, waitFor(later).then(second)] : [first]);
   },
   increment: (parley, { key, by, ttl }) => parley.cache.increment(key, { by, ttl }),
   send: (parley, command) => parley.send(command.queue, command.data, options(command)),

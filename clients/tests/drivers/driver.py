@@ -5,6 +5,7 @@ import functools
 import json
 import os
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import astuple
 from datetime import UTC, datetime
@@ -76,6 +77,8 @@ def handle(job: Job) -> object:
                     job.progress(1)
         finally:
             emit(lost=job.lost.is_set())
+    if "load" in data:
+        emit(loaded=client().cache.load(data["load"], lambda: 1))
     if "error" in data:
         raise (PermanentError if "final" in data else Exception)(data["error"])
     result = float("nan") if "nan" in data else data.get("result")
@@ -84,6 +87,30 @@ def handle(job: Job) -> object:
     if "commit" in data:
         job.commit([Parley.operation("cache.increment", data["commit"])], result=result)
     return result
+
+
+def load(parley: Parley, command: dict[str, Any]) -> object:
+    """The loader ends when the file `until` exists. The file `later` begins a second call."""
+
+    def call(value: object, begin: str | None, end: str | None) -> object:
+        def loader() -> object:
+            if end:
+                emit(loading=True)
+            wait_for(end)
+            return value
+
+        wait_for(begin)
+        return parley.cache.load(command["key"], loader, ttl=60)
+
+    def wait_for(path: str | None) -> None:
+        while path and not os.path.exists(path):
+            time.sleep(0.01)
+
+    with ThreadPoolExecutor(2) as pool:
+        calls = [pool.submit(call, command["value"], None, command.get("until"))]
+        if "later" in command:
+            calls.append(pool.submit(call, "later", command["later"], None))
+        return [each.result() for each in calls]
 
 
 def describe_job(job: JobInfo) -> object:
@@ -270,6 +297,8 @@ def run(parley: Parley, command: dict[str, Any]) -> object:
         case {"do": "create_all", "keys": keys}:
             with ThreadPoolExecutor(len(keys)) as pool:
                 list(pool.map(lambda key: parley.cache.set(key, 1, version=0), keys))
+        case {"do": "load"}:
+            return load(parley, command)
         case {"do": "increment", "key": key}:
             return parley.cache.increment(key, command.get("by", 1), ttl=command.get("ttl"))
         case {"queue": queue}:

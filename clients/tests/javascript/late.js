@@ -250,7 +250,6 @@ export async function anExpectedRefusalDoesNotHideADoubt() {
     [404, () => parley.cancel(name, "1")],
     [404, () => parley.deleteImage("0".repeat(32))],
     [409, () => parley.batch([set])],
-    [412, () => parley.cache.load(name, () => 1)],
     [423, () => parley.lock(name, () => {}, { wait: 0 })],
   ];
   for (const [status, call] of table) {

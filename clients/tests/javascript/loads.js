@@ -12,7 +12,7 @@ async function emptyCache() {
     isStored ||= request.method !== "GET";
     if (isStored) return reply(response, 200, { key: name, data: "stored", new_data: "stored" });
     if (node.isSlow) node.reads.push(() => reply(response, 404));
-    else reply(response, 404);
+    else reply(response, 404, { miss_version: 1 });
   });
   return { node, cache: connect(url, { batching: false }).cache };
 }

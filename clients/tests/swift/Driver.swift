@@ -82,6 +82,7 @@ private struct Driver {
                     group.addTask { try await parley.cache.set(key.string!, 1, version: 0) }
                 }
             }
+        case "load": return try await parley.load(command)
         case "increment":
             return .int(
                 try await parley.cache.increment(

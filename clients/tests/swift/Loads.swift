@@ -1,5 +1,6 @@
 // Calls of `cache.load` that overlap.
 
+import Foundation
 import ParleyClient
 
 private struct LoadError: Error, Equatable {
@@ -53,5 +54,30 @@ func sharedLoads() async throws {
     }
     for (number, call) in calls.enumerated() where !canceled.contains(number) {
         expectEqual([try await call.value], Array(runs.all.dropFirst()))
+    }
+}
+
+extension Parley {
+    /// The driver's command. The loader ends when the file `until` exists. The file `later` begins
+    /// a second call.
+    func load(_ command: JSON) async throws -> JSON {
+        let key = command["key"].string!
+        async let first: JSON = cache.load(key, ttl: 60) {
+            if let path = command["until"].string {
+                emit(["loading": true])
+                try await waitForFile(path)
+            }
+            return command["value"]
+        }
+        guard let path = command["later"].string else { return [try await first] }
+        try await waitForFile(path)
+        let second: JSON = try await cache.load(key, ttl: 60) { .string("later") }
+        return [try await first, second]
+    }
+}
+
+private func waitForFile(_ path: String) async throws {
+    while !FileManager.default.fileExists(atPath: path) {
+        try await Task.sleep(for: .milliseconds(10))
     }
 }

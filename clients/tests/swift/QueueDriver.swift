@@ -130,6 +130,9 @@ extension Parley {
                 if activity == "reporting" { try await job.progress(1) }
             }
         }
+        if let key = data["load"].string {
+            emit(["loaded": .int(try await cache.load(key) { 1 })])
+        }
         if let text = data["error"].string {
             if data["final"] == true { throw PermanentError(text) }
             throw PlannedFailure(description: text)

@@ -68,7 +68,7 @@ extension Parley {
             try await cluster.perform(request).checked(allowing: 404)
         }
 
-        /// Adds to an integer and returns the sum. `ttl` applies only if the key was absent.
+        /// Adds to an integer and returns the sum. `ttl` applies unless the value has one.
         @discardableResult
         public func increment(_ key: String, by: Int = 1, ttl: Double? = nil) async throws -> Int {
             let request = try Request("cache.increment", key, ["by": by, "ttl": ttl])
@@ -80,7 +80,8 @@ extension Parley {
         ///
         /// Calls of this client that overlap share one run of a loader, and its value or error. If
         /// the call that runs it is canceled, another runs its own. If another client has set the
-        /// key meanwhile, its value is kept and returned.
+        /// key meanwhile, its value is kept and returned. If the key was deleted meanwhile, or the
+        /// result cannot be stored, the result is only returned.
         public func load<Value: Codable>(
             _ key: String, ttl: Double? = nil, loader: () async throws -> Value
         ) async throws -> Value {
@@ -88,31 +89,53 @@ extension Parley {
             defer { spawn { call.end() } }
             if let value = try await get(key, as: Value.self) { return value }
             do {
-                var entry = try await call.wait()
+                if let entry = try await call.wait() { return try Stored<Value>.value(in: entry) }
                 // An earlier load may have ended since the first read.
-                if entry == nil { entry = try await call.share { try await encodedEntry(key) } }
-                if let entry { return try Stored<Value>.value(in: entry) }
+                let beforeRead = await call.overlapping
+                let found = try await read(key, isLoad: true)
+                guard found.status == 404 else {
+                    await call.share(found.bytes, with: beforeRead)
+                    return try Stored<Value>.value(in: found.bytes)
+                }
+                let beforeLoader = await call.overlapping
                 let value = try await loader()
                 let own = try JSON.encode(["data": value])
-                let kept = try await call.share { try await add(own, as: key, ttl: ttl) } ?? own
-                return kept == own ? value : try Stored<Value>.value(in: kept)
+                let beforeWrite = await call.overlapping
+                let cached = try await store(own, as: key, after: found, ttl: ttl)
+                await call.share(cached ?? own, with: cached == nil ? beforeLoader : beforeWrite)
+                guard let cached, cached != own else { return value }
+                return try Stored<Value>.value(in: cached)
             } catch  where !Task.isCancelled {
                 await call.fail(with: error)
                 throw error
             }
         }
 
-        private func encodedEntry(_ key: String) async throws -> Data? {
-            let answer = try await cluster.perform(Request("cache.get", key)).checked(allowing: 404)
-            return answer.status == 404 ? nil : answer.bytes
+        private func read(_ key: String, isLoad: Bool? = nil) async throws -> Answer {
+            let request = try Request("cache.get", key, ["load": isLoad])
+            return try await cluster.perform(request).checked(allowing: 404)
         }
 
-        /// Stores an entry unless the key has one, and returns the entry that it then has.
-        private func add(_ entry: Data, as key: String, ttl: Double?) async throws -> Data {
-            var request = try Request("cache.set", key, ["ttl": ttl, "If-None-Match": "*"])
-            try request.setBody(entry)
-            let answer = try await cluster.perform(request).checked(allowing: 412)
-            return answer.status == 412 ? try await encodedEntry(key) ?? entry : entry
+        /// Stores an entry if it can. Returns it, or the one that the key has got since the miss, if
+        /// either is cached.
+        private func store(
+            _ entry: Data, as key: String, after miss: Answer, ttl: Double?
+        ) async throws -> Data? {
+            // Without it, the cluster is too old to tell whether the key has changed.
+            guard let version = miss.json["miss_version"].int else { return nil }
+            var request = try Request("cache.set", key, ["ttl": ttl, "miss_version": version])
+            // A job must not wait for room for this.
+            request.job = nil
+            do {
+                try request.setBody(entry)
+                let answer = try await cluster.perform(request).checked(allowing: 412)
+                guard answer.status == 412 else { return entry }
+                let other = try await read(key)
+                return other.status == 404 ? nil : other.bytes
+            } catch let error as ParleyError {
+                cluster.log("The loaded value of \(key) may not be stored. \(error)")
+                return nil
+            }
         }
     }
 }

@@ -38,18 +38,15 @@ final class LoadCall {
         return nil
     }
 
-    /// Runs a step of the load, and shares the entry that it returns, if any.
-    ///
-    /// Calls that begin during the step do not get it: they may follow a deletion of that entry.
-    func share(_ step: @Loop () async throws -> Data?) async throws -> Data? {
-        let calls = Array(group.calls.values)
-        let entry = try await step()
-        if let entry { finish(calls, with: .success(entry)) }
-        return entry
-    }
+    /// The calls that have begun so far. Later ones may follow a deletion, so they must not get
+    /// what the next step of the load finds.
+    var overlapping: [LoadCall] { Array(group.calls.values) }
+
+    /// Ends the load. The other calls start over.
+    func share(_ entry: Data, with calls: [LoadCall]) { finish(calls, with: .success(entry)) }
 
     func fail(with error: any Error) {
-        if group.loading === self { finish(Array(group.calls.values), with: .failure(error)) }
+        if group.loading === self { finish(overlapping, with: .failure(error)) }
     }
 
     func end() {
