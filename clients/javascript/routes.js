@@ -205,12 +205,12 @@ export const routes = {
   },
   "cache.get": {
     method: "GET", path: "/cache/{key}",
-    query: ["consistency"],
+    query: ["load", "consistency"],
     headers: ["If-None-Match", "If-Match"], retry: "repeat", isShareable: true,
   },
   "cache.set": {
     method: "POST", path: "/cache/{key}",
-    query: ["ttl"],
+    query: ["ttl", "miss_version"],
     headers: ["If-Match", "If-None-Match", "Idempotency-Key"], retry: "key", isShareable: true,
   },
   "cache.delete": {

@@ -48,6 +48,8 @@ package struct StateSummary: Equatable, Sendable {
     package var snapshotExcess = 0
     /// The part of that which records calls and removals.
     package var recordBytes = 0
+    /// The part of that which is the table of calls.
+    package var callBytes = 0
     package var hasJobs = false
     /// All blocks, and those of chat, which entries may read or change.
     package var blocks = BlockSizes(), history = BlockSizes()

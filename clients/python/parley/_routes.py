@@ -175,11 +175,11 @@ ROUTES: dict[str, Route] = {
         [], "repeat", False),
     "cache.get": Route(
         "GET", "/cache/{key}",
-        ["consistency"],
+        ["load", "consistency"],
         ["If-None-Match", "If-Match"], "repeat", True),
     "cache.set": Route(
         "POST", "/cache/{key}",
-        ["ttl"],
+        ["ttl", "miss_version"],
         ["If-Match", "If-None-Match", "Idempotency-Key"], "key", True),
     "cache.delete": Route(
         "DELETE", "/cache/{key}",

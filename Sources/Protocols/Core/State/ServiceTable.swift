@@ -56,6 +56,7 @@ public struct ServiceTable: Sendable {
     private(set) var recordBytes = 0
     /// The rest belongs to the items of queues.
     var hasJobs: Bool { snapshotExcess > recordBytes }
+    var callBytes: Int { index(of: Calls.number).map { summaries[$0].values.snapshotExcess } ?? 0 }
 
     public var sizes: [ServiceSize] {
         all.map { ServiceSize(name: Swift.type(of: $0).name, count: $0.count, bytes: $0.byteCount) }

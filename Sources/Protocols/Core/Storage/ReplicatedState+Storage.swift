@@ -12,6 +12,7 @@ extension ReplicatedState: StoredState {
         summary.history = services.chat.rooms.blockSizes
         summary.hasJobs = services.hasJobs
         summary.recordBytes = services.recordBytes
+        summary.callBytes = services.callBytes
         return summary
     }
 
