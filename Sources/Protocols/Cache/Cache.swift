@@ -24,6 +24,7 @@ public struct Cache: Service {
     public static let keepsRecords = true
     /// Nodes answer queries from their local copy.
     public static let allowsLocalReads = true
+    public static let countsDowntime = true
     public static let maxValueBytes = 1 << 20
     public static let minLifetime = Interval.milliseconds(100)
     /// Applies only to values that expire.
@@ -114,7 +115,7 @@ public struct Cache: Service {
             return .done(.outdated)
         case .put(let bytes, _, let lifetime), .fill(let bytes, _, let lifetime):
             let version = nextVersion(entry)
-            let stamp = entry.stamp
+            let stamp = entry.calendarTime
             table.set(key, CachedValue(bytes, version: version, end: lifetime.map { stamp + $0 }))
             return .done(.written(version: version))
         case .remove: return .done(remove(key, entry))
@@ -125,7 +126,9 @@ public struct Cache: Service {
 
     /// This cache cannot tell what followed a version that it has not issued, as after a restore.
     private func isOutdated(_ key: TextKey, missedAt version: UInt64) -> Bool {
-        version > lastVersion || removals.mayContain(key, after: version)
+        // A value that has ended is not among the removals until it is swept.
+        if table.storedVersion(of: key) > version { return true }
+        return version > lastVersion || removals.mayContain(key, after: version)
     }
 
     private mutating func remove(_ key: TextKey, _ entry: borrowing AppliedEntry) -> CacheAnswer {
@@ -150,7 +153,7 @@ public struct Cache: Service {
     private mutating func increment(
         _ key: TextKey, by amount: Int, lifetime: Interval?, _ entry: inout AppliedEntry
     ) -> CacheAnswer {
-        let stamp = entry.stamp
+        let stamp = entry.calendarTime
         var sum = amount
         var end = lifetime.map { stamp + $0 }
         // An expired value that is not removed yet must not swallow a count of the next window.
@@ -178,14 +181,22 @@ public struct Cache: Service {
     /// Removes the values that are due, in the order of their expiry and then of their keys.
     public mutating func expire(_ entry: inout AppliedEntry) {
         var budget = entry.limits.expiriesPerEntry
-        while budget > 0, let end = nextExpiry, end <= entry.stamp, let key = table.nextExpiringKey
+        while budget > 0, let end = nextExpiry, end <= entry.calendarTime,
+            let key = table.nextExpiringKey
         {
             budget -= 1
             entry.work += Work.item
             // Only a miss from before the write is outdated, so old values push out no deletion.
-            discard(key, at: table.version(of: key), entry)
+            discard(key, at: table.storedVersion(of: key), entry)
             entry.changed.append(ServiceKey(Self.number, key))
         }
+    }
+
+    public mutating func hide(endedBy time: ClusterTime) { table.hide(endedBy: time) }
+
+    /// True if the key's value has ended, but is not removed yet.
+    package func hides(_ key: String) -> Bool {
+        table.version(of: TextKey(key)) != table.storedVersion(of: TextKey(key))
     }
 
     // MARK: - Queries
@@ -205,9 +216,10 @@ public struct Cache: Service {
         case .invalidation: return .current
         case .list:
             var keys: [CachedKey] = []
-            for (key, value) in table.elements(from: TextKey(key)) {
-                guard keys.count < listLimit else { return .list(keys, next: key.text, at: time) }
-                keys.append(CachedKey(key.text, value))
+            // Hidden values count toward the limit, since there may be millions.
+            for (count, (key, value)) in table.elements(from: TextKey(key)).enumerated() {
+                guard count < listLimit else { return .list(keys, next: key.text, at: time) }
+                if !table.hides(value.end) { keys.append(CachedKey(key.text, value)) }
             }
             return .list(keys, next: nil, at: time)
         }

@@ -9,6 +9,16 @@ struct CacheTable: Equatable, Sendable {
     /// See `Service.nominalByteCount`.
     private(set) var nominalByteCount = 0
 
+    private var horizon = Horizon()
+
+    /// Values that have ended by this time are hidden. It follows from the time of the whole state,
+    /// and is set only while it hides something, so it does not distinguish two tables.
+    private struct Horizon: Equatable, Sendable {
+        var time = ClusterTime(nanoseconds: .min)
+
+        static func == (a: Horizon, b: Horizon) -> Bool { true }
+    }
+
     /// What the size of a value in memory depends on.
     private struct Shape {
         let keyBytes: Int
@@ -59,19 +69,34 @@ struct CacheTable: Equatable, Sendable {
         return other.id
     }
 
-    /// An expired value stays until a log entry removes it, shortly afterwards.
-    subscript(key: TextKey) -> CachedValue? { small[key].map(CachedValue.init) ?? large[key] }
+    /// True for the end of a value that counts as absent, although `expire` has not removed it yet.
+    @inline(__always)
+    func hides(_ end: ClusterTime?) -> Bool { end.map { $0 <= horizon.time } ?? false }
+
+    /// Like `version(of:)`, but also for a hidden value.
+    func storedVersion(of key: TextKey) -> UInt64 {
+        small[key]?.afterVersion.version ?? large.read(key) { $0.version } ?? 0
+    }
+
+    subscript(key: TextKey) -> CachedValue? {
+        let value = small[key].map(CachedValue.init) ?? large[key]
+        return hides(value?.end) ? nil : value
+    }
 
     /// 0 if the key is absent.
     func version(of key: TextKey) -> UInt64 {
-        small[key]?.afterVersion.version ?? large.read(key) { $0.version } ?? 0
+        if let value = small[key] { return hides(value.expiry) ? 0 : value.afterVersion.version }
+        return large.read(key) { hides($0.end) ? 0 : $0.version } ?? 0
     }
 
     /// The encoded answer to `CacheQuery.value`. A small value is copied straight from its block.
     @inline(__always)
     func encodedAnswer(for key: TextKey) -> [UInt8] {
-        guard let value = small[key] else {
-            return (large[key].map(CacheAnswer.value) ?? .absent).encoded()
+        guard let value = small[key], !hides(value.expiry) else {
+            guard let value = large[key], !hides(value.end) else {
+                return CacheAnswer.absent.encoded()
+            }
+            return CacheAnswer.value(value).encoded()
         }
         let (version, reader) = value.afterVersion
         var writer = ByteWriter(capacity: reader.remaining + 24)
@@ -88,6 +113,8 @@ struct CacheTable: Equatable, Sendable {
         large.shrinkBlocks(to: length)
         largeExpiries.shrinkBlocks(to: length)
     }
+
+    mutating func hide(endedBy time: ClusterTime) { horizon.time = time }
 
     /// Inserts or replaces a value.
     mutating func set(_ key: TextKey, _ value: CachedValue) {
@@ -126,7 +153,7 @@ struct CacheTable: Equatable, Sendable {
 
     // MARK: - Iteration
 
-    /// The values whose key is greater than or equal to `key`, in ascending order.
+    /// The values whose key is greater than or equal to `key`, in ascending order, hidden or not.
     func elements(from key: TextKey) -> MergedIterator<TextKey, CachedValue> {
         MergedIterator(small.elements(from: key), large.elements(from: key))
     }

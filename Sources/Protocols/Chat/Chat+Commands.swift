@@ -91,7 +91,7 @@ extension Chat {
             rooms.lift(from: name, in: room, by: initiator, at: origin.at, &entry)
         case .restrict(let name, let restriction?, let terms):
             let new = RestrictionRecord(
-                restriction, terms, by: initiator, at: origin.at, stamp: entry.stamp)
+                restriction, terms, by: initiator, at: origin.at, stamp: entry.calendarTime)
             let records = rooms.impose(new, on: name, in: room, at: origin.at, &entry)
             expelGuests(named: name, from: room, at: origin.at, &entry)
             return .restricted(records)

@@ -172,6 +172,9 @@ public struct Chat: Service {
         }
     }
 
+    /// `restricted_until` is a date.
+    public static var countsDowntime: Bool { true }
+
     public var nextExpiry: ClusterTime? { rooms.restrictionExpiry.next }
 
     public mutating func expire(_ entry: inout AppliedEntry) { rooms.expireRestrictions(&entry) }

@@ -67,7 +67,7 @@ public struct RestrictionRecord: Wire {
     public var restriction: Restriction
     public var imposedBy: String?
     public var details: RestrictionDetails?
-    /// Nil if it stays until it is lifted.
+    /// A calendar time; nil if it stays until it is lifted.
     public var end: ClusterTime?
 
     public init(_ restriction: Restriction) { self.restriction = restriction }

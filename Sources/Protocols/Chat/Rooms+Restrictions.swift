@@ -85,7 +85,7 @@ extension Rooms {
     /// Ends the restrictions that are due, up to `StateLimits.expiriesPerEntry`.
     mutating func expireRestrictions(_ entry: inout AppliedEntry) {
         for _ in 0..<entry.limits.expiriesPerEntry {
-            guard let (id, time) = restrictionExpiry.first, time <= entry.stamp,
+            guard let (id, time) = restrictionExpiry.first, time <= entry.calendarTime,
                 case let user?? = table.read(id, { $0.firstRestrictionEnd?.second })
             else { return }
             var records = table.read(id) { $0.records(of: user) } ?? []

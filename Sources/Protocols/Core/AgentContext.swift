@@ -12,6 +12,7 @@ public struct AgentContext: InPlaceWrapper {
     public var now: Instant { core.now }
     public var wallTime: WallTime { core.wallTime }
     package var clusterTime: ClusterTime { core.clusterTime(at: now) }
+    package var calendarTime: ClusterTime { clusterTime + core.state.services.downtime }
     /// The exact cluster time; nil unless this node leads.
     package var leaderTime: ClusterTime? { core.raft.clusterTime(at: now) }
     package mutating func scheduleResume(_ time: Instant) { core.maintenance.scheduleResume(time) }

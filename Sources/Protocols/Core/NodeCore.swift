@@ -11,6 +11,7 @@ public struct NodeCore: Equatable, Sendable {
     public internal(set) var halted: HaltReason?
     package var peering: Peering
     var founding = Founding()
+    var witness = ClockWitness()
     package var splitBrain = SplitBrainGuard()
     package var copyGuard: CopyGuard
     /// The membership against which the accepted peers were last validated.
@@ -166,6 +167,7 @@ public struct NodeCore: Equatable, Sendable {
     package mutating func stepRaft(_ event: Raft.Event) {
         guard hasSpace(for: event) else { return }
         isStorageSettled = false
+        if raft.role == .candidate { prepareFirstEntry() }
         raft.step(event, at: now, into: &raftOut)
         performRaftEffects()
         if raft.latestMembers != validatedMembers {
@@ -184,7 +186,9 @@ public struct NodeCore: Equatable, Sendable {
         for position in raftOut.effects.indices {
             switch raftOut.effects[position] {
             case .send(let peer, let message):
-                if peering.accepts(peer) { emit(.send(peer, .raft(message))) }
+                guard peering.accepts(peer) else { continue }
+                accompany(message, to: peer)
+                emit(.send(peer, .raft(message)))
             case .persist(let write, let token):
                 for entry in write.entries { storage.recordWritten(bytes: entry.size) }
                 emit(.persist(write, token))

@@ -225,7 +225,7 @@ extension ImageAgent {
     /// True if the upload has made no progress for `imageStallTimeout`.
     private func isPaused(_ image: Image, _ node: AgentContext) -> Bool {
         guard let expiresAt = image.expiresAt else { return false }
-        return node.clusterTime + node.configuration.state.uploadExpiry - expiresAt
+        return node.calendarTime + node.configuration.state.uploadExpiry - expiresAt
             >= node.imageStallTimeout
     }
 

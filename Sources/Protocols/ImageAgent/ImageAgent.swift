@@ -425,7 +425,7 @@ public struct ImageAgent: Equatable, Sendable {
             error != .forbidden, error != .invalidContent,
             let image = node.state.images[upload.id]
         else { return reply(last, to: connection, &node) }
-        let left = image.expiresAt.map { max($0 - node.clusterTime, .zero) }
+        let left = image.expiresAt.map { max($0 - node.calendarTime, .zero) }
         reply(.failed(error, .init(offset: image.offset, left: left)), to: connection, &node)
     }
 }

@@ -175,7 +175,7 @@ public struct Images: Service {
             return .overQuota
         }
         var image = Image(
-            new, expiresAt: new.length == 0 ? nil : entry.stamp + entry.limits.uploadExpiry)
+            new, expiresAt: new.length == 0 ? nil : entry.calendarTime + entry.limits.uploadExpiry)
         image.owner = owner
         if let quota = command.quota, entry.version.supports(.gradualReservations),
             !space.reservesAtOnce(new.length, stored: storedLength, within: quota)
@@ -219,9 +219,9 @@ public struct Images: Service {
     ) -> ImageAnswer {
         switch command {
         case .take:
-            guard !image.isComplete else { return .state(ImageView(image, at: entry.stamp)) }
+            guard !image.isComplete else { return .state(ImageView(image, at: entry.calendarTime)) }
             image.lease = entry.fence
-            image.expiresAt = entry.stamp + entry.limits.uploadExpiry
+            image.expiresAt = entry.calendarTime + entry.limits.uploadExpiry
             return .taken(
                 UploadLease(
                     number: image.lease, start: image.offset, length: image.length,
@@ -241,7 +241,8 @@ public struct Images: Service {
             else { return .superseded }
             image.append(new.pieces)
             for holder in new.holders { image.holders[holder] = image.offset }
-            image.expiresAt = image.isComplete ? nil : entry.stamp + entry.limits.uploadExpiry
+            image.expiresAt =
+                image.isComplete ? nil : entry.calendarTime + entry.limits.uploadExpiry
             return .added(image.offset)
         case .hold(let node, let through):
             image.holders[node] = max(image.holders[node] ?? 0, min(through, image.offset))
@@ -301,7 +302,7 @@ public struct Images: Service {
     /// Hides the images of a deleted room.
     public mutating func react(to change: RoomChange, _ entry: inout AppliedEntry) {
         guard change.kind == .roomDeleted, firstImage(of: change.room) != nil else { return }
-        deletedRooms[change.room] = entry.stamp
+        deletedRooms[change.room] = entry.calendarTime
         entry.work += Work.item
     }
 
@@ -314,13 +315,16 @@ public struct Images: Service {
         return images.next().flatMap { $0.key.first == room ? $0.key.second : nil }
     }
 
+    /// `Upload-Expires` is a date.
+    public static var countsDowntime: Bool { true }
+
     /// When the next stalled upload, or the next image of a deleted room, is removed.
     public var nextExpiry: ClusterTime? { earliest(table.nextExpiry, deletedRooms.first?.value) }
 
     /// Removes stalled uploads, then images of deleted rooms.
     public mutating func expire(_ entry: inout AppliedEntry) {
         let limit = entry.limits.expiriesPerEntry
-        let stalled = table.expire(through: entry.stamp, limit: limit)
+        let stalled = table.expire(through: entry.calendarTime, limit: limit)
         for (key, image) in stalled {
             space.release(image)
             removeFromIndexes(key, image)

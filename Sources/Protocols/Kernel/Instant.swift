@@ -55,7 +55,8 @@ public struct Interval: Hashable, Comparable, Sendable {
 /// applied the same entry, and unaffected by wall-clock jumps.
 ///
 /// It is the timestamp of the last applied entry plus the time elapsed since on the leader's
-/// monotonic clock. Leases and expiry use no other clock.
+/// monotonic clock. Leases use no other clock. A *calendar time* has this type too, and also counts
+/// the time without a leader; see `Service.countsDowntime`.
 public struct ClusterTime: Hashable, Comparable, Sendable {
     /// Nanoseconds since the cluster was bootstrapped, excluding time without a leader.
     public var nanoseconds: Int64
@@ -73,8 +74,7 @@ public struct ClusterTime: Hashable, Comparable, Sendable {
     }
 }
 
-/// A wall-clock reading, in milliseconds since 1970 UTC. For display only: no decision depends on
-/// it.
+/// A wall-clock reading, in milliseconds since 1970 UTC. Leases never depend on it.
 public struct WallTime: Hashable, Comparable, Sendable {
     public var milliseconds: Int64
 

@@ -5,6 +5,7 @@ extension Node {
         core.answeredBytes = 0
         core.workSinceTick = TickWork()
         core.runStorage(.purge)
+        core.catchUpAfterPause()
         core.stepRaft(.tick)
         core.checkDisk()
         core.runStorage(.snapshotPart)
@@ -33,6 +34,7 @@ extension Node {
         // Entries that were committed before the cut can still make a request wait.
         if core.isCutOff { endWaits() }
         core.maintainSession()
+        core.maintainClockOrigin()
         core.monitorLag()
         core.announceMembers()
         core.reportAccess()

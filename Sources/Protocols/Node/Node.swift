@@ -103,6 +103,7 @@ public struct Node: Machine {
         case .peer(_, .removed): core.halt(.removed)
         case .peer(let peer, .clusterStatus(let isLive)):
             core.onClusterStatus(isLive: isLive, from: peer)
+        case .peer(let peer, .clock(let time, let term)): core.onClock(time, in: term, from: peer)
         case .peer(let peer, .deliveries(let caller, let work)):
             if core.peering.accepts(peer) { core.charge(deliveries: Int(work), to: caller) }
         case .peer(let peer, .retirementReport(let report)):
@@ -162,6 +163,7 @@ public struct Node: Machine {
             core.emit(
                 .note(.roleChanged(status.role, status.term, leader: status.leader)))
             if status.role == .leader { core.lag.reset() }
+            core.forgetClocksAfterCampaign()
             if status.leader != nil { core.proposePending(before: core.now) }
         }
         while core.raft.leader != nil, core.session != nil,
@@ -220,6 +222,7 @@ public struct Node: Machine {
                 }
                 core.emit(.note(.clusterVersion(version)))
                 if core.session == nil { core.maintainSession() }
+                core.maintainClockOrigin()
             }
             if entry.kind == .membership { onMembersChanged() }
             performEffects(charging: &report.charges)
@@ -273,6 +276,7 @@ public struct Node: Machine {
                 reviewEarlyCommands()
                 core.reportAccess()
                 core.proposePending(before: core.now)
+                core.maintainClockOrigin()
             } else {
                 core.stepStorage(.memberCaughtUp)
             }

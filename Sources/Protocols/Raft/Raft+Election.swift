@@ -90,7 +90,7 @@ extension Raft {
         for peer in others {
             progress[peer] = Progress(next: log.lastIndex.next, now: step.now)
         }
-        appendAsLeader(.noop, payload: [], step.now)
+        appendAsLeader(.noop, payload: exchange(&firstPayload, with: []), step.now)
         broadcastHeartbeat(&step)
     }
 

@@ -67,8 +67,8 @@ extension Raft {
         check("a leader receives no snapshot", incoming == nil)
         check("a leader tracks exactly the other members", progress.keys == others)
         check(
-            "reads are deferred only until the term's first commit",
-            reads.deferred.isEmpty || log.term(at: commitIndex) != term)
+            "reads are deferred only until the term's first commit or a barrier",
+            reads.deferred.isEmpty || !mayStartReads)
         check("queued reads have a flush", reads.queued.isEmpty || flushAt != nil)
         if let transfer = pendingTransfer {
             check("leadership goes only to a voter", quorum.contains(transfer.target))

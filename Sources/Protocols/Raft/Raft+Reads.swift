@@ -25,8 +25,10 @@ package struct LeaderReads: Equatable, Sendable {
     var waiting: [Waiting] = []
     /// Reads for the next round.
     package var queued: [Request] = []
-    /// Reads that arrived before the leader committed an entry in its own term.
+    /// Reads that arrived before the leader committed an entry in its own term, or `barrier`.
     package var deferred: [Request] = []
+    /// No round starts until this entry is committed.
+    package var barrier = LogIndex.zero
 
     var count: Int { waiting.count + queued.count + deferred.count }
 
@@ -67,7 +69,7 @@ extension Raft {
             respondToRead(read, to: origin, index: nil, until: nil, &step)
             return
         }
-        if log.term(at: commitIndex) == term {
+        if mayStartReads {
             reads.queued.append(
                 .init(origin: origin, read: read, leaseRequestedAt: leaseRequestedAt))
             scheduleFlush(step.now)
@@ -79,8 +81,17 @@ extension Raft {
         }
     }
 
+    var mayStartReads: Bool { log.term(at: commitIndex) == term && commitIndex >= reads.barrier }
+
+    /// Makes the reads whose round has not started see all entries that this leader has appended.
+    package mutating func deferReadsUntilLogIsCommitted() {
+        guard role == .leader, commitIndex < log.lastIndex else { return }
+        reads.barrier = log.lastIndex
+        reads.deferred += exchange(&reads.queued, with: [])
+    }
+
     mutating func releaseDeferredReads() {
-        guard !reads.deferred.isEmpty else { return }
+        guard !reads.deferred.isEmpty, mayStartReads else { return }
         reads.queued += reads.deferred
         reads.deferred.removeAll()
     }

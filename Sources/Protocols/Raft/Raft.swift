@@ -141,6 +141,8 @@ public struct Raft: Machine {
     package var condition = StateCondition()
     // Candidates
     package var votes: SortedMap<NodeID, Bool> = [:]
+    /// The payload of the no-op with which this node begins its term, if it is elected.
+    package var firstPayload: [UInt8] = []
     // Followers
     package var incoming: IncomingSnapshot?
     /// True while the leader's log conflicts with a locally committed entry.

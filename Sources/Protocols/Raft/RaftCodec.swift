@@ -36,6 +36,7 @@ package enum PeerMessageKind: UInt8 {
     case clusterStatus
     case retirementReport
     case restoredHello = 60
+    case clock
 }
 
 extension RaftMessage: Writable {
@@ -94,7 +95,7 @@ extension RaftMessage: Writable {
     ) throws(DecodeError) -> RaftMessage.Body {
         switch kind {
         case .hello, .images, .assignID, .removed, .signal, .diskBudget, .deliveries, .blockRequest,
-            .repairRequest, .repairReply, .blocks, .restoredHello,
+            .repairRequest, .repairReply, .blocks, .restoredHello, .clock,
             .snapshotRequest, .applied, .blocksUnavailable, .clusterStatus, .retirementReport:
             throw .malformed
         case .preVoteRequest: return .preVoteRequest(try reader.read())

@@ -4,6 +4,8 @@ public struct AppliedEntry: Sendable {
     public let index: LogIndex
     /// The entry's cluster time.
     public let stamp: ClusterTime
+    /// The downtime that was counted so far.
+    package var downtime = Interval.zero
     package var numbering: Numbering
     /// The cluster version. The result of an entry may only change with this version: all nodes
     /// must reach the same state during a rolling upgrade and when they replay the log.
@@ -65,6 +67,9 @@ public struct AppliedEntry: Sendable {
         package let ticket: Ticket
         package let answer: [UInt8]
     }
+
+    /// The entry's time for a service that `countsDowntime`.
+    public var calendarTime: ClusterTime { stamp + downtime }
 
     /// The next value of a counter, such as a version.
     ///

@@ -42,6 +42,8 @@ public struct ClusterFeature: Sendable {
     public static let accessRecord = Self(version: 29)
     /// A restored state waits for its founders, whose clocks then give its `Numbering`.
     public static let clockNumbering = Self(version: 29)
+    /// Downtime counts toward the ends of values, restrictions and uploads; see `ClockOrigins`.
+    public static let downtime = Self(version: 29)
 }
 
 extension UInt32 {

@@ -74,6 +74,12 @@ public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     /// Expires everything that is due at the entry's stamp. A log entry triggers this shortly after
     /// `nextExpiry`.
     mutating func expire(_ entry: inout AppliedEntry)
+    /// True if the service shows users the date at which something ends. Its `nextExpiry` and the
+    /// time of its queries are then calendar times, and it reads `AppliedEntry.calendarTime`.
+    static var countsDowntime: Bool { get }
+    /// From now on, treats what has ended by this calendar time as absent. After downtime, `expire`
+    /// may need many entries to remove it. Snapshots need not keep the time: it is given again.
+    mutating func hide(endedBy time: ClusterTime)
     /// Called when the session of a node or a client ends.
     mutating func endSession(
         _ session: SessionID, _ reason: SessionEnd, _ entry: inout AppliedEntry)
@@ -154,6 +160,8 @@ extension Service {
     public mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout AppliedEntry) {}
     public var nextExpiry: ClusterTime? { nil }
     public mutating func expire(_ entry: inout AppliedEntry) {}
+    public static var countsDowntime: Bool { false }
+    public mutating func hide(endedBy time: ClusterTime) {}
     public mutating func endSession(
         _ session: SessionID, _ reason: SessionEnd, _ entry: inout AppliedEntry
     ) {}

@@ -22,7 +22,8 @@ extension Checkers {
             case .send(_, .hello), .send(_, .images), .send(_, .assignID), .send(_, .removed),
                 .saveSnapshot, .compactLog, .reply, .deliver, .send(_, .storage),
                 .send(_, .deliveries), .send(_, .clusterStatus), .send(_, .retirementReport),
-                .send(_, .signal), .close, .note, .halt, .call, .abandonCall, .imageFile, .storage:
+                .send(_, .signal), .send(_, .clock), .close, .note, .halt, .call, .abandonCall,
+                .imageFile, .storage:
                 break
             }
         }

@@ -31,6 +31,7 @@ public struct Checkers: Sendable {
     var chat = ChatChecker()
     private var conversation = ConversationChecker()
     private var clusterTime: ClusterTimeChecker
+    var calendar: CalendarChecker
     var freshReads = FreshReadChecker()
     private var copyAge = CopyAgeChecker()
     private var expiry = ExpiryChecker()
@@ -59,6 +60,7 @@ public struct Checkers: Sendable {
     /// are ignored.
     public init(drift: Int64 = 0, muted: [String] = []) {
         clusterTime = ClusterTimeChecker(drift: drift)
+        calendar = CalendarChecker(drift: drift)
         presence = PresenceChecker(drift: drift)
         rollback = RollbackChecker(drift: drift)
         self.muted = MutedCheckers(muted)
@@ -90,7 +92,7 @@ public struct Checkers: Sendable {
             stateMachineSafety, committedDurable, stateAgreement, restore, memory, clusterTime,
             freshReads, copyAge, expiry, jobProposals, presence, calm, readiness, access, isolation,
             failover, conversation, invariants, rollback, loadBalancer, durableFirst, oneChange,
-            snapshotTransfer,
+            snapshotTransfer, calendar,
         ]
         return first.map { (type(of: $0).name, $0.exercised) } + [
             (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
@@ -189,10 +191,12 @@ public struct Checkers: Sendable {
             }
         }
         if let now = summaries[id] { try checkPromises(id, event, effects, from: before, to: now) }
+        calendar.stepped(id, node, event, effects, at: worldTime)
         if let now = summaries[id], now.role == .leader, now.last != before?.last,
             now.last.term == now.term, let entry = node.raft.log.entry(at: now.last.index)
         {
             try muted.filter(clusterTime.appended(id, entry, at: worldTime))
+            calendar.appended(id, node, entry, at: worldTime)
             if entry.kind == .clusterVersion { try checkUpgrade(node, entry, at: worldTime) }
         }
         let applied = node.state.applied.index
@@ -273,6 +277,7 @@ public struct Checkers: Sendable {
         let digest = node.state.rollingDigest
         try muted.filter(stateAgreement.applied(id, upTo: applied, digest))
         try muted.filter(clusterTime.applied(id, node.state.stamp, at: worldTime))
+        try muted.filter(calendar.applied(id, node, at: worldTime))
         if let entry = node.raft.log.entry(at: applied) {
             try muted.filter(clusterTime.applied(id, entry))
         }
@@ -333,6 +338,7 @@ public struct Checkers: Sendable {
         summaries[id] = nil
         freshReads.crashed(id)
         copyAge.crashed(id)
+        calendar.crashed(id)
         presence.crashed(id)
         readiness.crashed(id)
         loadBalancer.crashed(id)
@@ -370,6 +376,7 @@ public struct Checkers: Sendable {
         _ nodes: [(NodeID, Node, HardState)], clusterTime elapsed: Interval
     ) throws(Violation) {
         clusterTime.adopt(elapsed)
+        calendar.isEnabled = false
         // The model needs the log from its first entry, and a recording may begin with a snapshot.
         modelChecker = nil
         var base = SnapshotPoint.zero

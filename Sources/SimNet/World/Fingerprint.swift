@@ -136,6 +136,7 @@ extension Digest {
         case .storage(.snapshotRequest(let index)): combine(index.rawValue << 8 | 94)
         case .storage(.applied(let index)): combine(index.rawValue << 8 | 95)
         case .deliveries(_, let work): combine(Int(work))
+        case .clock(let time, _): time.digest(into: &self)
         case .clusterStatus(let isLive): combine(isLive ? 1 : 0)
         case .storage(.diskBudget(let budget)): budget.digest(into: &self)
         case .storage(.repairRequest(let request)): request.digest(into: &self)

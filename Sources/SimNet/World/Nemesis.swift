@@ -128,6 +128,7 @@ extension World {
     private mutating func jump(_ host: Int, _ by: Interval) {
         statistics.count(.wallJump)
         environment.hosts[host].clock.wallOffset += by.nanoseconds
+        checkers.calendar.jumped(hosts[host].id, by: by)
         note { "\($0.hosts[host].id)'s wall clock jumps by \(by.milliseconds) ms" }
         if environment.hosts[host].status == .up { arrive(.wallClock, host) }
     }

@@ -362,7 +362,8 @@ extension PeerMessage {
     var isSentOncePerLink: Bool {
         switch self {
         case .hello, .assignID, .removed: true
-        case .raft, .images, .signal, .deliveries, .storage, .clusterStatus, .retirementReport:
+        case .raft, .images, .signal, .deliveries, .storage, .clusterStatus, .retirementReport,
+            .clock:
             false
         }
     }

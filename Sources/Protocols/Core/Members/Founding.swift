@@ -81,14 +81,13 @@ extension NodeCore {
         guard state.numbering.isPending, hello.restored != nil, members.contains(peer) else {
             return
         }
-        let isPlausible = Numbering.plausibleTimes.contains(hello.clock.milliseconds)
-        founding.clocks[peer] = isPlausible ? WallReading(time: hello.clock, at: now) : nil
+        founding.clocks[peer] =
+            hello.clock.isPlausible ? WallReading(time: hello.clock, at: now) : nil
     }
 
     /// The median of the founders' plausible clocks, so that one of three may be wrong.
     var foundersTime: WallTime? {
-        let times = ([wallTime] + founding.clocks.map { $0.value.read(now) })
-            .filter { Numbering.plausibleTimes.contains($0.milliseconds) }
+        let times = ([wallTime] + founding.clocks.map { $0.value.read(now) }).filter(\.isPlausible)
         return times.isEmpty ? nil : times.sorted()[times.count / 2]
     }
 

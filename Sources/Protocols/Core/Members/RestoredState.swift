@@ -44,12 +44,14 @@ extension ReplicatedState {
         // The new cluster has no members that run an older release.
         state.clusterVersion = state.newestVersion
         state.founders = []
+        state.clockOrigins = clockOrigins.inherited(by: founders, from: members)
         // The founders learn each other's incarnations from their hellos.
         state.members = founders.sorted().map { Member(id: $0, incarnation: Incarnation(0)) }
         state.learners = []
         state.sessions.resetIncarnations()
         state.services.change(Members.self) { $0 = $0.restored }
         state.services.change(Images.self) { $0.keep(images, at: founders) }
+        state.hideEndedItems()
         return state
     }
 

@@ -314,4 +314,6 @@ public enum PeerMessage: Equatable, Sendable {
     indirect case deliveries(caller: String, work: UInt32)
     /// From a voter to its leader, while a member is retiring.
     indirect case retirementReport(RetirementReport)
+    /// The sender's wall clock, before its response to a candidate of this term; see `ClockOrigins`.
+    case clock(WallTime, Term)
 }

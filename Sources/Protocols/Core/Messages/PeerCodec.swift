@@ -27,6 +27,7 @@ extension PeerMessage {
         case .images(let message): writer.write(kind: Kind.images.rawValue, message)
         case .assignID(let id): writer.write(kind: Kind.assignID.rawValue, id)
         case .clusterStatus(let isLive): writer.write(kind: Kind.clusterStatus.rawValue, isLive)
+        case .clock(let time, let term): writer.write(kind: Kind.clock.rawValue, time, term)
         case .removed: writer.write(byte: Kind.removed.rawValue)
         case .signal(let signal, let index): writer.write(kind: Kind.signal.rawValue, signal, index)
         case .storage(let message): Self.write(message, to: &writer)
@@ -70,6 +71,7 @@ extension PeerMessage {
         case .images: self = .images(try reader.read())
         case .assignID: self = .assignID(try reader.read())
         case .clusterStatus: self = .clusterStatus(isLive: try reader.read())
+        case .clock: self = try reader.read(Self.clock)
         case .removed: self = .removed
         case .signal: self = .signal(try reader.read(), after: try reader.read())
         case .snapshotRequest: self = .storage(.snapshotRequest(after: try reader.read()))

@@ -47,4 +47,6 @@ public enum Operation: Equatable, Sendable {
     case withdrawWaits(of: SessionID)
     /// An operator accepts that a block is damaged on all members.
     indirect case giveUp(BlockLoss)
+    /// Sets the origin of the clock of the session's node, as measured in a term; see `ClockOrigins`.
+    case recordClock(origin: WallTime, term: Term)
 }

@@ -132,7 +132,7 @@ extension Operation: Wire {
     var encodedSize: Int {
         switch self {
         case .openNodeSession, .openClientSession, .keepAlive, .expireSessions, .withdrawWaits,
-            .giveUp:
+            .giveUp, .recordClock:
             64
         case .service(let command): 64 + command.key.utf8.count + command.body.count
         case .cancel(_, _, let key): 64 + key.utf8.count
@@ -158,6 +158,7 @@ extension Operation: Wire {
             writer.write(kind: 5, sequence, UInt64(service), key)
         case .withdrawWaits(let session): writer.write(kind: 7, session)
         case .giveUp(let loss): writer.write(kind: 8, loss)
+        case .recordClock(let origin, let term): writer.write(kind: 10, origin, term)
         }
     }
 
@@ -174,6 +175,7 @@ extension Operation: Wire {
             self = .cancel(sequence: sequence, service: service, key: try reader.read())
         case 7: self = .withdrawWaits(of: try reader.read())
         case 8: self = .giveUp(try reader.read())
+        case 10: self = try reader.read(Self.recordClock)
         default: throw .malformed
         }
     }

@@ -23,7 +23,7 @@ public struct ApplyReport: Equatable, Sendable {
 ///
 /// ## Overview
 /// `apply` depends only on the state and the entry. Time is the entry's stamp, which never goes
-/// back; wall-clock times in commands are only passed through. Any payload is safe to apply: one
+/// back, plus the downtime that elections have counted. Any payload is safe to apply: one
 /// that cannot be decoded changes nothing but the digest.
 ///
 /// ## Function
@@ -47,6 +47,7 @@ public struct ReplicatedState: Equatable, Sendable {
     /// The members that receive the log but do not vote.
     public package(set) var learners: [Member] = []
     public package(set) var numbering = Numbering()
+    package internal(set) var clockOrigins = ClockOrigins()
     public package(set) var sessions = Sessions()
     public package(set) var services: ServiceTable
     /// A digest of all entries' effects, on which replicas must agree.
@@ -121,11 +122,13 @@ public struct ReplicatedState: Equatable, Sendable {
         var entry = AppliedEntry(
             index: logged.index, stamp: stamp, numbering: numbering, version: effectiveVersion,
             members: members, ticket: .noCommand, limits: limits)
+        entry.downtime = services.downtime
+        hideEndedItems()
         entry.isMetered = isMetered
         entry.reportsAllRoomChanges = services.followsRooms
         swap(&entry.effects, &effects)
         switch logged.kind {
-        case .noop: break
+        case .noop: applyNoop(logged.payload, &entry)
         case .command where logged.payload.first == Command.sharedFormat:
             applySharedEntry(logged.payload, &entry)
         case .command: applyCommand(logged.payload, &entry)
@@ -176,6 +179,7 @@ public struct ReplicatedState: Equatable, Sendable {
             raised.clusterVersion > clusterVersion
         else { return }
         clusterVersion = raised.clusterVersion
+        hideEndedItems()
         entry.marks.insert(.clusterVersionRaised)
     }
 
@@ -193,7 +197,7 @@ public struct ReplicatedState: Equatable, Sendable {
         var digest = Digest(rollingDigest)
         digest.combine(logged.index.rawValue)
         digest.combine(logged.term.rawValue << 8 | UInt64(logged.kind.rawValue))
-        digest.combine(UInt64(bitPattern: stamp.nanoseconds))
+        digest.combine(UInt64(bitPattern: calendarTime.nanoseconds))
         if !effects.list.isEmpty {
             effects.write(to: &scratch)
             digest.combine(scratch.bytes)
@@ -364,6 +368,9 @@ public struct ReplicatedState: Equatable, Sendable {
         case .expireSessions(let at):
             expire(at: at, &entry)
             return .done
+        case .recordClock(let origin, let term):
+            recordClock(origin, measuredIn: term, entry)
+            return .done
         case .giveUp(let loss):
             services.giveUp(loss, &entry)
             return .done
@@ -472,7 +479,9 @@ extension Operation {
     fileprivate var isRepeatable: Bool {
         switch self {
         case .keepAlive, .expireSessions: true
-        case .openNodeSession, .openClientSession, .service, .cancel, .withdrawWaits, .giveUp: false
+        case .openNodeSession, .openClientSession, .service, .cancel, .withdrawWaits, .giveUp,
+            .recordClock:
+            false
         }
     }
 }

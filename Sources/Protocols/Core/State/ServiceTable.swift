@@ -10,8 +10,12 @@ public struct ServiceTable: Sendable {
     /// The memory of all services except chat.
     public private(set) var otherByteCount = 0
     private var otherNominalByteCount = 0
-    /// The earliest expiry in any of `others`.
+    /// The earliest expiry in those of `others` that follow cluster time.
     public private(set) var nextExpiry: ClusterTime?
+    /// The earliest expiry in the rest of them, as a calendar time.
+    package private(set) var nextCalendarExpiry: ClusterTime?
+    /// By how much calendar time is ahead of cluster time.
+    public internal(set) var downtime = Interval.zero
     /// Those of `payloads`.
     package private(set) var payloadSizes = BlockSizes()
     /// Which of `others` has payloads; nil while there are none.
@@ -24,6 +28,7 @@ public struct ServiceTable: Sendable {
         let type: any Service.Type
         let since: UInt32
         let keepsRecords: Bool
+        let countsDowntime: Bool
         var values = ServiceSummary.empty
     }
 
@@ -32,7 +37,9 @@ public struct ServiceTable: Sendable {
     public init(_ types: [any Service.Type]) {
         others = types.map { $0.init() }
         summaries = types.map {
-            Summary(number: $0.number, type: $0, since: $0.since, keepsRecords: $0.keepsRecords)
+            Summary(
+                number: $0.number, type: $0, since: $0.since, keepsRecords: $0.keepsRecords,
+                countsDowntime: $0.countsDowntime)
         }
     }
 
@@ -95,8 +102,10 @@ public struct ServiceTable: Sendable {
 
     /// Nil if no service can decode the query.
     public func answer(_ query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
-        if query.service == Chat.number { return chat.answer(encoded: query, at: time) }
-        return index(of: query.service).flatMap { others[$0].answer(encoded: query, at: time) }
+        if query.service == Chat.number { return chat.answer(encoded: query, at: time + downtime) }
+        guard let index = index(of: query.service) else { return nil }
+        let time = summaries[index].countsDowntime ? time + downtime : time
+        return others[index].answer(encoded: query, at: time)
     }
 
     /// See `Service.finalize`.
@@ -212,8 +221,16 @@ public struct ServiceTable: Sendable {
         metering(index, &entry, key: key) { $0.cancel(ticket, of: key, &$1) }
     }
 
-    mutating func expire(_ entry: inout AppliedEntry) {
-        for index in others.indices { metering(index, &entry) { $0.expire(&$1) } }
+    mutating func hide(endedBy time: ClusterTime) {
+        for index in others.indices where summaries[index].countsDowntime {
+            others[index].hide(endedBy: time)
+        }
+    }
+
+    mutating func expire(_ entry: inout AppliedEntry, onlyByCalendar: Bool = false) {
+        for index in others.indices where summaries[index].countsDowntime || !onlyByCalendar {
+            metering(index, &entry) { $0.expire(&$1) }
+        }
         entry.reportsAllRoomChanges = followsRooms
         meteringChat(&entry) { $0.expire(&$1) }
         if !entry.roomChanges.isEmpty { reactToRoomChanges(&entry) }
@@ -309,7 +326,11 @@ public struct ServiceTable: Sendable {
             followsRooms = summaries.contains { $0.values.followsRooms }
         }
         guard new.nextExpiry != old.nextExpiry else { return }
-        nextExpiry = summaries.reduce(nil) { earliest($0, $1.values.nextExpiry) }
+        let countsDowntime = summaries[index].countsDowntime
+        let next: ClusterTime? = summaries.reduce(nil) {
+            $1.countsDowntime == countsDowntime ? earliest($0, $1.values.nextExpiry) : $0
+        }
+        if countsDowntime { nextCalendarExpiry = next } else { nextExpiry = next }
     }
 }
 
@@ -319,15 +340,22 @@ extension ServiceTable {
         var bytes = 0
         var nominalBytes = 0
         var expiry: ClusterTime?
+        var calendarExpiry: ClusterTime?
         for service in others {
             bytes += service.byteCount
             nominalBytes += service.nominalByteCount
-            expiry = earliest(expiry, service.nextExpiry)
+            if Swift.type(of: service).countsDowntime {
+                calendarExpiry = earliest(calendarExpiry, service.nextExpiry)
+            } else {
+                expiry = earliest(expiry, service.nextExpiry)
+            }
         }
         check(
             "the sizes of the services add up",
             otherByteCount == bytes && otherNominalByteCount == nominalBytes)
-        check("the leader knows the next expiry of any service", nextExpiry == expiry)
+        check(
+            "the leader knows the next expiry of any service",
+            nextExpiry == expiry && nextCalendarExpiry == calendarExpiry)
         checkSummaries(&check)
     }
 
@@ -357,7 +385,7 @@ extension ServiceTable {
 extension ServiceTable: Equatable {
     public static func == (a: ServiceTable, b: ServiceTable) -> Bool {
         func isEqual<Value: Equatable>(_ a: Value, _ b: Any) -> Bool { a == b as? Value }
-        return a.all.elementsEqual(b.all) { isEqual($0, $1) }
+        return a.downtime == b.downtime && a.all.elementsEqual(b.all) { isEqual($0, $1) }
     }
 }
 

@@ -44,7 +44,6 @@ extension ReplicatedState {
 
     /// When the next session or service item expires. The leader then proposes `expireSessions`.
     public var nextExpiry: ClusterTime? {
-        earliest(
-            sessions.nextExpiry(limits), earliest(services.nextExpiry, services.chat.nextExpiry))
+        earliest(sessions.nextExpiry(limits), earliest(services.nextExpiry, nextCalendarExpiry))
     }
 }

@@ -107,6 +107,7 @@ package struct StateDecoder: Sendable {
             guard position.service > 0 else {
                 try position.state.sessions.checkNodes()
                 try position.reader.finish()
+                position.state.hideEndedItems()
                 return true
             }
         } else if case let kind = try position.reader.stream.byte(), kind > 0 {
@@ -154,6 +155,7 @@ extension ReplicatedState {
                 stream.write(fields: members, learners)
             }
             stream.write(fields: numbering)
+            writeDowntime(to: &stream)
             stream.write(fixed64: rollingDigest)
             stream.write(count: checkpoints.count)
             for checkpoint in checkpoints {
@@ -183,6 +185,7 @@ extension ReplicatedState {
         guard numbering.isPlain || clusterVersion.supports(.clockNumbering) else {
             throw .malformed
         }
+        try readDowntime(from: &reader.stream)
         rollingDigest = try reader.stream.fixed64()
         for _ in 0..<(try reader.stream.count(limit: ReplicatedState.checkpointLimit)) {
             let index = LogIndex(try reader.stream.number())

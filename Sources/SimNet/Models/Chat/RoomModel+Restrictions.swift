@@ -15,7 +15,7 @@ extension RoomModel {
         let until = terms.duration.map { WallTime(milliseconds: at.milliseconds + $0.milliseconds) }
         new.imposedBy = moderator
         new.details = RestrictionDetails(at: at, until: until, reason: terms.reason)
-        new.end = terms.duration.map { stamp + $0 }
+        new.end = terms.duration.map { calendarTime + $0 }
         var kept = self[number].restrictions[TextKey(name)] ?? []
         if new.end == nil, version.supports(.addedRestrictions) {
             // Among equals the oldest is shown, unless the new one corrects its reason.
@@ -51,7 +51,7 @@ extension RoomModel {
 
     mutating func expireRestrictions() {
         for _ in 0..<limits.expiriesPerEntry {
-            guard let (time, room, user) = restrictionEnds.first, time <= stamp,
+            guard let (time, room, user) = restrictionEnds.first, time <= calendarTime,
                 let number = find(room)
             else { return }
             let ended = self[number].records(of: user.text)[0]

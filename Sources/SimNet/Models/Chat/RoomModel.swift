@@ -20,6 +20,7 @@ struct RoomModel: Sendable {
     /// The entry that is being applied, or was applied last.
     private(set) var index = LogIndex.zero
     private(set) var stamp = ClusterTime.zero
+    private(set) var calendarTime = ClusterTime.zero
     private(set) var limits: StateLimits
     /// The cluster version.
     var version = NodeConfiguration.foundingVersion
@@ -106,9 +107,10 @@ struct RoomModel: Sendable {
 
     // MARK: Entries
 
-    mutating func begin(_ index: LogIndex, _ stamp: ClusterTime) {
+    mutating func begin(_ index: LogIndex, _ stamp: ClusterTime, downtime: Interval) {
         self.index = index
         self.stamp = stamp
+        calendarTime = stamp + downtime
     }
 
     /// Every entry ends with the calls to other clusters and with a little cleanup.

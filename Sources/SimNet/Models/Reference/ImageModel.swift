@@ -48,7 +48,7 @@ struct ImageModel: Sendable {
             }
             images[id] = Image(
                 properties: new, owner: owner, room: new.room, reserved: reserved,
-                progressAt: entry.stamp)
+                progressAt: entry.calendarTime)
             guard case .begin = command, new.length > 0 else { return .done(.made) }
             return apply(.take, to: id, entry)
         case (_, nil): return .refused(.absent)
@@ -57,9 +57,9 @@ struct ImageModel: Sendable {
             images[id] = nil
             return .done(.removed)
         case (.take, var image?):
-            if image.isComplete { return .refused(.state(view(image, at: entry.stamp))) }
+            if image.isComplete { return .refused(.state(view(image, at: entry.calendarTime))) }
             image.lease = entry.fence
-            image.progressAt = entry.stamp
+            image.progressAt = entry.calendarTime
             images[id] = image
             let lease = UploadLease(
                 number: entry.fence, start: image.offset, length: image.properties.length,
@@ -94,7 +94,7 @@ struct ImageModel: Sendable {
             return .refused(.superseded)
         }
         for holder in new.holders { image.held[holder] = image.offset }
-        image.progressAt = entry.stamp
+        image.progressAt = entry.calendarTime
         images[id] = image
         return .done(.added(image.offset))
     }

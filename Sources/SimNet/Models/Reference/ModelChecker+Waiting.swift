@@ -76,6 +76,12 @@ extension ModelChecker {
         }
         // Only single-key watches are compared. Membership rows also depend on the other nodes.
         guard ServiceModel.covers(query.service), !query.isListQuery else { return true }
+        // The watch of a value that has ended lasts until the value is removed, which is due.
+        if query.service == Cache.number,
+            node.state.services.state(of: Cache.self)?.hides(query.key) == true
+        {
+            return true
+        }
         // Evicting a job changes its fingerprint, but not the answer.
         return !node.state.blocks(readBy: query).isEmpty
             || node.state.fingerprint(of: query) == known

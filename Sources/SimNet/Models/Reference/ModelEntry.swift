@@ -8,6 +8,8 @@ struct CommandID: Hashable, Sendable {
 struct ModelEntry: Sendable {
     var index = LogIndex.zero
     var stamp = ClusterTime.zero
+    var downtime = Interval.zero
+    var calendarTime: ClusterTime { stamp + downtime }
     var limits = StateLimits()
     /// The cluster version, which decides the rules.
     var version = NodeConfiguration.newestVersion

@@ -7,6 +7,8 @@ struct ServiceModel: Sendable {
     /// It is here because a batch may roll it back.
     var rooms: RoomModel
     private(set) var cache = SortedMap<TextKey, CachedValue>()
+    /// The values that have ended, but are not removed yet. They count as absent.
+    private(set) var endedValues = SortedMap<TextKey, CachedValue>()
     private var lastCacheVersion: UInt64 = 0
     private var removals = RemovalModel()
     private(set) var registers = SortedMap<TextKey, RegisterValue>()
@@ -58,11 +60,20 @@ struct ServiceModel: Sendable {
 
     // MARK: Entries
 
-    mutating func begin(_ index: LogIndex, _ stamp: ClusterTime) {
+    mutating func begin(
+        _ index: LogIndex, _ stamp: ClusterTime, downtime: Interval, hidesEndedValues: Bool
+    ) {
         entry.index = index
         entry.stamp = stamp
         entry.version = images.version
+        entry.downtime = downtime
         entry.settled = []
+        guard hidesEndedValues else { return }
+        for (key, value) in cache where value.end.map({ $0 <= entry.calendarTime }) == true {
+            endedValues[key] = value
+            cache[key] = nil
+            lastExpiry = index
+        }
     }
 
     /// Finishes an entry by recording the answers that it produced for waiting commands.
@@ -76,7 +87,8 @@ struct ServiceModel: Sendable {
             recordChange(command.service, command.key)
             expect(.done(answer), of: command, commandID)
         }
-        for id in images.hide(at: entry.stamp, unless: { [rooms] in rooms.find($0) != nil }) {
+        for id in images.hide(at: entry.calendarTime, unless: { [rooms] in rooms.find($0) != nil })
+        {
             recordChange(Images.number, id.text)
         }
     }
@@ -228,7 +240,9 @@ struct ServiceModel: Sendable {
             return if case .failed = answer { .refused(bytes) } else { .done(bytes) }
         }
         if let change = command.command(to: Cache.self) {
-            return apply(change, to: TextKey(command.key)).encoded
+            let key = TextKey(command.key)
+            defer { if cache.contains(key) { endedValues[key] = nil } }
+            return apply(change, to: key).encoded
         }
         if let change = command.command(to: Registers.self) {
             return apply(change, to: TextKey(command.key)).encoded
@@ -260,7 +274,7 @@ struct ServiceModel: Sendable {
             }
             let version = nextCacheVersion()
             cache[key] = CachedValue(
-                value, version: version, end: lifetime.map { entry.stamp + $0 })
+                value, version: version, end: lifetime.map { entry.calendarTime + $0 })
             return .done(.written(version: version))
         case .remove(let expected):
             guard expected ?? current == current else {
@@ -269,19 +283,20 @@ struct ServiceModel: Sendable {
             let isRecorded = images.version.supports(.recentRemovals)
             guard current > 0 || isRecorded else { return .refused(.absent) }
             cache[key] = nil
+            endedValues[key] = nil
             let version = nextCacheVersion()
             if isRecorded { removals.versions[key] = version }
             return current > 0 ? .done(.removed(version: version)) : .refused(.absent)
         case .fill(let value, let miss, let lifetime):
             let isOutdated =
-                miss > lastCacheVersion
+                miss > lastCacheVersion || endedValues[key]?.version ?? 0 > miss
                 || removals.outdates(key, missedAt: miss, limit: entry.limits.cacheRemovals)
             guard current > 0 || !isOutdated else { return .refused(.outdated) }
             return apply(.put(value, ifVersion: 0, life: lifetime), to: key)
         case .increment(let amount, let lifetime):
             // A value whose time is up counts as missing, even if no entry has removed it yet.
             let value = cache[key].flatMap {
-                $0.end ?? .init(nanoseconds: .max) > entry.stamp ? $0 : nil
+                $0.end ?? .init(nanoseconds: .max) > entry.calendarTime ? $0 : nil
             }
             guard let old = value.map({ Int(String(decoding: $0.bytes, as: UTF8.self)) }) ?? 0
             else {
@@ -290,10 +305,11 @@ struct ServiceModel: Sendable {
             let (sum, isOverflow) = old.addingReportingOverflow(amount)
             guard !isOverflow else { return .refused(.overflow) }
             let takesLifetime = value == nil || images.version.supports(.lifetimeByIncrement)
-            let end = value?.end ?? (takesLifetime ? lifetime.map { entry.stamp + $0 } : nil)
+            let end = value?.end ?? (takesLifetime ? lifetime.map { entry.calendarTime + $0 } : nil)
             let version = nextCacheVersion()
             cache[key] = CachedValue(Array("\(sum)".utf8), version: version, end: end)
-            return .done(.incremented(sum, version: version, life: end.map { $0 - entry.stamp }))
+            return .done(
+                .incremented(sum, version: version, life: end.map { $0 - entry.calendarTime }))
         }
     }
 
@@ -446,12 +462,20 @@ struct ServiceModel: Sendable {
 
     /// When the next lease, wait, cache value or idempotency key expires.
     var nextExpiry: ClusterTime? {
-        let values = cache.compactMap { $0.value.end }.min()
+        let dates = valueEnds.map(\.0) + [images.nextExpiry, rooms.restrictionEnds.first?.time]
         let expiries = [
-            locks.nextExpiry, queues.nextExpiry, values, keyedBatches.map(\.value.expiresAt).min(),
+            locks.nextExpiry, queues.nextExpiry, keyedBatches.map(\.value.expiresAt).min(),
         ]
-        return (expiries + [images.nextExpiry, rooms.restrictionEnds.first?.time])
-            .compactMap { $0 }.min()
+        return (expiries + dates.map(clusterTime)).compactMap { $0 }.min()
+    }
+
+    /// The calendar times at which values are to be removed.
+    private var valueEnds: [(ClusterTime?, TextKey)] {
+        (Array(cache) + Array(endedValues)).map { ($0.value.end, $0.key) }
+    }
+
+    private func clusterTime(of calendarTime: ClusterTime?) -> ClusterTime? {
+        calendarTime.map { $0 + (.zero - entry.downtime) }
     }
 
     /// The name of what `nextExpiry` stands for, as in a trace.
@@ -462,30 +486,33 @@ struct ServiceModel: Sendable {
         let keys: [(kind: String, key: TextKey?)] = [
             (Locks.name, lock?.key),
             (Queues.name, queues.queues.first { $0.value.nextExpiry == time }?.key),
-            (Cache.name, cache.first { $0.value.end == time }?.key),
+            (Cache.name, valueEnds.first { clusterTime(of: $0.0) == time }?.1),
             ("the idempotency key", keyedBatches.first { $0.value.expiresAt == time }?.key),
-            (Images.name, images.expiries.first { $0.0 == time }?.1),
+            (Images.name, images.expiries.first { clusterTime(of: $0.0) == time }?.1),
         ]
         for case (let kind, let key?) in keys { return "\(kind) \(key.text)" }
-        return rooms.restrictionEnds.first { $0.time == time }
+        return rooms.restrictionEnds.first { clusterTime(of: $0.time) == time }
             .map { "the restriction of \($0.user.text) in room \($0.room)" }
             ?? "an image of a deleted room"
     }
 
-    mutating func expire() {
+    mutating func expire(onlyByCalendar: Bool = false) {
         guard let next = nextExpiry, next <= entry.stamp else { return }
         lastExpiry = entry.index
-        locks.expire(&entry)
-        queues.expire(&entry)
-        images.expire(stalled: due(images.expiries))
-        for key in due(cache.map { ($0.value.end, $0.key) }) {
+        if !onlyByCalendar {
+            locks.expire(&entry)
+            queues.expire(&entry)
+            for key in due(keyedBatches.map { ($0.value.expiresAt, $0.key) }, at: entry.stamp) {
+                keyedBatches[key] = nil
+            }
+        }
+        images.expire(stalled: due(images.expiries, at: entry.calendarTime))
+        for key in due(valueEnds, at: entry.calendarTime) {
             if images.version.supports(.recentRemovals) {
-                removals.versions[key] = cache[key]?.version
+                removals.versions[key] = (cache[key] ?? endedValues[key])?.version
             }
             cache[key] = nil
-        }
-        for key in due(keyedBatches.map { ($0.value.expiresAt, $0.key) }) {
-            keyedBatches[key] = nil
+            endedValues[key] = nil
         }
         rooms.expireRestrictions()
         runSources()
@@ -494,9 +521,9 @@ struct ServiceModel: Sendable {
     /// How many leases, waits, delays, values and keys have expired, but are not removed yet.
     var overdueCount: Int {
         guard let next = nextExpiry, next <= entry.stamp else { return 0 }
-        var times: [ClusterTime?] = images.expiries.map(\.0) + cache.values.map(\.end)
+        var times = (images.expiries + valueEnds).map { clusterTime(of: $0.0) }
         times += keyedBatches.values.map(\.expiresAt)
-        times += rooms.restrictionEnds.map(\.time)
+        times += rooms.restrictionEnds.map { clusterTime(of: $0.time) }
         for lock in locks.locks.values { times += (lock.holders + lock.waiters).map(\.expiresAt) }
         for queue in queues.queues.values {
             times += queue.jobs.map(\.view.dueAt)
@@ -506,9 +533,9 @@ struct ServiceModel: Sendable {
     }
 
     /// The keys that this entry expires: the earliest ones, up to the limit.
-    private func due(_ expiries: [(ClusterTime?, TextKey)]) -> [TextKey] {
+    private func due(_ expiries: [(ClusterTime?, TextKey)], at now: ClusterTime) -> [TextKey] {
         var due: [(ClusterTime, TextKey)] = []
-        for case (let time?, let key) in expiries where time <= entry.stamp {
+        for case (let time?, let key) in expiries where time <= now {
             due.append((time, key))
         }
         return due.sorted { $0 < $1 }.prefix(entry.limits.expiriesPerEntry).map(\.1)
@@ -542,7 +569,8 @@ struct ServiceModel: Sendable {
     var tables: ServiceTables {
         ServiceTables(
             locks: locks, queues: queues, images: images, cache: cache,
-            lastCacheVersion: lastCacheVersion, registers: registers)
+            lastCacheVersion: lastCacheVersion, endedValues: endedValues, registers: registers,
+            downtime: entry.downtime)
     }
 
     /// Those of `answers` that no later one has replaced, as the end of a wait or a bulk does.

@@ -5,14 +5,19 @@ struct ServiceTables: Sendable {
     let images: ImageModel
     let cache: SortedMap<TextKey, CachedValue>
     let lastCacheVersion: UInt64
+    let endedValues: SortedMap<TextKey, CachedValue>
     let registers: SortedMap<TextKey, RegisterValue>
+    let downtime: Interval
 
     /// The cluster time at which a query was answered, if the answer reveals it. It is known to be
     /// no earlier than `stamp`.
     func time(of answer: ServiceMessage, since stamp: ClusterTime) -> ClusterTime? {
-        if case .list(_, _, let time)? = answer.answer(of: Cache.self) { return time }
+        if case .list(_, _, let time)? = answer.answer(of: Cache.self) {
+            return time + (.zero - downtime)
+        }
         if let told = answer.answer(of: Images.self) {
-            return images.time(of: told, about: answer.key, since: stamp)
+            return images.time(of: told, about: answer.key, since: stamp + downtime)
+                .map { $0 + (.zero - downtime) }
         }
         switch answer.answer(of: Locks.self) {
         case .state(let view)?:
@@ -40,13 +45,18 @@ struct ServiceTables: Sendable {
             return request.answer(queues.answer(query, of: request.key, at: now).encoded())
         case Images.number:
             guard let query = try? ImageLookup(decoding: request.body) else { return nil }
-            return request.answer(images.answer(query, of: TextKey(request.key), at: now).encoded())
+            return request.answer(
+                images.answer(query, of: TextKey(request.key), at: now + downtime).encoded())
         case Cache.number where request.isListQuery:
-            let keys = cache.filter { $0.key >= TextKey(request.key) }
-                .map { CachedKey($0.key.text, $0.value) }
-            let page = Array(keys.prefix(locks.limits.cacheKeysPerPage))
-            let next = keys.dropFirst(page.count).first?.key
-            return request.answer(CacheAnswer.list(page, next: next, at: now).encoded())
+            // A page is shorter by the values that have ended.
+            let keys = (cache.keys + endedValues.keys).filter { $0 >= TextKey(request.key) }
+                .sorted()
+            let limit = locks.limits.cacheKeysPerPage
+            let page = keys.prefix(limit).compactMap { key in
+                cache[key].map { CachedKey(key.text, $0) }
+            }
+            let next = keys.dropFirst(limit).first?.text
+            return request.answer(CacheAnswer.list(page, next: next, at: now + downtime).encoded())
         case Cache.number where request.body == CacheQuery.invalidation.encoded():
             return request.answer(CacheAnswer.current.encoded())
         case Cache.number:

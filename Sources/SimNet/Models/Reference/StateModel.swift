@@ -43,10 +43,13 @@ struct StateModel: Sendable {
         commandCount += commands.count
         index = entry.index
         stamp = max(stamp, entry.stamp)
-        services.begin(index, stamp)
         services.choices = witness.apply(entry, commands)
+        // `CalendarChecker` judges how much downtime is counted.
+        let downtime = witness.state.services.downtime
+        let countsDowntime = witness.state.effectiveVersion.supports(.downtime)
+        services.begin(index, stamp, downtime: downtime, hidesEndedValues: countsDowntime)
         defer { services.finish(closing: closing) }
-        rooms.begin(index, stamp)
+        rooms.begin(index, stamp, downtime: downtime)
         defer { rooms.finish() }
         switch entry.kind {
         case .command:
@@ -72,7 +75,8 @@ struct StateModel: Sendable {
             services.images.version = max(services.images.version, raised.clusterVersion)
             services.locks.version = max(services.locks.version, raised.clusterVersion)
             rooms.version = max(rooms.version, raised.clusterVersion)
-        case .noop, .checkpoint: break
+        case .noop: if countsDowntime { services.expire(onlyByCalendar: true) }
+        case .checkpoint: break
         }
     }
 
@@ -97,7 +101,7 @@ struct StateModel: Sendable {
                 CommandID(session: command.session, sequence: sequence), of: service, key)
         case .withdrawWaits(let session): services.withdrawWaits(of: session)
         case .giveUp(let loss): giveUp(loss)
-        case .keepAlive: break
+        case .keepAlive, .recordClock: break
         }
     }
 }

@@ -5,7 +5,7 @@ enum ReportText {
     static func text(_ message: PeerMessage) -> String {
         switch message {
         case .hello, .images, .assignID, .removed, .signal, .deliveries, .storage, .clusterStatus,
-            .retirementReport:
+            .retirementReport, .clock:
             Trace.readable(Trace.text(message))
         case .raft(let message): Trace.text(message.body)
         }

@@ -137,6 +137,7 @@ package enum Trace {
         case .removed: "removed"
         case .signal(let signal, _): "signal \(signal.name)"
         case .deliveries(let caller, let work): "deliveries for \(caller): \(work)"
+        case .clock(let time, _): "wallClock \(time.milliseconds)"
         case .clusterStatus(let isLive): "its cluster is \(isLive ? "live" : "down")"
         case .storage(.diskBudget): "disk budget"
         case .storage(.snapshotRequest(let index)): "wants a snapshot after \(index.rawValue)"
