@@ -55,15 +55,20 @@ export const SHIPS_WITH_NODE = Symbol("ships with the node");
 
 export class Client {
   #ca;
+  #draining = new Scope();
   #closing = new Scope();
   #closed = new Scope();
   #position;
   #permits = new Semaphore(MAX_CONCURRENT_CALLS);
   /** @type {Set<Promise<unknown>>} */
   #tasks = new Set();
+  /** @type {Set<Promise<unknown>>} */
+  #workers = new Set();
   /** @type {Promise<import("./platform.js").Platform> | undefined} */
   #platform;
   /** Aborted when `close` is called. */
+  draining = this.#draining.signal;
+  /** Aborted as soon as the workers have ended too. Until then, their handlers need the client. */
   closing = this.#closing.signal;
   /** Aborted shortly afterwards, when the time to release locks and jobs is up. */
   closed = this.#closed.signal;
@@ -104,8 +109,26 @@ export class Client {
     return task.finally(() => this.#tasks.delete(task));
   }
 
+  /**
+   * Keeps the client open until a worker has ended.
+   * @param {Promise<void>} worker
+   */
+  trackWorker(worker) {
+    this.#workers.add(worker);
+    return worker.finally(() => this.#workers.delete(worker));
+  }
+
   async close() {
+    const closed = this.#shutDown();
+    const job = (await this.#platform)?.currentJob?.getStore();
+    // A handler would wait for itself.
+    if (job?.client !== this || job.isReleased) await closed;
+  }
+
+  async #shutDown() {
     const reason = new Unavailable("The client is closed.");
+    this.#draining.abort(reason);
+    if (this.#workers.size > 0) await Promise.allSettled(this.#workers);
     this.#closing.abort(reason);
     Promise.allSettled(this.#tasks).then(() => this.#closed.abort(reason));
     await sleep(CLOSE_TIMEOUT, this.closed);

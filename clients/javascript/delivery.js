@@ -17,7 +17,6 @@ import { build } from "./request.js";
  * @typedef {{timeout: number, until: AbortSignal}} Policy
  */
 
-const MAX_RETRY_DELAY = 60;
 const MAX_RESULT_BYTES = 64 << 10;
 /** Far more than a node accepts, and far less than what overflows the stack in a later encoding. */
 const MAX_RESULT_DEPTH = 128;
@@ -47,7 +46,7 @@ export class Delivery {
     this.#json = json;
     this.#policy = policy;
     this.what = `job ${json.id} of "${queue}"`;
-    this.context = new JobContext(json.ack_token, (cause) => this.#onWait(cause));
+    this.context = new JobContext(client, json.ack_token, (cause) => this.#onWait(cause));
     this.#spec = {
       what: this.what,
       seconds,
@@ -128,10 +127,7 @@ export class Delivery {
   /** @param {unknown} error */
   async fail(error) {
     const { processName: worker } = await this.#client.platform();
-    const { backoff = null, deliveries } = this.#json;
-    // An explicit delay would override the job's own backoff.
-    const delay = backoff === null ? Math.min(MAX_RETRY_DELAY, 2 ** (deliveries - 1)) : undefined;
-    const request = this.#request("queue.nack", { ...errorFields(error), worker }, { delay });
+    const request = this.#request("queue.nack", { ...errorFields(error), worker });
     await this.#client.request(request, this.#policy, STALE);
   }
 

@@ -20,10 +20,12 @@ export class JobContext {
   isReleased = false;
 
   /**
+   * @param {import("./client.js").Client} client That of the job's worker.
    * @param {string | undefined} ackToken
    * @param {(cause: Error) => void} onWait
    */
-  constructor(ackToken, onWait) {
+  constructor(client, ackToken, onWait) {
+    this.client = client;
     this.ackToken = ackToken;
     this.#onWait = onWait;
   }

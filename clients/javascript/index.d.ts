@@ -182,7 +182,10 @@ export class Parley {
   /** Succeeds even if the image does not exist. */
   deleteImage(id: string, options?: CallOptions): Promise<void>;
 
-  /** Stops all calls, rooms and workers within 2 s. Releases each lock whose body ends by then. */
+  /**
+   * Stops the workers as SIGTERM does. Then it stops all calls and rooms within 2 s, and releases
+   * each lock whose body ends by then. In a handler, it returns at once, except in a browser.
+   */
   close(): Promise<void>;
 }
 
@@ -250,7 +253,7 @@ export interface LockOptions extends CallOptions {
 export interface JobOptions {
   /** 0 to 9; the highest comes first. */
   priority?: number;
-  /** After this many deliveries the job becomes a dead letter. Default: 5. */
+  /** After this many deliveries the job becomes a dead letter. Default: 25. */
   attempts?: number;
   /** The jobs of a group run one at a time, in the order of sending. */
   group?: string;
@@ -258,7 +261,7 @@ export interface JobOptions {
   keep?: number;
   /** A delivery fails after this time, although its lease is renewed. */
   timeLimit?: number;
-  /** The delay after the first failure. It doubles with each further one. */
+  /** The delay after the first failure. It doubles with each one, up to an hour. Default: 1. */
   backoff?: number;
 }
 
@@ -526,7 +529,7 @@ export interface WorkOptions extends CallOptions {
   grace?: number;
   /**
    * If a handler outlasts its time limit or its lease by this long, the worker stops and `work`
-   * throws, so that a supervisor can restart the process. By default, that is only logged.
+   * throws, so that a supervisor can restart the process. Default: 30. `Infinity` only logs it.
    */
   hangTimeout?: number;
 }

@@ -219,7 +219,7 @@ export class Parley {
    * @param {import("./index.js").WorkOptions} options
    */
   async work(queue, handler, options = {}) {
-    await this.#client.track(new Worker(this.#client, queue, handler, options).run());
+    await this.#client.trackWorker(new Worker(this.#client, queue, handler, options).run());
   }
 
   /**

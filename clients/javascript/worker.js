@@ -74,22 +74,21 @@ export class Worker {
     this.#concurrency = concurrency;
     this.#lease = checkSeconds("lease", lease);
     this.#grace = checkSeconds("grace", grace);
-    this.#hangTimeout = checkSeconds("hangTimeout", options.hangTimeout ?? Infinity);
-    if (this.#hangTimeout === 0) throw new TypeError("hangTimeout must be positive, or undefined.");
+    this.#hangTimeout = checkSeconds("hangTimeout", options.hangTimeout ?? 30);
+    if (this.#hangTimeout === 0) throw new TypeError("hangTimeout must be positive, or Infinity.");
     this.#timeout = timeout;
     this.#signal = signal;
   }
 
   async run() {
-    const { closing } = this.#client;
-    closing.throwIfAborted();
-    const receiving = new Scope(this.#signal, closing, this.#failure.signal);
+    const { draining } = this.#client;
+    draining.throwIfAborted();
+    const receiving = new Scope(this.#signal, draining, this.#failure.signal);
     const stopHandlers = () => {
       this.#handlers.abort(new LeaseLost("The worker is stopping, and requeues the job."));
       this.#requests.defer(after(CLOSE_TIMEOUT, () => this.#requests.abort("the worker stopped")));
     };
     this.#requests.defer(onTerminate(() => receiving.abort(), stopHandlers));
-    this.#requests.defer(onAbort(closing, stopHandlers));
     onAbort(receiving.signal, () => {
       this.#releaseAcks();
       this.#requests.defer(after(this.#grace, stopHandlers));
@@ -296,7 +295,7 @@ export class Worker {
       if (!delivery.isCommitted && (lease.lost || lease.signal.aborted)) throw lease.signal.reason;
       settle = () => delivery.acknowledge(result, (...ack) => this.#hold(...ack));
     } catch (error) {
-      const isStopped = this.#handlers.signal.aborted || this.#client.closing.aborted;
+      const isStopped = this.#handlers.signal.aborted;
       const delay = isStopped ? 0 : delivery.isCommitted ? undefined : postponement(error);
       if (delay === undefined) this.#log(`The ${delivery.what} failed.`, error);
       // After a loss, the error is often only an AbortError that does not say why.
@@ -327,8 +326,10 @@ export class Worker {
         `The handler of the ${delivery.what} is still running after its time limit or the loss ` +
           "of its lease, and keeps other jobs from running.",
       );
-      schedule(Math.min(HUNG_AFTER, this.#hangTimeout), () => this.#log(error.message, error));
-      schedule(this.#hangTimeout, () => {
+      const limit = this.#hangTimeout;
+      const outlook = limit < Infinity ? ` At ${limit} s, the worker stops.` : "";
+      schedule(Math.min(HUNG_AFTER, limit), () => this.#log(error.message + outlook, error));
+      schedule(limit, () => {
         this.#failure.abort(error);
         running.abort(error);
       });

@@ -352,6 +352,43 @@ def test_a_stopping_worker_asks_for_a_refund(start: Start, cluster: Cluster, nam
     assert (stats(cluster, name)["depth"], stats(cluster, name)["dead_letters"]) == (1, 0)
 
 
+def test_closing_the_client_lets_the_running_job_finish(
+    start: Start, cluster: Cluster, name: str, tmp_path: Path
+) -> None:
+    data = {"until": str(tmp_path / "done"), "commit": name}
+    cluster.call("POST", f"/queue/{name}?attempts=1", data)
+    driver = start(cluster.nodes)
+    driver.begin("work", queue=name, concurrency=2, grace=3600, exit_at=str(tmp_path / "exit"))
+    assert "job" in driver.read()
+    until(lambda: stats(cluster, name)["waiting_consumers"], "the other handler to wait")
+    (tmp_path / "exit").touch()
+    until(lambda: not stats(cluster, name)["waiting_consumers"], "the worker to stop")
+    (tmp_path / "done").touch()
+    assert (driver.process.wait(TIMEOUT), stats(cluster, name)["completed_total"]) == (0, 1)
+
+
+def test_closing_the_client_returns_an_unfinished_job_with_its_attempt(
+    start: Start, cluster: Cluster, name: str, tmp_path: Path
+) -> None:
+    id = cluster.call("POST", f"/queue/{name}?attempts=1", {"until": "/nonexistent"})["id"]
+    driver = start(cluster.nodes)
+    driver.begin("work", queue=name, lease=3600, grace=0.1, exit_at=str(tmp_path / "exit"))
+    assert "job" in driver.read()
+    (tmp_path / "exit").touch()
+    assert driver.process.wait(TIMEOUT) == 0
+    until(lambda: not stats(cluster, name)["in_flight"], "the job to return", 20)
+    job = cluster.call("GET", f"/queue/{name}/messages/{id}")
+    assert (job["state"], job["deliveries"]) == ("ready", 0)
+
+
+def test_a_handler_may_close_its_own_client(start: Start, cluster: Cluster, name: str) -> None:
+    cluster.call("POST", f"/queue/{name}", {"close": True})
+    driver = start(cluster.nodes)
+    driver.begin("work", queue=name, grace=3600)
+    assert ("job" in driver.read(), driver.read(), driver.finish()) == (True, {"ok": None}, 0)
+    assert stats(cluster, name)["completed_total"] == 1
+
+
 # Data
 
 

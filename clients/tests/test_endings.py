@@ -135,11 +135,12 @@ def work(
         command = [sys.executable, *patch, DRIVERS / "endings.py", kind]
     environment = cluster.environment | {"PYTHONPATH": str(ROOT / "clients/python")}
 
-    def start(hang_timeout: float = 0) -> Worker:
+    def start(*hang_timeout: float) -> Worker:
+        """A timeout of 0 stands for none."""
         queue = f"endings-{secrets.token_hex(4)}"
         with (tmp_path / queue).open("wb") as log:
             process = subprocess.Popen(
-                [*command, queue, str(hang_timeout)], env=environment, stderr=log
+                [*command, queue, *map(str, hang_timeout)], env=environment, stderr=log
             )
         stack.callback(stack.enter_context(process).kill)
         return Worker(cluster, queue, process, tmp_path / queue)
@@ -165,12 +166,13 @@ def test_each_job_gets_an_outcome_and_frees_its_slot(work: Work, kind: str) -> N
 def test_a_worker_that_cannot_continue_ends_or_says_why(work: Work, kind: str) -> None:
     """The workers run side by side, because most of them wait for a time limit."""
 
-    def begin(ending: str, hang_timeout: float) -> tuple[Worker, str, str]:
-        worker = work(hang_timeout)
+    def begin(ending: str, *hang_timeout: float) -> tuple[Worker, str, str]:
+        worker = work(*hang_timeout)
         limit = "&time_limit=2" if ending in ("hangs", "crashes") else ""
         return worker, worker.send(ending, f"attempts=1{limit}"), worker.send("nothing")
 
     hung, _, waiting = begin("hangs", 0)
+    usual, _, _ = begin("hangs")
     runs = [(each, *begin(each.name, 0.1)) for each in FATAL_ENDINGS if kind in each.kinds]
     for ending, worker, id, following in runs:
         assert worker.process.wait(TIMEOUT) != 0, ending.name
@@ -178,3 +180,5 @@ def test_a_worker_that_cannot_continue_ends_or_says_why(work: Work, kind: str) -
         assert worker.job(following)["deliveries"] == 0, ending.name
     until(lambda: "still running" in hung.log.read_text(), "a message about the hung handler")
     assert (hung.process.poll(), hung.job(waiting)["deliveries"]) == (None, 0)
+    assert "the worker stops" not in hung.log.read_text()
+    until(lambda: "At 30 s, the worker stops" in usual.log.read_text(), "the default timeout")

@@ -132,8 +132,8 @@ def test_an_error_is_stored_and_a_permanent_one_is_not_retried(
     assert (job["error"], job["history"]) == ("PermanentError: no such file", ["failed"])
     [[host, trace]] = client.call("failures", queue=name, id=final)
     assert host.endswith(f":{worker.process.pid}") and "PermanentError" in trace
-    # A delay would override the backoff.
-    assert sorted(each.query.get("delay", "") for each in gateway.seen("/nack")) == ["", "", "1"]
+    # A delay would override the pause that the node computes.
+    assert {each.query.get("delay") for each in gateway.seen("/nack")} == {None}
 
 
 @pytest.mark.parametrize(("activity", "lease"), [("sleeping", 2), ("reporting", 3600)])

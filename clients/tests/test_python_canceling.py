@@ -338,7 +338,7 @@ def test_a_worker_returns_the_jobs_of_an_abandoned_exchange(
     async def main() -> None:
         timeout = 1 if ending == "timeout" else TIMEOUT
         async with AsyncParley(proxy.url, timeout=timeout) as parley:
-            worker = asyncio.create_task(parley.work(run.name, handle, lease=HOUR))
+            worker = asyncio.create_task(parley.work(run.name, handle, lease=HOUR, grace=0))
             await asyncio.to_thread(proxy.is_holding.wait, TIMEOUT)
             if ending == "timeout":
                 # The worker gives up on the exchange, and gets the third job instead.

@@ -407,7 +407,7 @@ class AsyncParley(BaseClient):
         concurrency: int = 1,
         lease: Duration = 30,
         grace: Duration = 25,
-        hang_timeout: Duration | None = None,
+        hang_timeout: Duration | None = 30,
         stop: asyncio.Event | None = None,
     ) -> None:
         """Runs `handler` for each job, in `concurrency` tasks, until SIGTERM, Ctrl-C or `stop`.
@@ -416,8 +416,8 @@ class AsyncParley(BaseClient):
         it, unless it is a `PermanentError`. On shutdown, running handlers have `grace` seconds to
         finish. Cancellation or a second Ctrl-C requeues their jobs.
 
-        A handler that outlasts its time limit or its lease is logged. After `hang_timeout`, the
-        worker stops and raises `ParleyError`, so that a supervisor can restart the process.
+        If a handler outlasts its time limit or its lease by `hang_timeout`, the worker stops and
+        raises `ParleyError`, so that a supervisor can restart the process. None only logs it.
         """
         if isinstance(stop, threading.Event):
             raise TypeError("stop must be an asyncio.Event. A threading.Event blocks the loop.")
@@ -561,7 +561,10 @@ class AsyncParley(BaseClient):
         await self._cluster.run_async(_images.delete, self._cluster, image_id)
 
     async def close(self) -> None:
-        """Stops all calls, workers and rooms. Locks and jobs that are still held count as lost."""
+        """Stops the workers as SIGTERM does, and then all calls and rooms.
+
+        Locks that are still held count as lost. In a handler, this returns at once.
+        """
         await asyncio.wrap_future(self._cluster.close())
 
     async def __aenter__(self) -> Self:

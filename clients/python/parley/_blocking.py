@@ -367,7 +367,7 @@ class Parley(BaseClient):
         concurrency: int = 1,
         lease: Duration = 30,
         grace: Duration = 25,
-        hang_timeout: Duration | None = None,
+        hang_timeout: Duration | None = 30,
         stop: threading.Event | None = None,
     ) -> None:
         """Runs `handler` for each job, in `concurrency` threads, until SIGTERM, Ctrl-C or `stop`.
@@ -376,8 +376,8 @@ class Parley(BaseClient):
         it, unless it is a `PermanentError`. On shutdown, running handlers have `grace` seconds to
         finish. A second Ctrl-C requeues their jobs immediately.
 
-        A handler that outlasts its time limit or its lease is logged. After `hang_timeout`, the
-        worker stops and raises `ParleyError`, so that a supervisor can restart the process.
+        If a handler outlasts its time limit or its lease by `hang_timeout`, the worker stops and
+        raises `ParleyError`, so that a supervisor can restart the process. None only logs it.
         """
         cluster = self._cluster
         worker = Worker(cluster, queue, concurrency, lease, grace, hang_timeout)
@@ -511,8 +511,16 @@ class Parley(BaseClient):
         self._cluster.run(_images.delete, self._cluster, image_id)
 
     def close(self) -> None:
-        """Stops all calls, workers and rooms. Locks and jobs that are still held count as lost."""
-        self._cluster.close().wait()
+        """Stops the workers as SIGTERM does, and then all calls and rooms.
+
+        Locks that are still held count as lost. In a handler, this returns at once.
+        """
+        cluster = self._cluster
+        try:
+            cluster.close().wait()
+        except KeyboardInterrupt:
+            cluster.abort_workers()
+            raise
 
     def __enter__(self) -> Self:
         return self

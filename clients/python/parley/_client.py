@@ -59,6 +59,7 @@ class Redirection:
         # A worker or room that is left running would reach the next test's node.
         for clusters in list(self.clusters.values()):
             if cluster := clusters.get(background_loop()):
+                cluster.abort_workers().wait()
                 cluster.close().wait()
 
     @classmethod

@@ -11,7 +11,7 @@ import os
 import time
 import weakref
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
-from typing import Any, ParamSpec, TypeVar, cast
+from typing import Any, ParamSpec, Protocol, TypeVar, cast
 
 from . import _direct
 from ._cleanups import Cleanup, Cleanups
@@ -29,6 +29,14 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 
+class RunningWorker(Protocol):
+    """What a closing client needs of a worker."""
+
+    async def close(self) -> None: ...
+
+    async def abort(self) -> None: ...
+
+
 class Cluster(Transport):
     """The state of one client in one process."""
 
@@ -36,6 +44,10 @@ class Cluster(Transport):
         super().__init__(settings)
         #: Called when the client closes.
         self.closers: set[Callable[[], object]] = set()
+        #: They end before the client closes, because their handlers may still need it.
+        self.workers: set[RunningWorker] = set()
+        #: `close` has been called, so no further worker may take jobs.
+        self.is_closing = False
         #: The calls of `cache.load` that run their loaders.
         self.loads: dict[object, Any] = {}
         #: A caller's thread is waiting for its own response, at most until this time.
@@ -132,9 +144,19 @@ class Cluster(Transport):
         return result
 
     def close(self) -> Result[None]:
-        result = Result[None]()
-        self._mailbox.post(self._close, Reply(result))
+        """The result is complete at once for a handler, which would otherwise wait for itself."""
+        self._mailbox.post(self._close, Reply(result := Result[None]()))
+        if (job := current_job.get()) and job.cluster is self and not job.is_released:
+            (result := Result[None]()).set_result(None)
         return result
+
+    def abort_workers(self) -> Result[None]:
+        """Requeues their jobs without a grace period."""
+
+        async def abort() -> None:
+            await asyncio.gather(*[worker.abort() for worker in self.workers])
+
+        return self.clean_up(abort)
 
     def _check_caller(self) -> None:
         if self._process != os.getpid():
@@ -169,6 +191,9 @@ class Cluster(Transport):
         )
 
     async def _shut_down(self) -> None:
+        self.is_closing = True
+        if self.workers:
+            await asyncio.gather(*[worker.close() for worker in self.workers])
         await self._cleanups.finish()
         self.is_closed = True
         for closer in [self._reads.close, self._changes.close, *self.closers]:

@@ -21,7 +21,7 @@ from ._transport import Outcome
 
 #: The fields that a node leaves out unless the job has them.
 _OPTIONAL: dict[str, Any] = dict.fromkeys(
-    ["group", "key", "schedule", "scheduled_at", "backoff", "time_limit"]
+    ["group", "key", "schedule", "scheduled_at", "time_limit"]
 ) | {"ack_token": "", "provisional": False}
 
 
@@ -53,6 +53,7 @@ class Delivery(JobContext):
     `outcome` has the further fields of an ack or a nack.
     """
 
+    cluster: Cluster
     is_started = is_committed = is_reported_as_hung = False
     #: It waits for the renewal that begins its lease.
     is_confirming = False
@@ -156,9 +157,7 @@ class Delivery(JobContext):
         return Settlement(self, "queue.ack", outcome)
 
     def failure(self, outcome: Mapping[str, object]) -> "Settlement":
-        # An explicit delay would override the job's own backoff.
-        delay = None if self.fields["backoff"] is not None else min(60, 2 ** (self.count - 1))
-        return Settlement(self, "queue.nack", outcome, delay)
+        return Settlement(self, "queue.nack", outcome)
 
     def refund(self, delay: float = 0) -> "Settlement":
         """Requeues the job without using up an attempt, because it has not failed."""

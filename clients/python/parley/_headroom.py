@@ -25,6 +25,7 @@ class NoRoom(AttemptError):
 class JobContext:
     """The job on whose behalf requests are made. Its methods run on the background loop."""
 
+    cluster: object
     subject: str
     ack_token: str
     #: Its worker has let go of it. What the handler has left running counts as a producer.

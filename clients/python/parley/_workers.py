@@ -134,13 +134,20 @@ class Worker:
 
     async def supervise(self) -> None:
         """Returns once the worker has stopped and its jobs are finished or requeued."""
-        await self._stopping.wait()
+        self._cluster.workers.add(self)
+        if not self._cluster.is_closing:
+            await self._stopping.wait()
+        await self.close()
+        if self._failure:
+            raise self._failure
+
+    async def close(self) -> None:
+        """Stops, and requeues the jobs that are unfinished after the grace period."""
+        self._stop()
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(self._grace):
                 await self._may_end.wait()
         await self.abort()
-        if self._failure:
-            raise self._failure
 
     async def abort(self) -> None:
         """Stops immediately and requeues the unfinished jobs."""
@@ -154,11 +161,13 @@ class Worker:
         for delivery in self._held:
             # If its result waits for room, it is refunded too.
             delivery.is_released = True
+        self._may_end.set()
         self._cluster.closers.discard(self._on_close)
         self._abort_deadline = self._abort_deadline or time.monotonic() + _FINAL_NACK_SECONDS
         # An exchange that is in flight may still bring jobs, which are then refunded.
         while self._tasks and (remaining := self._abort_deadline - time.monotonic()) > 0:
             await asyncio.wait(self._tasks, timeout=remaining)
+        self._cluster.workers.discard(self)
 
     def _stop(self) -> None:
         self._stopping.set()
@@ -260,7 +269,8 @@ class Worker:
         )
         if not delivery.is_reported_as_hung:
             delivery.is_reported_as_hung = True
-            log.error("%s", text)
+            limit = self._hang_timeout
+            log.error("%s%s", text, f" At {limit:g} s, the worker stops." * (limit < math.inf))
         if overdue >= self._hang_timeout:
             self._fail(ParleyError(text))
             self._drop(delivery)

@@ -44,6 +44,7 @@ async function handle(job) {
   if (data.progress) await job.progress(data.progress);
   print({ job: data, attempts, group, schedule, due: seconds(job.scheduledAt) });
   while (data.until && !existsSync(data.until)) await sleep(50, undefined, { signal });
+  if (data.close) await client?.close();
   while (data.until_lost) {
     try {
       await sleep(50, undefined, { signal });
@@ -55,12 +56,19 @@ async function handle(job) {
   }
   if (data.load) print({ loaded: await new Parley().cache.load(data.load, () => 1) });
   if (data.error) throw new (data.final ? PermanentError : Error)(data.error);
-  let result = data.nan ? NaN : data.result;
+  let result = data.nan ? NaN : data.length ? "x".repeat(data.length) : data.result;
   for (let depth = 0; depth < (data.nesting ?? 0); depth++) result = [result];
   if (data.commit) {
     await job.commit([new Parley().operation("cache.increment", data.commit)], { result });
   }
   return result;
+}
+
+/** @param {string} path It waits until this file exists. */
+async function closeAndExit(path) {
+  while (!existsSync(path)) await sleep(50);
+  await client?.close();
+  process.exit(0);
 }
 
 /** @param {string | null} time */
@@ -171,8 +179,10 @@ const commands = {
   delete_source: (parley, { queue, id }) => parley.sources.delete(queue, id),
   call: (parley, { route, name }) => parley.call(route, name).then(() => null),
   lock: (parley, { do: _, name, ...options }) => parley.lock(name, options, ({ fence }) => fence),
-  work: (parley, { queue, concurrency, grace, lease }) =>
-    parley.work(queue, handle, { concurrency, grace, lease }),
+  work(parley, { queue, concurrency, grace, lease, exit_at }) {
+    if (exit_at) closeAndExit(exit_at);
+    return parley.work(queue, handle, { concurrency, grace, lease });
+  },
   join(parley, { do: _, room: name, ...options }) {
     room = parley.room(name, options);
     messages = room[Symbol.asyncIterator]();

@@ -5,6 +5,7 @@ import functools
 import json
 import os
 import sys
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import astuple
@@ -70,6 +71,8 @@ def handle(job: Job) -> object:
     while "until" in data and not os.path.exists(data["until"]):
         if job.lost.wait(0.05):
             return None
+    if "close" in data:
+        client().close()
     if "until_lost" in data:
         try:
             while not job.lost.wait(0.05):
@@ -82,11 +85,17 @@ def handle(job: Job) -> object:
     if "error" in data:
         raise (PermanentError if "final" in data else Exception)(data["error"])
     result = float("nan") if "nan" in data else data.get("result")
+    result = "x" * data["length"] if "length" in data else result
     for _ in range(data.get("nesting", 0)):
         result = [result]
     if "commit" in data:
         job.commit([Parley.operation("cache.increment", data["commit"])], result=result)
     return result
+
+
+def wait_for(path: str | None) -> None:
+    while path and not os.path.exists(path):
+        time.sleep(0.01)
 
 
 def load(parley: Parley, command: dict[str, Any]) -> object:
@@ -102,15 +111,17 @@ def load(parley: Parley, command: dict[str, Any]) -> object:
         wait_for(begin)
         return parley.cache.load(command["key"], loader, ttl=60)
 
-    def wait_for(path: str | None) -> None:
-        while path and not os.path.exists(path):
-            time.sleep(0.01)
-
     with ThreadPoolExecutor(2) as pool:
         calls = [pool.submit(call, command["value"], None, command.get("until"))]
         if "later" in command:
             calls.append(pool.submit(call, "later", command["later"], None))
         return [each.result() for each in calls]
+
+
+def close_and_exit(path: str) -> None:
+    wait_for(path)
+    client().close()
+    os._exit(0)
 
 
 def describe_job(job: JobInfo) -> object:
@@ -174,6 +185,8 @@ def run_on_queue(parley: Parley, queue: str, command: dict[str, Any]) -> object:
             job = parley.job(queue, id)
             return job and [(each.worker, each.trace) for each in job.history]
         case {"do": "work"}:
+            if path := options.pop("exit_at", None):
+                threading.Thread(target=close_and_exit, args=[path]).start()
             parley.work(queue, handle, **options)
         case {"do": "job", "id": id}:
             job = parley.job(queue, id, **options)

@@ -1,4 +1,4 @@
-// The JavaScript workers of test_endings.py. Arguments: kind, queue, and a hang timeout or 0.
+// The JavaScript workers of test_endings.py. Arguments: kind, queue, and perhaps a hang timeout.
 
 import process from "node:process";
 import { Parley, PermanentError, Postpone } from "../../javascript/index.js";
@@ -57,5 +57,5 @@ const [kind, queue, hangTimeout] = process.argv.slice(2);
 await new Parley().work(
   queue,
   kind === "javascript" ? (job) => Promise.resolve(job).then(endJob) : endJob,
-  { grace: 3600, hangTimeout: Number(hangTimeout) || undefined },
+  { grace: 3600, hangTimeout: hangTimeout ? Number(hangTimeout) || Infinity : undefined },
 );

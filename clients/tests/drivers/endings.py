@@ -1,4 +1,4 @@
-"""The Python workers of test_endings.py. Arguments: kind, queue, and a hang timeout or 0."""
+"""The Python workers of test_endings.py. Arguments: kind, queue, and perhaps a hang timeout."""
 
 import asyncio
 import contextlib
@@ -105,9 +105,10 @@ async def end_async_job(job: AsyncJob) -> object:
     return None
 
 
-kind, queue, hang_timeout = sys.argv[1], sys.argv[2], float(sys.argv[3]) or None
+kind, queue, *timeouts = sys.argv[1:]
+options: dict[str, Any] = {"hang_timeout": float(timeouts[0]) or None} if timeouts else {}
 if kind in ("threads", "gevent"):
-    Parley().work(queue, end_job, grace=3600, hang_timeout=hang_timeout)
+    Parley().work(queue, end_job, grace=3600, **options)
 else:
     handler: Any = end_async_job if kind == "asyncio" else end_job
-    asyncio.run(AsyncParley().work(queue, handler, grace=3600, hang_timeout=hang_timeout))
+    asyncio.run(AsyncParley().work(queue, handler, grace=3600, **options))

@@ -226,7 +226,7 @@ export async function closeEndsEverything() {
   const hold = ({ signal }) => (started++, aborted(signal));
   const room = parley.room(name, { user: "ann", create: true });
   const tasks = [
-    parley.work(name, hold, { lease: 3600 }),
+    parley.work(name, hold, { lease: 3600, grace: 0 }),
     parley.lock(name, hold, { ttl: 3600 }),
     fails(parley.call("queue.receive", `${name}-2`, { wait: 600 }), "OutcomeUnknown", /closed/),
   ];

@@ -19,12 +19,16 @@ private final class CyclicError: Error, CustomStringConvertible, @unchecked Send
     init() { cause = StepError("second", self) }
 }
 
-func workOnEndings(_ queue: String, hangTimeout: Double) async -> Never {
+func workOnEndings(_ queue: String, hangTimeout: Double?) async -> Never {
+    @Sendable func handle(_ job: Parley.Job<JSON>) async throws -> JSON {
+        try await endJob(job.data["ending"].string!)
+    }
     do {
-        try await Parley().work(
-            queue, grace: 3600, hangTimeout: hangTimeout > 0 ? hangTimeout : nil
-        ) {
-            try await endJob($0.data["ending"].string!)
+        if let hangTimeout {
+            let limit = hangTimeout > 0 ? hangTimeout : nil
+            try await Parley().work(queue, grace: 3600, hangTimeout: limit, handler: handle)
+        } else {
+            try await Parley().work(queue, grace: 3600, handler: handle)
         }
         exit(0)
     } catch {

@@ -38,6 +38,7 @@ extension Parley {
         case "work":
             let (lease, grace) = (command["lease"].double ?? 30, command["grace"].double!)
             let concurrency = command["concurrency"].int ?? 1
+            if let path = command["exit_at"].string { Task { try await closeAndExit(at: path) } }
             try await work(queue, concurrency: concurrency, lease: lease, grace: grace) {
                 try await handle($0)
             }
@@ -85,6 +86,12 @@ extension Parley {
         return .null
     }
 
+    private func closeAndExit(at path: String) async throws {
+        try await waitForFile(path)
+        await close()
+        exit(0)
+    }
+
     /// Does what the job's data says.
     private func handle(_ job: Job<JSON>) async throws -> JSON {
         let data = job.data
@@ -120,9 +127,8 @@ extension Parley {
             "job": data, "attempts": json(job.attempts), "group": json(job.group),
             "schedule": json(job.schedule), "due": json(job.scheduledAt?.timeIntervalSince1970),
         ])
-        while let path = data["until"].string, access(path, F_OK) != 0 {
-            try await Task.sleep(for: .milliseconds(50))
-        }
+        if let path = data["until"].string { try await waitForFile(path) }
+        if data["close"] == true { await close() }
         if let activity = data["until_lost"].string {
             defer { emit(["lost": .bool(job.lost)]) }
             while true {
@@ -138,12 +144,19 @@ extension Parley {
             throw PlannedFailure(description: text)
         }
         var result = data["nan"] == true ? .double(.nan) : data["result"]
+        if let length = data["length"].int {
+            result = .string(String(repeating: "x", count: length))
+        }
         for _ in 0..<(data["nesting"].int ?? 0) { result = [result] }
         if let key = data["commit"].string {
             try await job.commit([operation("cache.increment", key)], result: result)
         }
         return result
     }
+}
+
+private func waitForFile(_ path: String) async throws {
+    while access(path, F_OK) != 0 { try await Task.sleep(for: .milliseconds(50)) }
 }
 
 func collect<Element>(_ list: Parley.Listing<Element>, _ describe: (Element) -> JSON) async throws

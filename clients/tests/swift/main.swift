@@ -29,7 +29,8 @@ if CommandLine.arguments[1] == "driver" {
     exit(0)
 }
 if CommandLine.arguments[1] == "endings" {
-    await workOnEndings(CommandLine.arguments[2], hangTimeout: Double(CommandLine.arguments[3])!)
+    let hangTimeout = CommandLine.arguments.dropFirst(3).first.flatMap { Double($0) }
+    await workOnEndings(CommandLine.arguments[2], hangTimeout: hangTimeout)
 }
 if CommandLine.arguments[1] == "writers" {
     try await workOnWrites(CommandLine.arguments[2])

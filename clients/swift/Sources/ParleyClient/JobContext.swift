@@ -31,6 +31,8 @@ final class JobContext {
     /// After a wait, only this worker knows how much of the time limit is left.
     private var ownsTimeLimit: Bool { pausedAt != nil && timeLimitEnd < .infinity }
 
+    func isHeld(by cluster: Cluster) -> Bool { !isReleased && receipt.cluster === cluster }
+
     func startTimeLimit(_ seconds: Double) {
         timeLimitEnd = now() + seconds
         lease.limit { self.deadline }

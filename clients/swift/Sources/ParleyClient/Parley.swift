@@ -86,10 +86,11 @@ public struct Parley: Sendable {
         ProcessInfo.processInfo.environment[name].flatMap { $0.isEmpty ? nil : $0 }
     }
 
-    /// Closes all connections. It first gives calls that were canceled or have timed out up to five
-    /// seconds to give back their locks, jobs and uploads. It waits for nothing else.
+    /// Stops the workers as SIGTERM does, and then closes all connections. In between, calls that
+    /// were canceled or have timed out get up to five seconds to give back their locks, jobs and
+    /// uploads. In a handler, this returns at once.
     ///
-    /// In-flight requests throw, rooms and workers end, and the holders of locks and jobs are
-    /// cancelled. Their leases are left to expire.
+    /// In-flight requests throw, rooms end, and the holders of locks are cancelled. Their leases are
+    /// left to expire.
     public func close() async { await cluster.close() }
 }

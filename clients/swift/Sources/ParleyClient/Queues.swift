@@ -69,11 +69,12 @@ extension Parley {
     ///   - dedup: messages with the same key are deduplicated for five minutes.
     ///   - key: names the job until it has ended. Another send with this key is a duplicate.
     ///   - replace: instead, take the place of the waiting job, or follow the running one.
-    ///   - attempts: it becomes a dead letter after this many deliveries, by default 5.
+    ///   - attempts: it becomes a dead letter after this many deliveries, by default 25.
     ///   - group: the jobs of a group run one at a time, in the order of sending.
     ///   - keep: how long the job and its result can be looked up after it is done.
     ///   - timeLimit: a delivery fails after this time, although its lease is renewed.
-    ///   - backoff: the delay after the first failure. It doubles with each further one.
+    ///   - backoff: the delay after the first failure, by default a second. It doubles with each
+    ///     further one, up to an hour.
     ///   - limit: the job is refused if the queue holds this many, by default a million.
     @discardableResult
     public func send(
@@ -156,13 +157,12 @@ extension Parley {
         }
     }
 
-    /// Runs `handler` for each message of a queue, until the task is cancelled or the process
-    /// receives SIGTERM or SIGINT.
+    /// Runs `handler` for each message of a queue, until the task is cancelled, the client is
+    /// closed, or the process receives SIGTERM or SIGINT.
     ///
     /// Returning acknowledges the job. If the handler throws, or the message does not decode as
     /// `Value`, the error is logged and stored with the job. Unless it is a `PermanentError`, the
-    /// job is requeued after its `backoff`, or else a delay that doubles from 1 to 60 seconds. A
-    /// handler whose job is lost is cancelled.
+    /// job is delivered again after its `backoff`. A handler whose job is lost is cancelled.
     ///
     /// Throws if it reaches no node at startup, or is refused. Later outages are only logged.
     ///
@@ -177,7 +177,7 @@ extension Parley {
     ///   - stopsOnSIGTERM: false leaves both signals to your program.
     public func work<Value: Decodable & Sendable>(
         _ queue: String, as type: Value.Type, concurrency: Int = 1, lease: Double = 30,
-        grace: Double = 25, hangTimeout: Double? = nil, stopsOnSIGTERM: Bool = true,
+        grace: Double = 25, hangTimeout: Double? = 30, stopsOnSIGTERM: Bool = true,
         handler: @escaping @Sendable (Job<Value>) async throws -> Void
     ) async throws {
         let worker = await Worker<Value>(
@@ -193,7 +193,7 @@ extension Parley {
     /// Runs a worker whose handler returns the job's result.
     public func work<Value: Decodable & Sendable, Output: Encodable & SendableMetatype>(
         _ queue: String, as type: Value.Type, concurrency: Int = 1, lease: Double = 30,
-        grace: Double = 25, hangTimeout: Double? = nil, stopsOnSIGTERM: Bool = true,
+        grace: Double = 25, hangTimeout: Double? = 30, stopsOnSIGTERM: Bool = true,
         handler: @escaping @Sendable (Job<Value>) async throws -> Output
     ) async throws {
         let worker = await Worker<Value>(
@@ -206,7 +206,7 @@ extension Parley {
     /// Runs a worker that receives messages as `JSON`.
     public func work(
         _ queue: String, concurrency: Int = 1, lease: Double = 30, grace: Double = 25,
-        hangTimeout: Double? = nil,
+        hangTimeout: Double? = 30,
         stopsOnSIGTERM: Bool = true, handler: @escaping @Sendable (Job<JSON>) async throws -> Void
     ) async throws {
         try await work(
@@ -218,7 +218,7 @@ extension Parley {
     /// Runs a worker that receives messages as `JSON`, and whose handler returns the job's result.
     public func work<Output: Encodable & SendableMetatype>(
         _ queue: String, concurrency: Int = 1, lease: Double = 30, grace: Double = 25,
-        hangTimeout: Double? = nil,
+        hangTimeout: Double? = 30,
         stopsOnSIGTERM: Bool = true, handler: @escaping @Sendable (Job<JSON>) async throws -> Output
     ) async throws {
         try await work(

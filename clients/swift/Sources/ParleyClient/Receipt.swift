@@ -37,14 +37,18 @@ struct Receipt: Sendable {
         }
     }
 
-    /// Without `delay`, the job's own backoff applies.
-    func nack(delay: Double?, refund: Bool = false, error: (any Error)? = nil) throws -> Request {
+    /// Requeues the job without using up an attempt, because it has not failed.
+    func refund(delay: Double = 0) throws -> Request {
+        try request("queue.nack", ["delay": delay, "refund": true], [:])
+    }
+
+    func nack(error: (any Error)? = nil) throws -> Request {
         var fields: [String: Data?] = [:]
         if let error {
             fields = try FailureReport(error).fields.mapValues { try JSON.encode($0) }
             if error is PermanentError { fields["final"] = try JSON.encode(true) }
         }
-        return try request("queue.nack", ["delay": delay, "refund": refund ? true : nil], fields)
+        return try request("queue.nack", [:], fields)
     }
 
     func encode(result: some Encodable) -> Output {

@@ -48,7 +48,7 @@ final class Worker<Value: Decodable & Sendable> {
             throw ParleyError("concurrency must be at least 1, and grace at least 0.")
         }
         guard hangTimeout > 0 else { throw ParleyError("hangTimeout must be positive, or nil.") }
-        guard !cluster.isClosed else { throw ParleyError.closed }
+        guard !cluster.workers.isStopped else { throw ParleyError.closed }
         try Task.checkCancellation()
         // Stopping cancels only the receiver. Jobs have their own tasks, and keep their leases.
         let receiver = spawn { try await self.receive() }
@@ -61,12 +61,8 @@ final class Worker<Value: Decodable & Sendable> {
             }
         }
         defer { Termination.remove(self) }
-        let closing = spawn { [self] in
-            try await cluster.sleep(until: .infinity)
-            receiver.cancel()
-            for job in jobs.values { job.cancel() }
-        }
-        defer { closing.cancel() }
+        cluster.workers.add(self) { receiver.cancel() }
+        defer { cluster.workers.remove(self) }
         let shutdown = spawn { [self] in
             let result = await receiver.result
             try await changed.wait(until: now() + grace) { jobs.isEmpty || isGraceOver }
@@ -74,7 +70,7 @@ final class Worker<Value: Decodable & Sendable> {
             // The jobs are now requeued. That must not delay shutdown if the cluster is down.
             try await changed.wait(until: now() + 4) { jobs.isEmpty }
             if let failure { throw failure }
-            if !receiver.isCancelled, !cluster.isClosed { try result.get() }
+            if !receiver.isCancelled { try result.get() }
         }
         try await cluster.cleanups.protect {
             try await withTaskCancellationHandler {
@@ -217,18 +213,15 @@ final class Worker<Value: Decodable & Sendable> {
             if case .json = output { settlement.full.job = context }
             isAcknowledgement = true
         } catch let postpone as Postpone where postpone.isValid && !lease.isEnded {
-            settlement = (try receipt.nack(delay: postpone.delay, refund: true), nil)
+            settlement = (try receipt.refund(delay: postpone.delay), nil)
         } catch  where Task.isCancelled {
             cluster.log("Job \(delivery.id) of \(queue) is requeued: the worker is stopping.")
             // The job has not failed, so it keeps its attempts.
-            settlement = (try receipt.nack(delay: 0, refund: true), nil)
+            settlement = (try receipt.refund(), nil)
         } catch {
             let cause = error is CancellationError && lease.isLost ? lease.lossError : error
             cluster.log("Job \(delivery.id) of \(queue) failed: \(cause)")
-            let delay = delivery.hasBackoff ? nil : min(60, pow(2, Double(delivery.count - 1)))
-            settlement = (
-                try receipt.nack(delay: delay, error: cause), try receipt.nack(delay: delay)
-            )
+            settlement = (try receipt.nack(error: cause), try receipt.nack())
         }
         guard !lease.isEnded, !cluster.isClosed else { return lease.end() }
         let answer = try await settle(settlement, lease, receipt)
@@ -261,7 +254,7 @@ final class Worker<Value: Decodable & Sendable> {
                 fallback = plain
             } catch let error as ParleyError where error.kind == .leaseLost {
                 cluster.log("\(lease.subject) stops waiting for room, and may run again.")
-                fallback = try receipt.nack(delay: 0, refund: true)
+                fallback = try receipt.refund()
             }
             return try await lease.send(fallback, within: cluster.timeout)
         }
@@ -329,7 +322,8 @@ final class Worker<Value: Decodable & Sendable> {
         let error = ParleyError(
             "The handler of job \(id) of \(queue) is still running after its time limit or the loss"
                 + " of its lease, and keeps other jobs from running.")
-        cluster.log(error.detail)
+        let outlook = String(format: " At %g s, the worker stops.", hangTimeout)
+        cluster.log(error.detail + (hangTimeout.isFinite ? outlook : ""))
         if try await done.wait(until: start + hangTimeout, for: hasEnded) { return }
         failure = error
         receiver?.cancel()
@@ -348,7 +342,6 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
         case group
         case key
         case schedule
-        case backoff
         case provisional
         case scheduledAt = "scheduled_at"
         case ackToken = "ack_token"
@@ -367,7 +360,6 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
     let schedule: String?
     let scheduledAt: Date?
     let timeLimit: Double?
-    let hasBackoff: Bool
     /// The cluster takes the job back, unless a renewal confirms that it has arrived.
     let isProvisional: Bool
 
@@ -390,7 +382,6 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
         schedule = try fields.decodeIfPresent(String.self, forKey: .schedule)
         scheduledAt = Date(rfc3339: try fields.decodeIfPresent(String.self, forKey: .scheduledAt))
         timeLimit = try fields.decodeIfPresent(Double.self, forKey: .timeLimit)
-        hasBackoff = try fields.decodeIfPresent(Double.self, forKey: .backoff) != nil
         isProvisional = try fields.decodeIfPresent(Bool.self, forKey: .provisional) == true
     }
 }

@@ -21,6 +21,8 @@ final class Cluster {
     private var tokenFetch: (task: ExternalTask<String>, sharedUntil: Double)?
     /// Notified when the client is closed, and when a token arrives.
     private let changed = AsyncCondition()
+    /// They end before the client closes, because their handlers may still need it.
+    let workers = RunningWorkers()
     private(set) var isClosed = false
     private var loggedOnce: Set<String> = []
     /// The keys that `cache.load` is loading. `String` would treat two encodings of é as equal.
@@ -49,6 +51,17 @@ final class Cluster {
     }
 
     func close() async {
+        workers.stop()
+        guard !workers.isEmpty else { return await shutDown() }
+        let closing = spawn { [self] in
+            try await workers.waitUntilEnded()
+            await shutDown()
+        }
+        // A handler would wait for itself.
+        if CurrentJob.context?.isHeld(by: self) != true { _ = await closing.result }
+    }
+
+    private func shutDown() async {
         await cleanups.finish()
         isClosed = true
         tokenFetch?.task.cancel()
