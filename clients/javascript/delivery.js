@@ -3,7 +3,7 @@
 import { checkOptions, toJSON, warnOnce } from "./arguments.js";
 import { batch } from "./call.js";
 import { affectedMessages } from "./chat.js";
-import { LeaseLost, OutcomeUnknown, ParleyError, Unavailable } from "./errors.js";
+import { LeaseLost, OutcomeUnknown, ParleyError, PermanentError, Unavailable } from "./errors.js";
 import { parseJSON } from "./json.js";
 import { errorFields } from "./failures.js";
 import { JobContext } from "./headroom.js";
@@ -17,12 +17,14 @@ import { build } from "./request.js";
  * @typedef {{timeout: number, until: AbortSignal}} Policy
  */
 
-const MAX_RESULT_BYTES = 64 << 10;
+const MAX_RESULT_BYTES = 1 << 20;
 /** Far more than a node accepts, and far less than what overflows the stack in a later encoding. */
 const MAX_RESULT_DEPTH = 128;
 const DROPPED_RESULT = { result_dropped: true };
 /** The statuses for a result that is too deep or too large. */
 const REFUSED = [400, 413];
+/** The status of an ack whose job needs its result, which the cluster can never store. */
+const UNSTORABLE_RESULT = 422;
 
 export class Delivery {
   #client;
@@ -107,13 +109,12 @@ export class Delivery {
   }
 
   /**
-   * @param {unknown} result
+   * @param {object} fields From `resultFields`.
    * @param {(request: import("./request.js").Request, receipt?: string) => Promise<boolean>} offer
    *   Gets the receipt if that is all there is to send. Returns true if the request was answered as
    *   a part of another one.
    */
-  async acknowledge(result, offer) {
-    const fields = this.#resultFields(result);
+  async acknowledge(fields, offer) {
     const request = this.#request("queue.ack", fields);
     const isPlain = Object.keys(fields).length === 0;
     if (await offer(request, isPlain ? this.#json.receipt : undefined)) return;
@@ -184,12 +185,12 @@ export class Delivery {
     if (lease.lost) throw lease.error();
     const { result, ...others } = checkOptions("job.commit", options);
     const limits = { timeout: this.#policy.timeout, ...others };
-    const fields = this.#resultFields(result);
+    const fields = this.resultFields(result);
     const apply = (/** @type {object} */ fields) =>
       batch(this.#client, operations, limits, this.#request("queue.ack", fields), this.context);
     try {
       const answers = await apply(fields).catch((error) => {
-        // The result may make the batch too deep or too large.
+        // The result may make the batch too deep or too large. A kept job then still fails.
         const isRefused = error instanceof ParleyError && error.answer &&
           REFUSED.includes(error.status ?? 0);
         if (!isRefused || !("result" in fields)) throw error;
@@ -200,7 +201,8 @@ export class Delivery {
       return answers;
     } catch (error) {
       if (error instanceof LeaseLost) lease.lose(error.detail, error.node);
-      throw error;
+      const isUnstorable = error instanceof ParleyError && error.status === UNSTORABLE_RESULT;
+      throw isUnstorable ? new PermanentError(error.detail) : error;
     }
   }
 
@@ -209,10 +211,15 @@ export class Delivery {
    * @param {boolean} hasResult If the node refuses that, the job is acknowledged without it.
    */
   async #sendAck(request, hasResult) {
-    const [client, expected] = [this.#client, hasResult ? [...REFUSED, ...STALE] : STALE];
-    const answer = await client.request({ ...request, job: this.context }, this.#policy, expected);
-    if (!REFUSED.includes(answer.status)) return;
-    await client.request(this.#request("queue.ack", DROPPED_RESULT), this.#policy, STALE);
+    const [client, policy, final] = [this.#client, this.#policy, [...STALE, UNSTORABLE_RESULT]];
+    const expected = hasResult ? [...REFUSED, ...final] : final;
+    let answer = await client.request({ ...request, job: this.context }, policy, expected);
+    if (REFUSED.includes(answer.status)) {
+      answer = await client.request(this.#request("queue.ack", DROPPED_RESULT), policy, final);
+    }
+    if (answer.status === UNSTORABLE_RESULT) {
+      client.log(`The ${this.what} is a dead letter.`, new PermanentError(answer.json.detail));
+    }
   }
 
   /**
@@ -225,18 +232,23 @@ export class Delivery {
     return build(id, this.#queue, { ...parameters, body });
   }
 
-  /** @param {unknown} result */
-  #resultFields(result) {
-    if (result === undefined || result === null) return {};
-    let reason = "it is larger than 64 KiB, or too deep";
+  /**
+   * Throws `PermanentError` if a job that was sent with `keep` would lose its result.
+   * @param {unknown} result
+   */
+  resultFields(result) {
+    if (result === undefined || result === null || this.isCommitted) return {};
+    let cause;
     try {
       const text = toBoundedJSON(result);
       const isSmall = new TextEncoder().encode(text).length <= MAX_RESULT_BYTES;
-      if (isSmall) return { result: parseJSON(text), require_result: true };
+      if (isSmall) return { result: parseJSON(text) };
     } catch (error) {
-      if (!(error instanceof TooLarge)) reason = "it is not JSON";
+      if (!(error instanceof TooLarge)) cause = error;
     }
-    warnOnce(this.#client.log, `The result of a job is dropped, because ${reason}.`);
+    const reason = cause ? "is not JSON" : "is larger than 1 MiB, or too deep";
+    if (this.#json.keep) throw new PermanentError(`The result ${reason}.`, { cause });
+    warnOnce(this.#client.log, `The result of a job is dropped, because it ${reason}.`);
     return DROPPED_RESULT;
   }
 }

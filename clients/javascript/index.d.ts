@@ -107,7 +107,7 @@ export class Parley {
   sendMany(queue: string, items: Iterable<object>, options?: SendManyOptions): Promise<string[]>;
   /**
    * Returns a job once it has ended or `wait` (default: 0) is over, or undefined if it is unknown.
-   * A job that was sent without `keep` is unknown as soon as it is done.
+   * Without `keep`, a job that is done stays for up to a minute, and only if it has a result.
    */
   job<T = Json, R = Json>(
     queue: string,
@@ -355,7 +355,7 @@ export interface JobInfo<T = Json, R = Json> {
   error: string | null;
   progress: Json;
   result: R | null;
-  /** The job had a result that could not be stored. */
+  /** The job was sent without `keep`, and its result could not be stored. */
   resultDropped: boolean;
   /** The last five failures, oldest first. */
   history: FailedDelivery[];

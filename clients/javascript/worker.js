@@ -293,7 +293,8 @@ export class Worker {
       const result = await this.#handle(delivery, lease);
       // A handler that was told to stop may return with half of its work done.
       if (!delivery.isCommitted && (lease.lost || lease.signal.aborted)) throw lease.signal.reason;
-      settle = () => delivery.acknowledge(result, (...ack) => this.#hold(...ack));
+      const fields = delivery.resultFields(result);
+      settle = () => delivery.acknowledge(fields, (...ack) => this.#hold(...ack));
     } catch (error) {
       const isStopped = this.#handlers.signal.aborted;
       const delay = isStopped ? 0 : delivery.isCommitted ? undefined : postponement(error);

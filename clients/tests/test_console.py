@@ -305,7 +305,7 @@ def test_jobs_schedules_and_settings(own_cluster: Cluster, new_console: Opener) 
     def tab(state: str) -> Locator:
         return page.get_by_role("navigation", name="States").get_by_role("link", name=state)
 
-    dead = send("attempts=2&group=acme", 1)
+    dead = send("attempts=2&backoff=0&group=acme", 1)
     deliver("nack", error="TimeoutError: the mail server did not answer")
     deliver("nack", error=MARKUP, trace=f"at mail.js:17\n{MARKUP}", worker="app-3:4711")
     done = send("keep=900", 2)

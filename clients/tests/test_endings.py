@@ -31,8 +31,7 @@ TASKS = ("asyncio", "swift")
 ALL = (*DYNAMIC, "swift")
 
 #: The fields of a job that was sent with two attempts.
-DONE = {"state": "done", "deliveries": 1, "result": None, "result_dropped": None}
-DROPPED = DONE | {"result_dropped": True}
+DONE = {"state": "done", "deliveries": 1, "result": None}
 RETRIED = {"state": "dead", "deliveries": 2}
 FINAL = {"state": "dead", "deliveries": 1}
 POSTPONED = {"state": "delayed", "deliveries": 0, "history": [], "due_in": pytest.approx(3600, 0.5)}
@@ -50,9 +49,9 @@ class Ending(NamedTuple):
 ENDINGS = [
     Ending("nothing", DONE),
     Ending("false", DONE | {"result": False}),
-    Ending("large", DROPPED),
-    Ending("not_json", DROPPED),
-    Ending("circular", DROPPED, kinds=DYNAMIC),
+    Ending("large", FINAL, "result is larger than 1 MiB"),
+    Ending("not_json", FINAL, "result is not JSON"),
+    Ending("circular", FINAL, "result is", DYNAMIC),
     Ending("error", RETRIED, r"^\w+: no stock$"),
     Ending("long_error", RETRIED, "long"),
     Ending("cause", RETRIED, "no order.*no route"),

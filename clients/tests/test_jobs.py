@@ -105,18 +105,67 @@ def test_a_commit_carries_a_result(
     assert (ended(client, name, id)["result"], client.call("get", key=name)) == (0, 1)
 
 
-def test_a_result_that_cannot_be_stored_does_not_fail_its_job(
+#: Those that a library refuses, and those that only a node does.
+UNSTORABLE: list[dict[str, object]] = [
+    {"nan": True},
+    {"length": (1 << 20) - 1},
+    {"result": 1, "nesting": 80},
+]
+
+
+def test_a_result_may_be_as_large_as_a_job(
     start: Start, client: Driver, cluster: Cluster, name: str
 ) -> None:
-    results: list[dict[str, object]] = [{"nan": True}, {"result": "猫" * 22_000}]
-    results += [{"result": 1, "nesting": 80}]
-    jobs = results + [each | {"commit": name} for each in results]
-    ids = [client.call("send", queue=name, data=data, keep=600, attempts=1) for data in jobs]
+    id = client.call("send", queue=name, data={"length": (1 << 20) - 2}, keep=600)
+    work(start, cluster.nodes, name)
+    assert len(ended(client, name, id)["result"]) == (1 << 20) - 2
+
+
+def test_a_result_that_cannot_be_stored_makes_a_kept_job_a_dead_letter_at_once(
+    start: Start, client: Driver, cluster: Cluster, name: str
+) -> None:
+    # The last result is valid, but leaves no room for the rest of its batch.
+    commits = [each | {"commit": name} for each in [*UNSTORABLE, {"length": (1 << 20) - 2}]]
+    ids = [client.call("send", queue=name, data=data, keep=600) for data in UNSTORABLE + commits]
+    work(start, cluster.nodes, name)
+    for job in [ended(client, name, id) for id in ids]:
+        assert (job["state"], job["history"]) == ("dead", ["failed"]), job
+        assert "result" in job["error"], job
+    # Otherwise a retry of the dead letter would write a second time.
+    assert client.call("get", key=name) is None
+
+
+def test_a_job_without_keep_never_fails_for_its_result(
+    start: Start, client: Driver, cluster: Cluster, name: str
+) -> None:
+    for data in UNSTORABLE + [each | {"commit": name} for each in UNSTORABLE]:
+        client.call("send", queue=name, data=data, attempts=1)
     worker = work(start, cluster.nodes, name)
-    outcomes = [(job["state"], job["result"]) for job in (ended(client, name, id) for id in ids)]
-    assert (outcomes, client.call("get", key=name)) == ([("done", None)] * 6, 3)
-    assert all(cluster.call("GET", f"/queue/{name}/messages/{id}")["result_dropped"] for id in ids)
+    until(lambda: cluster.call("GET", f"/queue/{name}/stats")["completed_total"] == 6, "the jobs")
+    assert client.call("get", key=name) == 3
     assert sum("result of a job is dropped" in line for line in worker.stderr.splitlines()) == 2
+
+
+def test_a_wait_finds_the_result_of_a_job_that_has_already_ended(
+    start: Start, client: Driver, cluster: Cluster, name: str
+) -> None:
+    id = client.call("send", queue=name, data={"result": 350})
+    work(start, cluster.nodes, name)
+    until(lambda: cluster.call("GET", f"/queue/{name}/stats")["completed_total"], "the job")
+    job = ended(client, name, id)
+    assert (job["state"], job["result"]) == ("done", 350)
+
+
+def test_the_cluster_pauses_a_failed_job_unless_its_backoff_is_0(
+    start: Start, client: Driver, cluster: Cluster, name: str
+) -> None:
+    """With the default pauses, 25 attempts take hours."""
+    usual = client.call("send", queue=name, data={"error": "the database is away"})
+    hasty = client.call("send", queue=name, data={"error": "the database is away"}, backoff=0)
+    work(start, cluster.nodes, name)
+    assert ended(client, name, hasty)["state"] == "dead"
+    jobs = [cluster.call("GET", f"/queue/{name}/messages/{id}") for id in (usual, hasty)]
+    assert (0 < jobs[0]["deliveries"] < 10, jobs[1]["deliveries"]) == (True, 25)
 
 
 def test_an_error_is_stored_and_a_permanent_one_is_not_retried(

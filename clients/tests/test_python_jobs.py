@@ -46,16 +46,18 @@ def test_results_use_the_json_hook_and_any_exception_is_reported(
         ids = [parley.send(name, {"n": n}, keep=HOUR, attempts=1) for n in range(len(outcomes))]
         parley.work(name, handle, stop=stop)
         jobs = [parley.job(name, id) for id in ids]
-    assert [job and (job.state, job.result, job.error) for job in jobs] == [
+    assert [
+        job and (job.state, job.result, job.error and job.error.split(";")[0]) for job in jobs
+    ] == [
         ("done", 1.5, None),
-        ("done", None, None),
+        ("dead", None, "PermanentError: The result is not JSON."),
         ("dead", None, "Unprintable"),
         ("dead", None, "Empty"),
         ("dead", None, "OSError: cut ?"),
     ]
 
 
-def test_a_huge_result_is_dropped_without_being_encoded(cluster: Cluster, name: str) -> None:
+def test_a_huge_result_is_refused_without_being_encoded(cluster: Cluster, name: str) -> None:
     def handle(job: Job) -> object:
         if job.data["n"] == len(results) - 1:
             stop.set()
@@ -64,15 +66,15 @@ def test_a_huge_result_is_dropped_without_being_encoded(cluster: Cluster, name: 
     deep: object = object()
     for _ in range(200):
         deep = [deep]
-    largest = "x" * ((64 << 10) - 2)
-    results = [{"rows": [object()] * 100_000}, deep, largest]
+    largest = "x" * ((1 << 20) - 2)
+    results = [{"rows": [object()] * (2 << 20)}, deep, largest]
     encoded: list[object] = []
     stop = threading.Event()
     with Parley(cluster.nodes, json_default=encoded.append) as parley:
         ids = [parley.send(name, {"n": n}, keep=HOUR) for n in range(len(results))]
         parley.work(name, handle, stop=stop)
         outcomes = [job and (job.state, job.result) for job in (parley.job(name, id) for id in ids)]
-    assert (outcomes, encoded) == ([("done", None), ("done", None), ("done", largest)], [])
+    assert (outcomes, encoded) == ([("dead", None), ("dead", None), ("done", largest)], [])
 
 
 @pytest.mark.parametrize("id", ["", ".", ".."])

@@ -122,7 +122,7 @@ class AsyncJob(BaseJob):
 
     async def commit(self, operations: Iterable[Operation], *, result: object = None) -> list[Any]:
         """Applies the operations and acknowledges the job atomically, or raises `LeaseLost`."""
-        delivery, outcome = self._delivery, self._core.result(result)
+        delivery, outcome = self._delivery, self._core.result(result, self._delivery)
         with self._guard.shielded(), Grants(cluster := delivery.cluster) as grants:
             answers = await cluster.run_async(delivery.commit, list(operations), outcome, grants)
             self._guard.disarm()
@@ -355,7 +355,7 @@ class AsyncParley(BaseClient):
     async def job(self, queue: str, id: str, *, wait: Duration = 0) -> JobInfo | None:
         """Returns a job once it has ended or `wait` is over, or None if it is unknown.
 
-        A job that was sent without `keep` is unknown as soon as it is done.
+        Without `keep`, a job that is done stays for up to a minute, and only if it has a result.
         """
         return await self._cluster.run_async(_jobs.look_up, self._cluster, queue, id, wait)
 

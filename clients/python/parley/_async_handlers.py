@@ -152,7 +152,8 @@ class HandlerLoop(Generic[T]):
                         " loop. Use `async def`, or Parley.work, which runs handlers in threads."
                     )
             has_result = result is not None and not delivery.is_committed
-            return Finished(delivery, None, self._core.result(result) if has_result else {})
+            outcome = self._core.result(result, delivery) if has_result else {}
+            return Finished(delivery, None, outcome)
         except BaseException as error:
             if isinstance(error, SystemExit | KeyboardInterrupt):
                 self.exit = error

@@ -116,7 +116,7 @@ class Job(BaseJob):
 
     def commit(self, operations: Iterable[Operation], *, result: object = None) -> list[Any]:
         """Applies the operations and acknowledges the job atomically, or raises `LeaseLost`."""
-        delivery, outcome = self._delivery, self._core.result(result)
+        delivery, outcome = self._delivery, self._core.result(result, self._delivery)
         with Grants(delivery.cluster) as grants:
             return delivery.cluster.run(delivery.commit, list(operations), outcome, grants)
 
@@ -318,7 +318,7 @@ class Parley(BaseClient):
     def job(self, queue: str, id: str, *, wait: Duration = 0) -> JobInfo | None:
         """Returns a job once it has ended or `wait` is over, or None if it is unknown.
 
-        A job that was sent without `keep` is unknown as soon as it is done.
+        Without `keep`, a job that is done stays for up to a minute, and only if it has a result.
         """
         return self._core.run(_jobs.look_up, queue, id, wait)
 
@@ -559,7 +559,8 @@ def _handle(core: Core, delivery: Delivery, handler: Callable[[Job], object]) ->
     try:
         # Otherwise the job would be acknowledged although nothing has run.
         check_has_run(result := handler(Job(delivery, core)), "handler")
-        return Finished(delivery, None, {} if delivery.is_committed else core.result(result))
+        outcome = {} if delivery.is_committed else core.result(result, delivery)
+        return Finished(delivery, None, outcome)
     except BaseException as error:
         return Finished(delivery, error, error_fields(error))
     finally:

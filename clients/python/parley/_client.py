@@ -153,8 +153,8 @@ class Core:
     def body(self, body: object) -> object:
         return json_body(body, self.json_default)
 
-    def result(self, result: object) -> dict[str, Any]:
-        return result_fields(result, self.json_default)
+    def result(self, result: object, delivery: Delivery) -> dict[str, Any]:
+        return result_fields(result, self.json_default, is_kept="keep" in delivery.fields)
 
 
 class BaseClient:

@@ -13,7 +13,7 @@ from ._errors import Full, LeaseLost, OutcomeUnknown, ParleyError, Unavailable
 from ._grants import Grants
 from ._headroom import JobContext, current_job
 from ._jobs import parse_time
-from ._leases import Lease
+from ._leases import UNSTORABLE_RESULT, Lease
 from ._outcomes import DROPPED_RESULT
 from ._requests import Answer, Operation, Request, build_request, operation
 from ._retries import RetryState
@@ -143,7 +143,7 @@ class Delivery(JobContext):
         try:
             answers = await self.lease.commit(acknowledgement, operations, grants)
         except ParleyError as error:
-            # The result may make the batch too deep or too large.
+            # The result may make the batch too deep or too large. A kept job then still fails.
             if "result" not in outcome or error.status not in (400, 413) or not error.answer:
                 raise
             return await self.commit(operations, DROPPED_RESULT, grants)
@@ -232,7 +232,9 @@ class Settlement:
                 body = {**delivery.receipt, **DROPPED_RESULT}
                 plain = build_request(operation_id, delivery.queue, body)
                 answer = await cluster.send(plain, retry)
-            if not answer.is_error(409):
+            if has_result and answer.is_error(UNSTORABLE_RESULT):
+                log.error("The %s is a dead letter: %s", subject, answer.error())
+            elif not answer.is_error(409):
                 answer.check()
             elif operation_id == "queue.ack" and not retry.in_doubt_since:
                 log.warning("The lease of %s expired too early; the job may run again.", subject)

@@ -40,7 +40,7 @@ class JobInfo:
     queue: str
     #: Only a lookup that waits can see "canceled".
     state: JobState
-    #: None if the job ended during a wait and was not kept.
+    #: None if the job has ended and was not kept.
     data: Any
     deliveries: int
     attempts: int
@@ -60,7 +60,7 @@ class JobInfo:
     error: str | None = None
     progress: Any = None
     result: Any = None
-    #: The job had a result that could not be stored.
+    #: The job was sent without `keep`, and its result could not be stored.
     result_dropped: bool = False
     #: The last five failures, oldest first.
     history: list[FailedDelivery] = field(default_factory=list)

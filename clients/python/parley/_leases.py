@@ -9,11 +9,14 @@ from typing import Any
 
 from ._calls import batch
 from ._cluster import Cluster
-from ._errors import AttemptError, LeaseLost, ParleyError
+from ._errors import AttemptError, LeaseLost, ParleyError, PermanentError
 from ._grants import Grants
 from ._http import Node
 from ._requests import Answer, Operation, Request
 from ._threads import gevent_hub
+
+#: The status of an ack whose job needs its result, which the cluster can never store.
+UNSTORABLE_RESULT = 422
 
 
 class Lost(threading.Event):
@@ -163,6 +166,8 @@ class Lease:
             return (await batch(self.cluster, [lease_check, *operations], grants))[1:]
         except ParleyError as error:
             if error.answer.get("operation") == 0:
+                if (refusal := error.answer["answer"]).get("status") == UNSTORABLE_RESULT:
+                    raise PermanentError(refusal.get("detail")) from None
                 self.lose(f"{error.node} refused the commit")
                 raise LeaseLost(self.error().detail, error.status, error.node) from None
             if "operation" in error.answer:

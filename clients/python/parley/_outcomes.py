@@ -14,7 +14,7 @@ from ._arguments import JSONDefault, json_value, warn_once
 from ._errors import PermanentError, Postpone
 from ._json import encode
 
-_MAX_RESULT_BYTES = 64 << 10
+_MAX_RESULT_BYTES = 1 << 20
 #: Far more than a node accepts, and far less than what overflows the stack in a later encoding.
 _MAX_RESULT_DEPTH = 128
 #: A node keeps 2 KiB.
@@ -26,19 +26,22 @@ _MAX_NAMED_ERRORS = 8
 DROPPED_RESULT = {"result_dropped": True}
 
 
-def result_fields(result: object, default: JSONDefault | None) -> dict[str, Any]:
+def result_fields(result: object, default: JSONDefault | None, is_kept: bool) -> dict[str, Any]:
+    """Raises `PermanentError` if a job that was sent with `keep` would lose its result."""
     if result is None:
         return {}
+    reason, cause = "is larger than 1 MiB, or too deep", None
     try:
         # The hook may turn a small value into a large one.
         if _may_fit(result) and _may_fit(value := json_value(result, default)):
             text = encode(value)
             if len(text) <= _MAX_RESULT_BYTES:
-                return {"result": json.loads(text), "require_result": True}
-        warn_once("The result of a job is dropped, because it is larger than 64 KiB, or too deep.")
-    except Exception:
-        kind = type(result).__name__
-        warn_once(f"The result of a job is dropped, because this {kind} is not JSON.")
+                return {"result": json.loads(text)}
+    except Exception as error:
+        reason, cause = "is not JSON", error
+    if is_kept:
+        raise PermanentError(f"The result {reason}.") from cause
+    warn_once(f"The result of a job is dropped, because this {type(result).__name__} {reason}.")
     return DROPPED_RESULT
 
 

@@ -10,7 +10,7 @@ const group = (...errors) => new AggregateError(errors);
 const results = {
   nothing: () => undefined,
   false: () => false,
-  large: () => "x".repeat(100_000),
+  large: () => "x".repeat(1 << 20),
   not_json: () => Infinity,
   circular() {
     const circle = [{}];

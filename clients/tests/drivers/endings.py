@@ -39,7 +39,7 @@ def end_job(job: Job | AsyncJob) -> object:
     outcome = {
         "nothing": None,
         "false": False,
-        "large": "x" * 100_000,
+        "large": "x" * (1 << 20),
         "not_json": float("inf"),
         "circular": circle,
         "error": ValueError("no stock"),

@@ -183,14 +183,14 @@ export async function aHandlerMayThrowAnyValueAndNeedNotAwaitItsProgress() {
   );
 }
 
-export async function aHugeResultIsDroppedWithoutBeingEncoded() {
+export async function aHugeResultIsRefusedWithoutBeingEncoded() {
   const stop = new AbortController();
   let encoded = 0;
   const counted = { toJSON: () => ++encoded };
-  const buffer = Object.assign(new Uint8Array(1 << 20), counted);
+  const buffer = Object.assign(new Uint8Array(2 << 20), counted);
   const deep = Array.from({ length: 200 }).reduce((inner) => [inner], counted);
-  const large = [buffer, { buffer }, Array(1 << 20).fill(counted), deep];
-  const largest = "x".repeat((64 << 10) - 2);
+  const large = [buffer, { buffer }, Array(2 << 20).fill(counted), deep];
+  const largest = "x".repeat((1 << 20) - 2);
   const results = [...large, largest];
   const ids = [];
   for (const n of results.keys()) ids.push(await other.send(name, { n }, { keep: 600 }));
@@ -200,7 +200,7 @@ export async function aHugeResultIsDroppedWithoutBeingEncoded() {
   await working;
   assert.deepEqual(
     [encoded, ...jobs.map((job) => [job?.state, job?.result])],
-    [0, ...large.map(() => ["done", null]), ["done", largest]],
+    [0, ...large.map(() => ["dead", null]), ["done", largest]],
   );
 }
 

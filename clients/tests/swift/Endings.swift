@@ -40,7 +40,7 @@ private func endJob(_ ending: String) async throws -> JSON {
     switch ending {
     case "nothing": break
     case "false": return false
-    case "large": return .string(String(repeating: "x", count: 100_000))
+    case "large": return .string(String(repeating: "x", count: 1 << 20))
     case "not_json": return .double(.infinity)
     case "error": throw StepError("no stock")
     case "long_error": throw StepError(String(repeating: "long\n", count: 50_000))

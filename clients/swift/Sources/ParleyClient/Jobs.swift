@@ -32,7 +32,7 @@ extension Parley {
         public let id: String
         public let queue: String
         public let state: JobState
-        /// `null` if the job ended during a wait and was not kept.
+        /// `null` if the job has ended and was not kept.
         public let data: JSON
         public let deliveries: Int
         public let attempts: Int
@@ -53,7 +53,7 @@ extension Parley {
         public let error: String?
         public let progress: JSON
         public let result: JSON
-        /// The job had a result that could not be stored.
+        /// The job was sent without `keep`, and its result could not be stored.
         public let resultDropped: Bool
         /// The last five failures, oldest first.
         public let history: [FailedDelivery]
@@ -63,7 +63,7 @@ extension Parley {
 
     /// Returns a job once it has ended or `wait` is over, or nil if it is unknown.
     ///
-    /// A job that was sent without `keep` is unknown as soon as it is done.
+    /// Without `keep`, a job that is done stays for up to a minute, and only if it has a result.
     public func job(_ queue: String, _ id: String, wait: Double = 0) async throws -> JobInfo? {
         let deadline = now() + wait
         var remaining = wait

@@ -171,6 +171,9 @@ final class Lease {
         let json = answer.json
         if answer.status == 409, let index = json["operation"].int {
             guard index == 0 else { throw answer.batchError(at: index - 1) }
+            if json["answer"]["status"].int == Receipt.unstorableResult {
+                throw PermanentError(json["answer"]["detail"].string ?? "")
+            }
             lose()
             throw ParleyError(lossError.detail, kind: .leaseLost, status: 409, node: answer.node)
         }

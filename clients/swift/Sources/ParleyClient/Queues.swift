@@ -39,7 +39,8 @@ extension Parley {
                 operations, leaseCheck: receipt.ack(), isFinal: true, job: context)
         }
 
-        /// Commits, and stores the job's result.
+        /// Commits, and stores the job's result. If the job was sent with `keep` and the result can
+        /// never be stored, this changes nothing and throws `PermanentError`.
         @discardableResult
         public func commit(_ operations: [Operation], result: some Encodable) async throws -> [JSON]
         {
@@ -48,11 +49,11 @@ extension Parley {
                     operations, leaseCheck: receipt.ack(result: output), isFinal: true, job: context
                 )
             }
-            let output = receipt.encode(result: result)
+            let output = try receipt.encode(result: result)
             do {
                 return try await commit(output)
             } catch let error as ParleyError where [400, 413].contains(error.status) {
-                // The result may make the batch too deep or too large.
+                // The result may make the batch too deep or too large. A kept job then still fails.
                 guard error.kind == .other, case .json = output else { throw error }
                 return try await commit(.dropped)
             }
@@ -199,7 +200,7 @@ extension Parley {
         let worker = await Worker<Value>(
             cluster, queue: queue, concurrency: concurrency, leaseDuration: lease,
             hangTimeout: hangTimeout
-        ) { job in job.receipt.encode(result: try await handler(job)) }
+        ) { job in try job.receipt.encode(result: await handler(job)) }
         try await worker.run(grace: grace, stopsOnSIGTERM: stopsOnSIGTERM)
     }
 

@@ -6,15 +6,19 @@ struct Receipt: Sendable {
     enum Output: Equatable {
         case nothing
         case json(Data)
-        /// It cannot be stored, which must not fail its job.
+        /// It cannot be stored, which fails only a job that was sent with `keep`.
         case dropped
     }
 
-    private static let maxResultBytes = 64 << 10
+    private static let maxResultBytes = 1 << 20
+    /// The status of an ack whose job needs its result, which the cluster can never store.
+    static let unstorableResult = 422
 
     let queue: String
     let text: String
     let leaseDuration: Double
+    /// The job was sent with `keep`.
+    let isKept: Bool
     let cluster: Cluster
 
     func extend(progress: Data? = nil, isBlocked: Bool = false) throws -> Request {
@@ -30,9 +34,7 @@ struct Receipt: Sendable {
             // A receipt stays stale. But an earlier attempt, in a list, may have made it so.
             ack.isExpected = { $0.status == 409 && !$0.isForeign }
             return ack
-        case .json(let json):
-            let fields = ["result": json, "require_result": try JSON.encode(true)]
-            return try request("queue.ack", [:], fields)
+        case .json(let json): return try request("queue.ack", [:], ["result": json])
         case .dropped: return try request("queue.ack", [:], ["result_dropped": JSON.encode(true)])
         }
     }
@@ -51,17 +53,21 @@ struct Receipt: Sendable {
         return try request("queue.nack", [:], fields)
     }
 
-    func encode(result: some Encodable) -> Output {
-        let reason: String
-        if let json = try? JSON.encode(result) {
+    /// Throws `PermanentError` if a kept job would lose its result.
+    func encode(result: some Encodable) throws -> Output {
+        var reason = "is larger than 1 MiB"
+        var cause = ""
+        do {
+            let json = try JSON.encode(result)
             if json.count <= Self.maxResultBytes {
                 return json == Data("null".utf8) ? .nothing : .json(json)
             }
-            reason = "is larger than 64 KiB"
-        } else {
+        } catch {
             reason = "is not JSON"
+            cause = " \(error)"
         }
-        spawn { [cluster] in
+        if isKept { throw PermanentError("The result \(reason).\(cause)") }
+        spawn { [cluster, reason] in
             cluster.logOnce("The result of a job is dropped, because it \(reason).")
         }
         return .dropped

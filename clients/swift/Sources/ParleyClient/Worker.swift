@@ -183,7 +183,8 @@ final class Worker<Value: Decodable & Sendable> {
         async throws
     {
         let receipt = Receipt(
-            queue: queue, text: delivery.receipt, leaseDuration: leaseDuration, cluster: cluster)
+            queue: queue, text: delivery.receipt, leaseDuration: leaseDuration,
+            isKept: delivery.isKept, cluster: cluster)
         let lease = Lease(
             cluster, of: "Job \(delivery.id) of \(queue)", duration: leaseDuration, from: start,
             renewal: try receipt.extend())
@@ -226,6 +227,9 @@ final class Worker<Value: Decodable & Sendable> {
         guard !lease.isEnded, !cluster.isClosed else { return lease.end() }
         let answer = try await settle(settlement, lease, receipt)
         if answer.status == 409, isAcknowledgement, !answer.isRetryInDoubt { throw lease.lossError }
+        if answer.status == Receipt.unstorableResult {
+            return cluster.log("\(lease.subject) is a dead letter: \(answer.problem.detail)")
+        }
         try answer.checked(allowing: 409)
     }
 
@@ -341,6 +345,7 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
         case attempts
         case group
         case key
+        case keep
         case schedule
         case provisional
         case scheduledAt = "scheduled_at"
@@ -360,6 +365,7 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
     let schedule: String?
     let scheduledAt: Date?
     let timeLimit: Double?
+    let isKept: Bool
     /// The cluster takes the job back, unless a renewal confirms that it has arrived.
     let isProvisional: Bool
 
@@ -382,6 +388,7 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
         schedule = try fields.decodeIfPresent(String.self, forKey: .schedule)
         scheduledAt = Date(rfc3339: try fields.decodeIfPresent(String.self, forKey: .scheduledAt))
         timeLimit = try fields.decodeIfPresent(Double.self, forKey: .timeLimit)
+        isKept = fields.contains(.keep)
         isProvisional = try fields.decodeIfPresent(Bool.self, forKey: .provisional) == true
     }
 }
