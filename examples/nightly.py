@@ -50,9 +50,9 @@ async def serve(command: list[str]) -> None:
         asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, stop.set)
     async with AsyncParley() as parley:
         # Every host sets the same schedule, and the cluster sends one job per night. The group
-        # keeps a late run from overlapping with the next one.
+        # keeps a late run from overlapping with the next one, so a failing command gets few tries.
         await parley.schedules.set(
-            "nightly", "report", {}, cron="0 3 * * *", group="report", backoff=60
+            "nightly", "report", {}, cron="0 3 * * *", group="report", attempts=5, backoff=60
         )
         await parley.work("nightly", make_report, lease=10, grace=0, stop=stop)
 

@@ -338,7 +338,7 @@ def test_a_worker_returns_the_jobs_of_an_abandoned_exchange(
     async def main() -> None:
         timeout = 1 if ending == "timeout" else TIMEOUT
         async with AsyncParley(proxy.url, timeout=timeout) as parley:
-            worker = asyncio.create_task(parley.work(run.name, handle, lease=HOUR, grace=0))
+            worker = asyncio.create_task(parley.work(run.name, handle, lease=HOUR))
             await asyncio.to_thread(proxy.is_holding.wait, TIMEOUT)
             if ending == "timeout":
                 # The worker gives up on the exchange, and gets the third job instead.
@@ -347,7 +347,7 @@ def test_a_worker_returns_the_jobs_of_an_abandoned_exchange(
                 await asyncio.to_thread(until, lambda: 1 in handled, "the second job", 20)
                 return
             closing = asyncio.ensure_future(parley.close())
-            await asyncio.to_thread(until, lambda: parley._cluster.is_closed, "the close")
+            await asyncio.to_thread(until, lambda: parley._cluster.is_closing, "the close")
             proxy.release()
             await asyncio.gather(closing, worker, return_exceptions=True)
         run.check("the close")

@@ -25,11 +25,7 @@ class Rooms:
         self._parley, self._chat = parley, parley.chat
         # This comes before the first room, so the worker misses nothing, whenever it starts.
         parley.sources.set(
-            EVENTS,
-            "rooms",
-            "team/",
-            events=["message", "edited", "deleted", "room_deleted"],
-            attempts=100,
+            EVENTS, "rooms", "team/", events=["message", "edited", "deleted", "room_deleted"]
         )
         # With a queue of its own, a slow push service does not hold up the index.
         parley.sources.set(PUSH, "rooms", "team/", events=["message"])

@@ -194,7 +194,8 @@ def kill_until_done(cluster: Cluster, worker: Worker, load: Future[None]) -> tup
 def test_the_index_equals_the_histories(closed_cluster: Cluster) -> None:
     cluster, seed = closed_cluster, int(os.environ.get("SEED", 1))
     team, events = Team(cluster, seed), ["message", "edited", "deleted", "room_deleted"]
-    source = {"rooms": "team/", "events": events, "attempts": 100}
+    # Each killed worker would otherwise double the pauses of its jobs.
+    source = {"rooms": "team/", "events": events, "attempts": 100, "backoff": 0}
     cluster.call("PUT", SOURCE, source)
     faults = []
     with Worker(cluster) as worker, ThreadPoolExecutor(1) as pool:

@@ -18,7 +18,7 @@ struct Receipt: Sendable {
     let text: String
     let leaseDuration: Double
     /// The job was sent with `keep`.
-    let isKept: Bool
+    var isKept = false
     let cluster: Cluster
 
     func extend(progress: Data? = nil, isBlocked: Bool = false) throws -> Request {

@@ -143,7 +143,7 @@ extension Cluster {
             try await performCleanup(Request("lock.release", name, ["token": fence]))
         case .job(let queue, let text):
             let receipt = Receipt(queue: queue, text: text, leaseDuration: 0, cluster: self)
-            try await performCleanup(receipt.nack(delay: 0, refund: true))
+            try await performCleanup(receipt.refund())
         case .upload(let id):
             let state = try await performCleanup(Request("image.progress", id)).checked().headers
             guard state["upload-offset"] != state["upload-length"] else { return }
