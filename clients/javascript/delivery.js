@@ -52,7 +52,7 @@ export class Delivery {
     this.#spec = {
       what: this.what,
       seconds,
-      renewal: this.#request("queue.extend", {}, { visibility: seconds }),
+      renewal: this.#extension(seconds, {}),
     };
   }
 
@@ -157,7 +157,7 @@ export class Delivery {
    */
   async #reportProgress(lease, progress) {
     if (lease.lost || lease.isOver) throw lease.error();
-    const request = this.#request("queue.extend", { progress }, { visibility: this.#spec.seconds });
+    const request = this.#extension(this.#spec.seconds, { progress });
     try {
       const policy = { timeout: this.#policy.timeout, signal: lease.signal };
       // A report cuts the lease off at the time limit as the cluster counts it.
@@ -220,6 +220,14 @@ export class Delivery {
     if (answer.status === UNSTORABLE_RESULT) {
       client.log(`The ${this.what} is a dead letter.`, new PermanentError(answer.json.detail));
     }
+  }
+
+  /**
+   * @param {number} seconds
+   * @param {object} fields
+   */
+  #extension(seconds, fields) {
+    return this.#request("queue.extend", fields, { visibility: seconds, shorten: false });
   }
 
   /**

@@ -115,7 +115,7 @@ export const routes = {
   },
   "queue.extend": {
     method: "POST", path: "/queue/{name}/extend",
-    query: ["visibility"],
+    query: ["visibility", "shorten"],
     headers: ["Idempotency-Key"], retry: "key", isShareable: false,
   },
   "queue.ackToken": {

@@ -1,5 +1,6 @@
 """Results, errors, lookups, groups and schedules. Each test runs once for each library."""
 
+import json
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -195,6 +196,22 @@ def test_a_canceled_job_stops_its_handler_and_releases_its_group(
     assert "job" in worker.read()
     assert [client.call("cancel", queue=name, id=id) for _ in range(2)] == ["active", None]
     assert (worker.read(), worker.read()["job"]) == ({"lost": True}, {"n": 2})
+
+
+def test_a_routine_renewal_does_not_shorten_a_lease(
+    start: Start, cluster: Cluster, gateway: Gateway, name: str
+) -> None:
+    """The confirmation is the request that the timer repeats. Progress reports follow it."""
+    work(start, gateway.url, name, lease=600)
+    until(lambda: cluster.call("GET", f"/queue/{name}/stats")["waiting_consumers"], "the worker")
+    id = cluster.call("POST", f"/queue/{name}", {"until_lost": "reporting"})["id"]
+    until(lambda: any(b"progress" in each.body for each in gateway.seen("/extend")), "a report")
+    receipt = json.loads(gateway.seen("/extend")[-1].body)["receipt"]
+    cluster.call("POST", f"/queue/{name}/extend?visibility=86400", {"receipt": receipt})
+    count = len(gateway.seen("/extend"))
+    until(lambda: len(gateway.seen("/extend")) > count + 1, "another report")
+    assert cluster.call("GET", f"/queue/{name}/messages/{id}")["due_in"] > 80_000
+    assert {each.query.get("shorten") for each in gateway.seen("/extend")} == {"false"}
 
 
 def test_a_time_limit_stops_its_handler_between_renewals(

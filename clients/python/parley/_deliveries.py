@@ -41,7 +41,9 @@ class _Claim:
 
     def extension(self, **fields: object) -> Request:
         body = {**self.receipt, **fields}
-        return build_request("queue.extend", self.queue, body, visibility=self.seconds)
+        return build_request(
+            "queue.extend", self.queue, body, visibility=self.seconds, shorten=False
+        )
 
     def renewal(self) -> Request:
         return self.extension(blocked=True) if self.is_blocked else self.extension()
@@ -90,6 +92,9 @@ class Delivery(JobContext):
         """Greater than that of every earlier delivery; 0 if the receipt does not show it."""
         number = str(self.receipt["receipt"]).rpartition("-")[2]
         return int(number) if number.isdecimal() else 0
+
+    def renewal(self) -> Request:
+        return self._claim.renewal()
 
     def start_time_limit(self) -> None:
         if self.time_limit:

@@ -103,7 +103,7 @@ ROUTES: dict[str, Route] = {
         ["Idempotency-Key"], "key", True),
     "queue.extend": Route(
         "POST", "/queue/{name}/extend",
-        ["visibility"],
+        ["visibility", "shorten"],
         ["Idempotency-Key"], "key", False),
     "queue.ackToken": Route(
         "POST", "/queue/ack/{ack_token}",

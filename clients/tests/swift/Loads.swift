@@ -76,7 +76,7 @@ extension Parley {
     }
 }
 
-private func waitForFile(_ path: String) async throws {
+func waitForFile(_ path: String) async throws {
     while !FileManager.default.fileExists(atPath: path) {
         try await Task.sleep(for: .milliseconds(10))
     }

@@ -155,10 +155,6 @@ extension Parley {
     }
 }
 
-private func waitForFile(_ path: String) async throws {
-    while access(path, F_OK) != 0 { try await Task.sleep(for: .milliseconds(50)) }
-}
-
 func collect<Element>(_ list: Parley.Listing<Element>, _ describe: (Element) -> JSON) async throws
     -> JSON
 {

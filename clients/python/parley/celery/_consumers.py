@@ -18,7 +18,7 @@ from .._calls import batch, call
 from .._deliveries import Delivery, Settlement
 from .._errors import ParleyError, Postpone
 from .._handoff import Mailbox, Reply
-from .._requests import Answer, Request, build_request, operation
+from .._requests import Answer, Request, operation
 from .._values import get_many, read_requests
 from .._workers import Finished, Worker
 from . import _revocations
@@ -368,10 +368,7 @@ class Consumer(Worker):
     async def _regain(self, delivery: Delivery) -> None:
         while not delivery.is_settling:
             with contextlib.suppress(*OUTAGES):
-                renewal = build_request(
-                    "queue.extend", delivery.queue, delivery.receipt, visibility=self._lease
-                )
-                if (await self._cluster.send(renewal)).status != 200:
+                if (await self._cluster.send(delivery.renewal())).status != 200:
                     return
                 await asyncio.sleep(self._lease / 4)
             await asyncio.sleep(0.1)

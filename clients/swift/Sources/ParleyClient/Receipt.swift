@@ -23,7 +23,7 @@ struct Receipt: Sendable {
 
     func extend(progress: Data? = nil, isBlocked: Bool = false) throws -> Request {
         let fields = ["progress": progress, "blocked": isBlocked ? try JSON.encode(true) : nil]
-        return try request("queue.extend", ["visibility": leaseDuration], fields)
+        return try request("queue.extend", ["visibility": leaseDuration, "shorten": false], fields)
     }
 
     func ack(result: Output = .nothing) throws -> Request {

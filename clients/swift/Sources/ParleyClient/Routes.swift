@@ -105,7 +105,7 @@ struct Route: Sendable {
             headers: ["Idempotency-Key"], retry: .key, isShareable: true),
         "queue.extend": Route(
             method: "POST", path: "/queue/{name}/extend",
-            query: ["visibility"],
+            query: ["visibility", "shorten"],
             headers: ["Idempotency-Key"], retry: .key, isShareable: false),
         "queue.ackToken": Route(
             method: "POST", path: "/queue/ack/{ack_token}",
