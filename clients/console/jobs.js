@@ -208,7 +208,7 @@ function details(job, back) {
     json("Progress", job.progress),
     json("Result", job.result),
     job.result_dropped && h("p.notice.warn", {},
-      "The result was dropped: it was too large or not JSON, or the state was full."),
+      "The result is lost: its block was given up, or it could not be stored."),
     job.history.length > 0 && card("History", "The last failed deliveries",
       table(["Delivery", "Outcome", "Error", "Worker", "#Ended"], job.history.map((failure, row) => ({
         key: String(row),

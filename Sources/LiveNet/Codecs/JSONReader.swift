@@ -48,7 +48,8 @@ public final class JSONReader {
     /// The arrays being iterated, outermost first.
     private var visits: [Visit] = []
 
-    public init(maximumBytes: Int = 1 << 20, maximumDepth: Int = 32) {
+    /// By default, the largest job or result fits together with a pair of brackets.
+    public init(maximumBytes: Int = 1 << 20 + 2, maximumDepth: Int = 32) {
         precondition(maximumBytes > 0 && maximumDepth > 0)
         guard let parser = cjson_create(maximumBytes, maximumDepth) else {
             preconditionFailure("no memory for a JSON parser")

@@ -121,6 +121,10 @@ public struct AgentContext: InPlaceWrapper {
         core.admission.admitsSources(of: creator, stateBytes: state.byteCount)
     }
     package func checkGrowth(_ info: RequestInfo) -> Limit? { core.checkGrowth(info) }
+    /// See `Admission.hasDiskRoom`.
+    package func hasDiskRoom(forRecentResult info: RequestInfo) -> Bool {
+        core.admission.hasDiskRoom(forRecentResult: info, core.load(of: info.caller))
+    }
     public var pendingCount: Int { core.requests.count }
     package var pendingBytes: Int { core.requests.bytes }
     package func pendingRoomCount(of caller: TextKey) -> Int {

@@ -132,6 +132,8 @@ public struct FailedDelivery: Wire {
         case expired = 1
         /// The job's time limit was reached.
         case timedOut = 2
+        /// The job has `keep`, and its result can never be stored.
+        case unstorableResult = 7
     }
 
     /// Which delivery it was, from 1.
@@ -169,6 +171,7 @@ public struct FailedDelivery: Wire {
         case .failed: reportedError
         case .expired: "lease expired"
         case .timedOut: "time limit exceeded"
+        case .unstorableResult: "result is too large or not JSON"
         }
     }
 
@@ -227,7 +230,7 @@ public struct JobView: Wire {
     public var dueAt: ClusterTime?
     public var progress: [UInt8]?
     public var result: [UInt8]?
-    /// The worker sent a result that was too large, or the state was full.
+    /// The result of a job without `keep` could not be stored, or a result was in a lost block.
     public var isResultDropped = false
     /// The latest failed deliveries, oldest first.
     public var history: [FailedDelivery] = []

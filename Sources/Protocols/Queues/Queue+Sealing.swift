@@ -96,7 +96,7 @@ extension Queue {
 extension QueuedMessage {
     /// The result, unless the job stays only for the lookups that are already waiting.
     @inline(__always) fileprivate var keptResult: Payload? {
-        jobState == .done && details.options.keep > .zero ? result : nil
+        jobState == .done && isKept ? result : nil
     }
 
     /// The size of the payloads that can still be sealed.

@@ -99,8 +99,6 @@ struct Queue: Equatable, Sendable {
             complete(receipt.message, &entry, &work)
             work.hasNewPayload = result != nil
             answer = .acknowledged
-        case .completeIfRoom(let receipt, let result):
-            return apply(.complete(receipt, result: result), &entry, &work)
         case .giveBack(let receipt, let delay):
             let failure = JobFailure(delay: delay > .zero ? delay : nil)
             return apply(.fail(receipt, failure), &entry, &work)

@@ -64,6 +64,9 @@ public enum QueueAnswer: Wire {
     case unread
     /// For each receipt, true if its message was removed, and false if the receipt is stale.
     case acknowledgedEach([Bool])
+    /// The job has `keep`, and its result can never be stored. It has become a dead letter, unless
+    /// this answer rolls a batch back.
+    case resultNotStored
 
     /// The first bytes of `received` and `job`.
     static let receivedKind: UInt8 = 2
@@ -107,6 +110,7 @@ public enum QueueAnswer: Wire {
         case .notModerator: writer.write(byte: 30)
         case .unread: writer.write(byte: 31)
         case .acknowledgedEach(let outcomes): writer.write(kind: 32, outcomes)
+        case .resultNotStored: writer.write(byte: 40)
         }
     }
 
@@ -145,6 +149,7 @@ public enum QueueAnswer: Wire {
         case 30: self = .notModerator
         case 31: self = .unread
         case 32: self = .acknowledgedEach(try reader.read())
+        case 40: self = .resultNotStored
         default: throw .malformed
         }
     }

@@ -19,7 +19,7 @@ public enum QueueCommand: Wire {
     case purgeDead
     /// Like `giveBack`, but the delivery does not count as an attempt, and there is no backoff.
     case refund(QueueReceipt, delay: Interval)
-    /// Like `acknowledge`, with a result; nil if the worker's result was dropped.
+    /// Like `acknowledge`, with a result; nil if the worker's result cannot be stored.
     case complete(QueueReceipt, result: [UInt8]?)
     /// Like `giveBack`, with details.
     case fail(QueueReceipt, JobFailure)
@@ -55,9 +55,6 @@ public enum QueueCommand: Wire {
     case runSource(String, JobSource.Status)
     /// From the leader: sets `SourceTable.allowance`, for the sources of all queues.
     case allowSourceJobs(UInt64)
-    /// Like `complete`, but a node that has no room for the result refuses the request instead of
-    /// dropping the result. Nodes log it as `complete`.
-    case completeIfRoom(QueueReceipt, result: [UInt8])
     /// Like `extend`, for a worker that waits for free capacity in a full cluster. The job's time limit
     /// does not shorten this lease, and counts from now for later leases.
     case extendBlocked(QueueReceipt, Interval)
@@ -79,7 +76,7 @@ public enum QueueCommand: Wire {
     /// idempotency keys have its fingerprint, so this must not change for an existing command.
     public var plain: QueueCommand {
         switch self {
-        case .complete(let receipt, _), .completeIfRoom(let receipt, _):
+        case .complete(let receipt, _):
             return .acknowledge([receipt])
         case .fail(let receipt, let failure):
             return .giveBack(receipt, delay: failure.delay ?? .zero)
@@ -140,9 +137,6 @@ public enum QueueCommand: Wire {
         case .deleteSource(let id, let moderated): writer.write(kind: 22, id, moderated)
         case .runSource(let id, let status): writer.write(kind: 23, id, status)
         case .allowSourceJobs(let count): writer.write(kind: 24, count)
-        case .completeIfRoom(let receipt, let result):
-            writer.write(kind: 9, receipt)
-            writer.write(kind: addedFieldsMarker, result)
         case .extendBlocked(let receipt, let time): writer.write(kind: 25, receipt, time)
         case .repack(let block, let payloads): writer.write(kind: 26, block, payloads)
         case .acknowledgeEach(let receipts): writer.write(kind: 27, receipts)
@@ -161,12 +155,7 @@ public enum QueueCommand: Wire {
         case 6: self = .purge
         case 7: self = .purgeDead
         case 8: self = .refund(try reader.read(), delay: try reader.read())
-        case 9:
-            let receipt: QueueReceipt = try reader.read()
-            self =
-                reader.hasAddedFields()
-                ? .completeIfRoom(receipt, result: try reader.read())
-                : .complete(receipt, result: try reader.read())
+        case 9: self = .complete(try reader.read(), result: try reader.read())
         case 10: self = .fail(try reader.read(), try reader.read())
         case 11: self = .report(try reader.read(), try reader.read(), progress: try reader.read())
         case 12: self = .cancelJob(try reader.read())

@@ -170,7 +170,7 @@ extension QueuedMessage {
         }
     }
 
-    /// The job without its body. A sealed result is empty, which no JSON value is.
+    /// The job without its body. A sealed or large result is empty, which no JSON value is.
     func view(_ number: UInt64) -> JobView {
         var view = JobView(id: number, state: jobState, sentAt: sentAt)
         view.deliveries = Int(deliveries)
@@ -188,7 +188,9 @@ extension QueuedMessage {
         view.at = details.at
         view.finishedAt = details.finishedAt
         view.progress = details.progress
-        view.result = details.result.map { $0.bytes ?? [] }
+        view.result = details.result.map {
+            $0.count > Queues.maxQuotedResultBytes ? [] : $0.bytes ?? []
+        }
         view.isResultDropped = details.isResultDropped
         view.history = details.history
         return view

@@ -45,7 +45,7 @@ extension Queues {
             return .list(list, next: nil)
         case .job(let number):
             guard case let job?? = table.read(name, { $0.message(number) }) else {
-                return .notFound
+                return recentResult(number, in: name).map { .job($0, at: stamp) } ?? .notFound
             }
             return .job(job.view(number, &reader), at: stamp)
         case .jobs(let state, let after, let limit):
@@ -73,8 +73,8 @@ extension Queues {
         table.read(TextKey(name)) { $0.messages.contains(message) } ?? false
     }
 
-    /// Fills in the message bodies and sealed results, which sessions do not store. Omits messages
-    /// that the client no longer holds.
+    /// Fills in the message bodies and sealed or large results, which sessions do not store. Omits
+    /// messages that the client no longer holds.
     public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         let kind = answer.body.first
         guard kind == QueueAnswer.receivedKind || kind == QueueAnswer.jobKind else { return answer }
@@ -137,7 +137,11 @@ extension Queues {
         let message = table.read(TextKey(answer.key)) { $0.message(number) } ?? nil
         job.body = message.flatMap { reader.read($0.body) }
         if job.result == [] {
-            guard let result = message?.result else { return .notFound }
+            let name = TextKey(answer.key)
+            guard
+                let result = message?.result
+                    ?? recentResult(number, in: name)?.result.map(Payload.inline)
+            else { return .notFound }
             job.result = reader.read(result)
         }
         return .job(job, at: time)

@@ -48,7 +48,7 @@ extension Queues {
         var overhead = 0
         func finish(_ receipt: QueueReceipt, resultBytes: Int) {
             let job = table.read(TextKey(name)) { $0.messages[receipt.message] } ?? nil
-            guard let job, job.details.options.keep == .zero else { return memory += resultBytes }
+            guard let job, !job.isKept else { return memory += resultBytes }
             memory -= job.size.estimated
             sealed -= max(job.body.savedBytes, 0)
         }

@@ -36,6 +36,7 @@ extension Queues {
         check("the sizes of the queues add up", tableSize == size && deadCount == dead)
         checkCounts(&check)
         payloads.checkInvariants(&check)
+        recent?.value.checkInvariants(&check)
         schedules.checkInvariants(&check)
         sources.checkInvariants(&check)
     }
@@ -60,7 +61,7 @@ extension Queues {
             excess += queue.itemCount * (name.text.utf8.count + 96)
         }
         check("a removed queue has no blocks", sealedQueues.count == sealed)
-        check("the snapshot excess of the queues adds up", snapshotExcess == excess)
+        check("the snapshot excess of the queues adds up", itemExcess == excess)
     }
 }
 

@@ -18,14 +18,16 @@ extension Queues {
         /// Belongs to the last source.
         case gap
         case allowance
+        case recentResult = 20
     }
 
-    /// Writes one item at a time: the blocks, the items of the queues in order of their names, then
-    /// the schedules, then each source with its gaps.
+    /// Writes one item at a time: the blocks, the recent results, the items of the queues in order of
+    /// their names, then the schedules, then each source with its gaps.
     public struct Parts: SnapshotParts {
         fileprivate var lastNumber: UInt64?
         fileprivate var nextBlock: UInt64?
         fileprivate var blocks: OrderedMap<UInt64, PayloadStore.Block>.Iterator
+        fileprivate var recent: RecentResults.Parts
         fileprivate var queues: OrderedMap<TextKey, Queue>.Iterator
         fileprivate var schedules: OrderedMap<ScheduleKey, JobSchedule>.Iterator
         fileprivate var sources: SourceParts
@@ -44,6 +46,10 @@ extension Queues {
             if let (number, block) = blocks.next() {
                 writer.item { $0.write(byte: PartKind.block.rawValue) }
                 PayloadStore.encode(block, as: number, into: &writer)
+                return true
+            }
+            if let (queue, job) = recent.next() {
+                writer.item { $0.write(kind: PartKind.recentResult.rawValue, queue, job) }
                 return true
             }
             while !writeNextOfQueue(to: &writer) {
@@ -127,7 +133,9 @@ extension Queues {
         Parts(
             lastNumber: lastNumber > 0 ? lastNumber : nil,
             nextBlock: payloads.nextBlock > 0 ? payloads.nextBlock : nil,
-            blocks: payloads.blocks.makeIterator(), queues: table.makeIterator(),
+            blocks: payloads.blocks.makeIterator(),
+            recent: RecentResults.Parts(recent?.value ?? RecentResults()),
+            queues: table.makeIterator(),
             schedules: schedules.all.makeIterator(), sources: SourceParts(sources))
     }
 
@@ -146,6 +154,7 @@ extension Queues {
         case .source: return try restoreSource(from: &reader.stream)
         case .allowance: return sources.allowance = try reader.stream.number()
         case .gap: return try restoreGap(from: &reader.stream)
+        case .recentResult: return try restoreRecentResult(from: &reader.stream)
         default: break
         }
         let name = TextKey(try reader.stream.read())
@@ -192,8 +201,14 @@ extension Queues {
             if let last = schedules.all.last, last.key >= key { throw .malformed }
             schedules.set(key, schedule)
             update(name) { $0.scheduleCount += 1 }
-        case .lastNumber, .nextBlock, .block, .source, .gap, .allowance: break
+        case .lastNumber, .nextBlock, .block, .source, .gap, .allowance, .recentResult: break
         }
+    }
+
+    private mutating func restoreRecentResult(from reader: inout ByteReader) throws(DecodeError) {
+        let name = TextKey(try reader.read())
+        let job: [UInt8] = try reader.read()
+        guard updateRecent({ $0.restore(job, to: name) }) else { throw .malformed }
     }
 
     private mutating func restoreSource(from reader: inout ByteReader) throws(DecodeError) {

@@ -21,7 +21,7 @@ extension Queues {
             try ensure("delay", delay, in: .zero...maxJobDelay)
         case .extend(_, let time), .extendBlocked(_, let time):
             try ensure("visibility", positive: time, atMost: maxDelay)
-        case .complete(_, let result?), .completeIfRoom(_, let result):
+        case .complete(_, let result?):
             try ensure("result", bytes: result.count, atMost: maxResultBytes)
         case .fail(_, let failure):
             try ensure("delay", failure.delay ?? .zero, in: .zero...maxJobDelay)
@@ -68,7 +68,7 @@ extension Queues {
             try ensure("visibility", options.visibility, in: minVisibility...maxDelay)
         case .extend(_, let time), .extendBlocked(_, let time):
             try ensure("visibility", time, in: minVisibility...maxDelay)
-        case .complete(_, let result?), .completeIfRoom(_, let result):
+        case .complete(_, let result?):
             try ensure(JSONSyntax.isValue(result), "result must be JSON")
         case .report(_, let time, let progress):
             try ensure("visibility", time, in: minVisibility...maxDelay)
@@ -102,7 +102,8 @@ extension Queues {
             .acknowledgedEach:
             true
         case .full, .empty, .stale, .state, .list, .dead, .job, .jobs, .notFound, .notDead,
-            .schedules, .tooMany, .tooFrequent, .sources, .notModerator, .unread:
+            .schedules, .tooMany, .tooFrequent, .sources, .notModerator, .unread,
+            .resultNotStored:
             false
         }
     }
@@ -119,9 +120,10 @@ extension Queues {
             let count = table.read(name) { $0.messages.count } ?? 0
             return count + CommandLimits.batchCount <= new.limit
         case .acknowledge(let receipts): return holds { receipts.allSatisfy($0.isCurrent) }
+        case .complete(_, nil): return false
         case .giveBack(let receipt, _), .refund(let receipt, _), .extend(let receipt, _),
-            .complete(let receipt, _), .fail(let receipt, _), .report(let receipt, _, _),
-            .completeIfRoom(let receipt, _), .extendBlocked(let receipt, _), .renew(let receipt, _):
+            .complete(let receipt, _?), .fail(let receipt, _), .report(let receipt, _, _),
+            .extendBlocked(let receipt, _), .renew(let receipt, _):
             return holds { $0.isCurrent(receipt) }
         case .receive(let options):
             // The time is unknown here, so all recorded deliveries count against the rate.
@@ -152,7 +154,7 @@ extension Queues {
         // The grant is the place among the watchers, which ends with the client's connection.
         case .awaitJob(_, let wait):
             CommandTraits(grantsResource: true, growsState: false, maxWait: wait, isRead: true)
-        case .complete, .completeIfRoom, .fail, .report:
+        case .complete, .fail, .report:
             CommandTraits(growsState: false, growsIfRoom: true, needsResolving: true)
         case .renew(_, let renewal):
             CommandTraits(
@@ -174,7 +176,7 @@ extension Queues {
     public static func entrySharing(of command: QueueCommand) -> EntrySharing {
         switch command {
         case .send, .receive, .acknowledge, .giveBack, .extend, .refund, .complete, .fail, .report,
-            .completeIfRoom, .extendBlocked, .acknowledgeEach, .renew:
+            .extendBlocked, .acknowledgeEach, .renew:
             .always
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .unschedule, .awaitJob, .configure,
             .schedule, .runSchedule, .cancelNamed, .releaseJobs, .putSource, .deleteSource,

@@ -20,6 +20,8 @@ public struct Queues: Service {
     /// The sealed bodies and results of all queues.
     public var payloads = PayloadStore()
     public var payloadSizes: BlockSizes { payloads.sizes }
+    /// Nil if there are none.
+    var recent: Box<RecentResults>?
     /// The queues that use any of its blocks.
     var sealedQueues = OrderedMap<TextKey, Nothing>()
     /// The next expiry of each queue.
@@ -32,7 +34,8 @@ public struct Queues: Service {
     /// The number of dead letters in all queues.
     public internal(set) var deadCount = 0
     /// A snapshot repeats the queue's name for each item, and has the times of a job's deliveries.
-    public internal(set) var snapshotExcess = 0
+    var itemExcess = 0
+    public var snapshotExcess: Int { itemExcess + recentResultBytes }
 
     /// How many queues are not empty.
     public var count: Int { table.count }
@@ -73,7 +76,7 @@ public struct Queues: Service {
     public static let maxErrorBytes = 2 << 10
     public static let maxTraceBytes = 8 << 10
     public static let maxProgressBytes = 4 << 10
-    public static let maxResultBytes = 64 << 10
+    public static let maxResultBytes = maxAnswerBytes
     /// How many failed deliveries a job remembers.
     public static let maxHistory = 5
     /// Bounded because each of them gets a copy of the result.
@@ -127,14 +130,27 @@ public struct Queues: Service {
             return .done(.ran(job: nil))
         case .runSource(let id, let status):
             return .done(runSource(Pair(name, TextKey(id)), status, &entry, &work))
+        case .complete(let receipt, let result) where entry.version.supports(.reliableResults):
+            return complete(receipt, with: result, in: name, &entry, &work)
         default:
-            return change(name, &entry, &work) { queue, entry, work in
-                let holds = queue.holds.count
-                let reply = queue.apply(command, &entry, &work)
-                // The command has failed, so nothing else reports the change to watches.
-                if queue.holds.count < holds { entry.changed.append(ServiceKey(Self.number, name)) }
-                return reply
+            if recent.isSome, let answer = applyToRecentResults(command, name, &entry) {
+                return .done(answer)
             }
+            return applyToQueue(command, name, &entry, &work)
+        }
+    }
+
+    @inline(__always)
+    mutating func applyToQueue(
+        _ command: QueueCommand, _ name: TextKey, _ entry: inout AppliedEntry,
+        _ work: inout QueueWork
+    ) -> Reply<QueueAnswer> {
+        change(name, &entry, &work) { queue, entry, work in
+            let holds = queue.holds.count
+            let reply = queue.apply(command, &entry, &work)
+            // The command has failed, so nothing else reports the change to watches.
+            if queue.holds.count < holds { entry.changed.append(ServiceKey(Self.number, name)) }
+            return reply
         }
     }
 
@@ -145,9 +161,11 @@ public struct Queues: Service {
         lastNumber = work.lastNumber
     }
 
-    /// When the next delay, delivery, wait, key or kept job expires, or a rate limit allows the
-    /// next delivery.
-    public var nextExpiry: ClusterTime? { earliest(expiries.next, payloads.nextExpiry) }
+    /// When the next delay, delivery, wait, key, kept job or result expires, or a rate limit allows
+    /// the next delivery.
+    public var nextExpiry: ClusterTime? {
+        earliest(earliest(expiries.next, payloads.nextExpiry), recent?.value.nextExpiry)
+    }
 
     /// Handles what is due, up to `StateLimits.queueWorkPerEntry`.
     public mutating func expire(_ entry: inout AppliedEntry) {
@@ -163,6 +181,7 @@ public struct Queues: Service {
             entry.changed.append(ServiceKey(Queues.number, name))
         }
         lastNumber = work.lastNumber
+        if recent.isSome { updateRecent { $0.expire(&entry) } }
         payloads.expire(at: entry.stamp, limit: entry.limits.queueWorkPerEntry)
     }
 
@@ -206,7 +225,7 @@ public struct Queues: Service {
             if hadBlocks != (queue.blocks != nil) {
                 sealedQueues[name] = hadBlocks ? nil : Nothing()
             }
-            snapshotExcess += (queue.itemCount - items) * (name.text.utf8.count + 96)
+            itemExcess += (queue.itemCount - items) * (name.text.utf8.count + 96)
             let after = size(&queue)
             tableSize += after
             tableSize -= before

@@ -18,6 +18,9 @@ public struct ClusterFeature: Sendable {
     public static let recentRemovals = Self(version: 29)
     /// An increment gives its lifetime to an existing value that has none.
     public static let lifetimeByIncrement = Self(version: 29)
+    /// A result may be as large as a job, and stays briefly without `keep`. A kept job whose result
+    /// cannot be stored becomes a dead letter.
+    public static let reliableResults = Self(version: 29)
     /// Mirrors follow their host's edits, deletions and history limits.
     public static let mirroredChanges = Self(version: 29)
     /// A job has 25 attempts by default, and pauses between them even without a backoff.

@@ -43,6 +43,10 @@ public struct StateLimits: Equatable, Sendable {
     public var deduplicationWindow = Interval.seconds(300)
     /// How long an empty queue keeps its totals.
     public var idleQueueLife = Interval.seconds(60)
+    /// How long the result of a job without `keep` stays at most.
+    public var recentResultLife = Interval.seconds(60)
+    /// The memory for all those results. It does not count toward the limit of the state.
+    public var recentResultBytes = 8 << 20
     /// How late a due time of a schedule may be before it counts as missed.
     public var scheduleGrace = Interval.seconds(10)
     /// The number of jobs at which a queue is full for its schedules.

@@ -26,13 +26,14 @@ extension QueueCommand {
     fileprivate var addsNothing: Bool {
         switch self {
         case .receive(let options): options.wait == .zero
-        case .acknowledge, .complete, .giveBack, .fail, .refund, .extend, .report, .revive, .purge,
+        case .acknowledge, .complete(_, nil), .giveBack, .fail, .refund, .extend, .report, .revive,
+            .purge,
             .purgeDead, .cancelJob, .retryJob, .unschedule, .cancelNamed, .releaseJobs,
             .deleteSource, .extendBlocked, .repack, .acknowledgeEach, .renew:
             true
         case .configure(let change): !RequestRules.storesSettings(change)
         case .send, .awaitJob, .schedule, .runSchedule, .putSource, .runSource, .allowSourceJobs,
-            .completeIfRoom:
+            .complete(_, _?):
             false
         }
     }
@@ -65,6 +66,12 @@ extension ServiceMessage {
 
     /// True for a command whose retry gets the first answer, because it has a key.
     package var keepsAnswer: Bool { call.map { !$0.isAttempt } ?? (batch?.key != nil) }
+
+    /// True for an acknowledgment with a result, if the node knows that the job has no `keep`.
+    package func finishesUnkeptJob(at node: Node) -> Bool {
+        guard case .complete(let receipt, _)? = command(to: Queues.self) else { return false }
+        return node.state.services.state(of: Queues.self)?.isKept(receipt.message, in: key) == false
+    }
 
     /// True for an answer that is no final one: the libraries get 503, and try again.
     package var asksForRetry: Bool {

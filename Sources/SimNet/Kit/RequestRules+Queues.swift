@@ -8,7 +8,7 @@ extension RequestRules {
     package static let scheduleIntervals = Interval.seconds(1)...Interval.seconds(366 * 24 * 3_600)
     package static let maxErrorBytes = 2 << 10
     package static let maxProgressBytes = 4 << 10
-    package static let maxResultBytes = 64 << 10
+    package static let maxResultBytes = 1 << 20
 
     /// Cron expressions that must be refused. Simulated clients send no other invalid ones.
     package static let malformedCron = [
@@ -31,8 +31,6 @@ extension RequestRules {
         case .acknowledgeEach(let receipts): return (1...100).contains(receipts.count)
         case .giveBack(_, let delay), .refund(_, let delay): return jobDelays.contains(delay)
         case .extend(_, let time), .extendBlocked(_, let time): return visibilities.contains(time)
-        case .completeIfRoom(let receipt, let result):
-            return isValid(.complete(receipt, result: result), name)
         case .complete(_, let result):
             return result.map { $0.count <= maxResultBytes && !malformedJSON.contains($0) } ?? true
         case .fail(_, let failure):

@@ -10,6 +10,7 @@ package struct JobProposalChecker: Checker {
     package private(set) var exercised = 0
     /// The current step has evicted blocks, so the state may have been full before its end.
     package var didEvict = false
+    private var wasDiskShort = false
 
     private struct Leader: Sendable {
         var hasSchedules = false
@@ -37,6 +38,7 @@ package struct JobProposalChecker: Checker {
         _ id: NodeID, _ node: Node, _ event: NodeEvent, isLeader: Bool,
         didApply: Bool, localTime: Instant
     ) throws(Violation) {
+        if case .diskUsage(let usage) = event, usage.free < 128 << 20 { wasDiskShort = true }
         if case .wallClock(let time) = event { readings[id] = (time, localTime) }
         if case .request(_, .service(let message, _)) = event, message.service == Queues.number,
             !didApply
@@ -98,8 +100,10 @@ package struct JobProposalChecker: Checker {
             return try Self.require(
                 moderated != nil || node.configuration.access != .closed,
                 "\(id) deletes source \(name) whatever its rooms")
-        } else if case .completeIfRoom(let receipt, let result) = sent {
-            allowed = [.complete(receipt, result: result)]
+        } else if case .complete(let receipt, let result?) = sent {
+            if mayDrop(result, of: message, node) {
+                allowed.append(.complete(receipt, result: nil))
+            }
         } else if case .receive(var options) = sent {
             options.readBlocks = proposal.finalReceive?.readBlocks
             allowed = [.receive(options)]
@@ -108,6 +112,16 @@ package struct JobProposalChecker: Checker {
             allowed = (room == false ? [] : [sent]) + (room == true ? [] : [sent.withoutPayload])
         }
         try Self.require(allowed.contains(logged), "\(id) proposes \(logged) instead of \(allowed)")
+    }
+
+    /// Only small disks cost a job its result, and only one without `keep`.
+    private func mayDrop(
+        _ result: [UInt8], of message: ServiceMessage, _ node: Node
+    ) -> Bool {
+        if result.count > 64 << 10, !node.state.effectiveVersion.supports(.reliableResults) {
+            return true
+        }
+        return wasDiskShort && message.finishesUnkeptJob(at: node)
     }
 
     /// Whether the state has room for more. Nil if that depends on the caller's share or the size.
@@ -242,7 +256,6 @@ extension QueueCommand {
     /// The command as a node with a full state logs it.
     fileprivate var withoutPayload: QueueCommand {
         switch self {
-        case .complete(let receipt, _): .complete(receipt, result: nil)
         case .fail(let receipt, let failure):
             .fail(receipt, JobFailure(delay: failure.delay, isFinal: failure.isFinal))
         case .report(let receipt, let time, _): .extend(receipt, time)

@@ -257,6 +257,17 @@ struct HTTP1ParserTests {
         let post = "POST / HTTP/1.1\r\nHost: a\r\n"
         #expect(refusal(post + "Content-Length: 10\r\n\r\n0123456789", limits: small) == nil)
         #expect(refusal(post + "Content-Length: 11\r\n\r\n", limits: small) == .bodyTooLarge)
+        for (target, length, fits) in [
+            ("/queue/a/ack", 4_106, true), ("/queue/a/ack?b", 11, true),
+            ("/queue/a/ack", 4_107, false), ("/queue/ack", 11, false), ("/cache/a/ack", 11, false),
+        ] {
+            let head = "POST \(target) HTTP/1.1\r\nHost: a\r\n"
+            let chunk = "Transfer-Encoding: chunked\r\n\r\n\(String(length, radix: 16))\r\n"
+            for framing in ["Content-Length: \(length)\r\n\r\n", chunk] {
+                let limits = HTTP1Limits(maximumBodyBytes: 10)
+                #expect(refusal(head + framing, limits: limits) == (fits ? nil : .bodyTooLarge))
+            }
+        }
         let chunked = post + "Transfer-Encoding: chunked\r\n\r\n"
         #expect(refusal(chunked + "5\r\n01234\r\n5\r\n01234\r\n0\r\n\r\n", limits: small) == nil)
         #expect(refusal(chunked + "5\r\n01234\r\n6\r\n", limits: small) == .bodyTooLarge)

@@ -53,7 +53,7 @@ private struct Fixture {
         for command in [QueueCommand.send(job), .receive(ReceiveOptions())] {
             _ = fixture.net.result(of: .queue("q", command), client)
         }
-        let command = QueueCommand.completeIfRoom(
+        let command = QueueCommand.complete(
             QueueReceipt(message: 1, delivery: 2), result: Array(repeating: 0x31, count: 60_000))
         return fixture.repeating { _, _ in .service(.queue("q", command), request: nil) }
     }

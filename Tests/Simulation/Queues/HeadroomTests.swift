@@ -65,12 +65,17 @@ private struct FullNode {
         return JobLease(queue: queue, message: receipt.message, delivery: receipt.delivery)
     }
 
+    mutating func job(_ id: UInt64, in queue: String) throws -> JobView? {
+        let answer = try result(.queues(.job(id), queue)).get().answer(of: Queues.self)
+        return if case .job(let job, _)? = answer { job } else { nil }
+    }
+
     /// Stores results until one is refused. Returns their number, and the refused job.
     mutating func storeResults(in queue: String) throws -> (count: Int, refused: JobLease) {
         var count = 0
         while true {
             let job = try receive(queue)
-            let command = QueueCommand.completeIfRoom(job.receipt, result: Self.json(4_000))
+            let command = QueueCommand.complete(job.receipt, result: Self.json(4_000))
             guard error(.queue(queue, command)) == nil else { return (count, job) }
             count += 1
         }
@@ -111,16 +116,45 @@ private struct HeadroomTests {
         }
     }
 
-    @Test("without the option, an acknowledgment drops its result; with a stale receipt, it fails")
+    @Test("without room for its result, a kept job stays leased, also in a batch")
     func acknowledgments() throws {
         var node = FullNode(.open)
-        let (receipt, result) = (
-            try node.storeResults(in: "a").refused.receipt, FullNode.json(40_000)
-        )
-        #expect(try node.answer(.complete(receipt, result: result), to: "a") == .acknowledged)
-        #expect(try node.answer(.completeIfRoom(receipt, result: result), to: "a") == .stale)
-        let unkept = try node.receive("c").receipt
-        #expect(try node.answer(.completeIfRoom(unkept, result: result), to: "c") == .acknowledged)
+        let receipt = try node.storeResults(in: "a").refused.receipt
+        let ack = ServiceMessage.queue("a", .complete(receipt, result: FullNode.json(40_000)))
+        let removal = ServiceMessage.queue("b", .purgeDead)
+        for request in [ack, ServiceMessage(Batch([removal, ack]))] {
+            #expect(node.error(request) == .stateFull)
+        }
+        #expect(try node.job(receipt.message, in: "a")?.state == .active)
+        #expect(try node.answer(.acknowledge([receipt]), to: "a") == .acknowledged)
+        #expect(try node.result(ack).get().answer(of: Queues.self) == .stale)
+    }
+
+    @Test(
+        "a job without keep needs no room for its result, and only full disks drop that",
+        arguments: FullNode.Kind.allCases)
+    func unkeptResults(kind: FullNode.Kind) throws {
+        var node = FullNode(kind)
+        let result = FullNode.json(200_000)
+        for _ in 0..<3 {
+            let job = try node.receive("c")
+            #expect(
+                try node.answer(.complete(job.receipt, result: result), to: "c") == .acknowledged)
+            #expect(try node.job(job.message, in: "c")?.result == (kind == .disk ? nil : result))
+        }
+        if kind == .open { #expect(node.error(FullNode.send(10, to: "c")) == nil) }
+    }
+
+    @Test("a result that is larger than a share does not stop its queue for good")
+    func largeResult() throws {
+        var node = FullNode(.open)
+        let job = try node.receive("a")
+        let result = FullNode.json(50_000)
+        #expect(try node.answer(.complete(job.receipt, result: result), to: "a") == .acknowledged)
+        #expect(try node.job(job.message, in: "a")?.result == result)
+        let next = try node.receive("a").receipt
+        #expect(node.error(.queue("a", .complete(next, result: result))) == .stateFull)
+        #expect(try node.storeResults(in: "b").count > 0)
     }
 
     @Test(
@@ -176,7 +210,7 @@ private struct HeadroomTests {
         job.deduplicationID = "once"
         let send = ServiceMessage.queue("d", .send(job))
         #expect(node.error(send, for: refused) == nil)
-        let complete = QueueCommand.completeIfRoom(refused.receipt, result: FullNode.json(1))
+        let complete = QueueCommand.complete(refused.receipt, result: FullNode.json(1))
         let batch = ServiceMessage(Batch([.queue("a", complete), send]))
         #expect(node.error(batch, for: refused) == Limit.jobMemory.info.error)
         let text = try #require(node.net.explanations.last?.cause.text)

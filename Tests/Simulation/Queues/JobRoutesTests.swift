@@ -75,7 +75,7 @@ struct JobRoutesTests {
             .fail(receipt, JobFailure(delay: .zero)), .fail(receipt, JobFailure(error: "a\n\"")),
             .fail(receipt, JobFailure(isFinal: true)), .cancelJob(8), .retryJob(8),
             .report(receipt, .seconds(5), progress: [0x31]), .awaitJob(8, wait: .seconds(5)),
-            .completeIfRoom(receipt, result: [0x31]), .extendBlocked(receipt, .seconds(5)),
+            .extendBlocked(receipt, .seconds(5)),
             .configure(QueueSettingsChange(isPaused: false, rate: 0)), .unschedule("a b"),
             .configure(QueueSettingsChange(rate: 3, per: .seconds(60))),
             .schedule("a/b", definition),
@@ -94,9 +94,9 @@ struct JobRoutesTests {
     }
 
     @Test(
-        "a result that cannot be stored is dropped, and does not fail the acknowledgment",
+        "a result that can never be stored is left out of the command",
         arguments: [
-            "\"" + String(repeating: "x", count: 64 << 10) + "\"", #""\ud800""#,
+            "\"" + String(repeating: "x", count: 1 << 20 - 1) + "\"", #""\ud800""#,
             String(repeating: "[", count: 99) + #""]\"""# + String(repeating: "]", count: 99),
         ])
     func droppedResults(result: String) throws {

@@ -176,7 +176,7 @@ struct JobsTests {
         #expect(
             (5...9).map { table.awaited($0)?.state } == [.done, .dead, .canceled, .active, nil])
         #expect(table.awaited(5)?.result == [0x31])
-        #expect(table.apply(.awaitJob(1, wait: .seconds(5))) == .notFound)
+        #expect(table.apply(.awaitJob(3, wait: .seconds(5))) == .notFound)
         for _ in 0..<Queues.maxWatchersPerJob { _ = table.apply(.awaitJob(4, wait: .seconds(5))) }
         #expect(table.apply(.awaitJob(4, wait: .seconds(5))) == .tooMany)
     }

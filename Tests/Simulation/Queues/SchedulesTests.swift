@@ -206,7 +206,7 @@ struct SchedulesTests {
         #expect(net.ask(.queue("a", .complete(first, result: [0x31])), client) == .acknowledged)
         let failure = JobFailure(error: "no", isFinal: true)
         #expect(net.ask(.queue("a", .fail(second, failure)), client) == .givenBack)
-        #expect(net.jobs(.done).map { $0.isResultDropped && $0.progress == nil } == [true])
+        #expect(net.jobs(.done).map { $0.result == [0x31] && $0.progress == nil } == [true])
         #expect(net.jobs(.dead).map(\.error) == [nil])
         let before = net.jobs(.ready).count
         net.run(2_000)

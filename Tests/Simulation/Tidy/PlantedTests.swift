@@ -76,6 +76,7 @@ struct PlantedTests {
             1450...1451,
             1460...1462,
             1500...1505,
+            1510...1515,
             1550...1552,
         ].flatMap { (range: ClosedRange<Int>) in range }
         let numbers = try Self.fileNames().compactMap { name in Int(name.prefix { $0 != "-" }) }

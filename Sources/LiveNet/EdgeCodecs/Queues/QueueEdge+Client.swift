@@ -22,7 +22,7 @@ extension QueueEdge {
                     "max": "\(options.count)", "ack": options.isFinal ? "auto" : nil,
                     "provisional": options.isProvisional ? "true" : nil,
                 ])
-        case .acknowledge, .complete, .giveBack, .refund, .fail, .extend, .report, .completeIfRoom,
+        case .acknowledge, .complete, .giveBack, .refund, .fail, .extend, .report,
             .extendBlocked, .renew:
             return workerRequest(for: command, name)
         case .acknowledgeEach(let receipts):
@@ -94,11 +94,6 @@ extension QueueEdge {
             return request("ack", receipts[0])
         case .complete(let receipt, let result?):
             return request("ack", receipt) { $0.field("result", RawJSON(stored: result)) }
-        case .completeIfRoom(let receipt, let result):
-            return request("ack", receipt) {
-                $0.field("result", RawJSON(stored: result))
-                $0.field("require_result", true)
-            }
         case .complete(let receipt, nil):
             return request("ack", receipt) { $0.field("result_dropped", true) }
         case .giveBack(let receipt, let delay):

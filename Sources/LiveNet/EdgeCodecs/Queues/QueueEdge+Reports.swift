@@ -9,14 +9,18 @@ extension QueueEdge {
             body: .object(
                 [QueueFields.receipt, result, isResultDropped, requiresResult],
                 example: #"{"receipt": "8-9", "result": {"width": 640}}"#, repair: droppingResult),
-            echoes: deliveries, responses: [.ok("it is recorded", acknowledged), stale],
+            echoes: deliveries,
+            responses: [
+                .ok("it is recorded", acknowledged), stale,
+                HTTPResponseSpec(
+                    422,
+                    "the result of a job with `keep` can never be stored, so the job is a dead letter; or the Idempotency-Key came with another request"
+                ),
+            ],
             isShareable: true
         ) { request in
             let receipt = request[QueueFields.receipt]
             let isDropped = request[isResultDropped]
-            if request[requiresResult], case let result?? = request[result] {
-                return .queue(request.key, .completeIfRoom(receipt, result: result))
-            }
             if let result = request[result] {
                 return .queue(request.key, .complete(receipt, result: result))
             }
@@ -67,6 +71,10 @@ extension QueueEdge {
     static let extended = reported("message kept")
     private static let deliveries = [QueueShapes.delivery.schema]
     private static let stale = HTTPResponseSpec(409, "the job is not yours any more")
+    static let resultNotStored = HTTPProblem(
+        HTTPStatus(422), "Result not stored",
+        "The job has keep, and its result exceeds \(Queues.maxResultBytes >> 20) MiB, is nested too deeply or is not JSON. "
+            + "The job is now a dead letter, unless this was one of several operations of a batch.")
 
     static let acknowledgedEach = Shape<(home: Home, outcomes: [Bool])> {
         $0.status("receipts processed")
@@ -93,21 +101,19 @@ extension QueueEdge {
         required: "receipts",
         .list(of: QueueFields.receiptType, 1...Queues.maxMessagesPerCommand),
         "The deliveries whose jobs are done, and have no result.")
-    /// A result that cannot be stored is nil, so that it never fails the acknowledgment.
+    /// A result that cannot be stored is nil. What that means for the job depends on its `keep`.
     private static let result = Field(
         "result",
         FieldType<[UInt8]?>(.any, "a JSON value") { raw in
             (try? raw.json()).flatMap { $0.count <= Queues.maxResultBytes ? $0 : nil }
         },
-        "The job's result. It is dropped if it exceeds \(Queues.maxResultBytes >> 10) KiB or is nested too deeply, and the acknowledgment still succeeds."
+        "The job's result, of up to \(Queues.maxResultBytes >> 20) MiB. If the job has `keep` and the cluster has no room, the status is 507 and the job stays leased."
     )
     private static let isResultDropped = Field(
         "result_dropped", .boolean, default: false,
-        "The worker had a result, but could not send it.")
-    private static let requiresResult = Field(
-        "require_result", .boolean, default: false,
-        "If the cluster has no room for the result, the status is 507 and the job stays leased. Otherwise the result would be dropped."
-    )
+        "The worker had a result, but could not send it. A job with `keep` becomes a dead letter.")
+    /// The libraries of 1.3.0 send it with each result.
+    private static let requiresResult = Field("require_result", .boolean, "")
     private static let leaseDuration = Field(
         "visibility", .seconds(Queues.minVisibility...Queues.maxDelay),
         "The lease: seconds from now during which no other worker gets the job. By default, the last duration of this delivery."

@@ -36,6 +36,7 @@ public enum QueueEdge: ServiceEdge {
         case .acknowledged?: return acknowledged.response(home(of: name), in: context)
         case .acknowledgedEach(let outcomes)?:
             return acknowledgedEach.response((home(of: name), outcomes), in: context)
+        case .resultNotStored?: return resultNotStored.response
         case .givenBack?: return givenBack.response(home(of: name))
         case .extended?: return extended.response(home(of: name))
         case .stale?:

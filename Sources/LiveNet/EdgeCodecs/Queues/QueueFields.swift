@@ -15,7 +15,8 @@ enum QueueFields {
         "No job is added while the queue has this many, counting dead letters.")
     static let keep = Field(
         "keep", .seconds(JobOptions.keeps), default: 0,
-        "Seconds for which a job and its result stay after the acknowledgment.")
+        "Seconds for which a job and its result stay after the acknowledgment. With 0, only a result stays, for up to a minute."
+    )
     static let timeLimit = Field(
         "time_limit", .seconds(JobOptions.timeLimits),
         "Seconds after which a delivery fails, even if its lease is extended.")

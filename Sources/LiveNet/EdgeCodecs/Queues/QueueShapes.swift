@@ -74,6 +74,7 @@ enum QueueShapes {
         $0.member(QueueFields.attempts) { $0.attempts }
         $0.optional(QueueFields.group) { $0.options.group.unlessEmpty }
         $0.optional(QueueFields.key) { $0.name.unlessEmpty }
+        $0.optional(QueueFields.keep) { $0.options.keep.unlessZero }
         $0.optional(QueueFields.timeLimit) { $0.options.timeLimit.unlessZero }
         $0.optional(QueueFields.backoff) { $0.options.ownBackoff }
         $0.optional("schedule", schedule) { $0.origin?.schedule }
@@ -102,7 +103,10 @@ enum QueueShapes {
         $0.member("finished_ago", "Seconds since it became done or dead.") {
             $0.job.finishedAt?.until($0.now)
         }
-        $0.member("due_in", "Seconds until its delay, its lease or its `keep` ends.") {
+        $0.member(
+            "due_in",
+            "Seconds until its delay, its lease or its `keep` ends, or until it is forgotten."
+        ) {
             $0.job.dueAt.map($0.now.until)
         }
         $0.member("error", "The last error that a worker reported.") { $0.job.error }
@@ -112,20 +116,21 @@ enum QueueShapes {
         $0.member("result", "The result that the worker reported.") {
             $0.job.result.map(RawJSON.init(stored:))
         }
-        $0.flag("result_dropped", "The result could not be stored.") { $0.job.isResultDropped }
+        $0.flag(
+            "result_dropped",
+            "The job has no `keep` and its result could not be stored, or the result was in a lost block."
+        ) { $0.job.isResultDropped }
         $0.list("history", of: failure, "The last \(Queues.maxHistory) failed deliveries.") {
             _, job, now in job.history.lazy.map { ($0, now) }
         }
     }
 
-    /// In the order of `FailedDelivery.Reason`.
-    private static let outcomes = ["failed", "expired", "timed_out"]
-    private static let outcome = Schema.choice(outcomes)(
+    private static let outcome = Schema.choice(["failed", "expired", "timed_out"])(
         "The worker reported a failure, its lease expired, or `time_limit` was reached.")
     private static let failure = Shape<(failure: FailedDelivery, now: ClusterTime)> {
         $0.member("delivery", "The number of the delivery, from 1.") { $0.failure.attempt }
         $0.member("ago", "Seconds since it failed.") { $0.failure.at.until($0.now) }
-        $0.member("outcome", outcome) { outcomes[Int($0.failure.reason.rawValue)] }
+        $0.member("outcome", outcome) { $0.failure.reason.name }
         $0.member("error", "The error that the worker reported.") { $0.failure.error }
         $0.optional("worker", "The worker's host and process.") { $0.failure.worker }
         $0.optional("trace", "The stack trace of the error.") { $0.failure.trace }
@@ -157,6 +162,16 @@ enum QueueShapes {
         }
         $0.member("failed_total", "Counts the deliveries that failed.") { $0.view.totals.failed }
         $0.member("node", node) { $0.home.node }
+    }
+}
+
+extension FailedDelivery.Reason {
+    fileprivate var name: String {
+        switch self {
+        case .failed, .unstorableResult: "failed"
+        case .expired: "expired"
+        case .timedOut: "timed_out"
+        }
     }
 }
 

@@ -234,6 +234,12 @@ package struct Admission: Equatable, Sendable {
         let bounds = bounds
         let caller = isClosed ? info.caller : nil
         var available = headroom.available(for: work, by: caller, used: load.stateBytes, bounds)
+        if available >= bounds.size / 8 {
+            // A result may be larger than a whole share, and its queue must drain all the same. It soon
+            // moves to a pack, so only the disks bound it.
+            let diskRoom = disks.stateForJobs - disks.headroom / 4 - load.stateBytes
+            available = max(available, min(available + work.resultBytes, diskRoom))
+        }
         if work.total <= 0 {
             // The finished job was in a pack, and its successor needs memory until it moves there too.
             // If another program has taken the disk's headroom, this may use a part of its margin.
@@ -248,6 +254,14 @@ package struct Admission: Equatable, Sendable {
         let inFlight = (caller == nil ? load.all : load.caller).pendingBytes + info.precedingSize
         guard size + inFlight <= available else { return .pendingGrowth }
         return checkLog(info, load, room: disks.logForGrowth)
+    }
+
+    /// Whether the disks can take the result of a job without `keep`. Its memory is set aside, but it is
+    /// also in the log and in snapshots. It leaves half of the headroom to work that cannot do without.
+    func hasDiskRoom(forRecentResult info: RequestInfo, _ load: NodeLoad) -> Bool {
+        guard disks.allowance != nil else { return true }
+        return load.stateBytes + info.size * load.members <= disks.stateForJobs - disks.headroom / 2
+            && checkLog(info, load, room: disks.logForGrowth) == nil
     }
 
     /// Judges a receive with a wait again that `checkSpace` has refused. Receiving is what frees room,

@@ -24,6 +24,8 @@ package struct JobWork {
     /// Its net growth: of the state in memory, and of the state together with its packs.
     package var memory = 0
     package var total = 0
+    /// The size of the largest result that it stores with a kept job.
+    package var resultBytes = 0
     /// Where it adds data: a queue, or the whole of another service.
     package var destinations: [ServiceKey] = []
 

@@ -25,7 +25,7 @@ extension NodeCore {
         return load
     }
 
-    /// For growth that an agent can leave out, such as the result of a job.
+    /// For growth that an agent can leave out, such as the progress of a job.
     package func checkGrowth(_ info: RequestInfo) -> Limit? {
         let load = load(of: info.caller)
         return admission.checkGrowth(info, load)

@@ -91,6 +91,7 @@ extension StateLimits: FieldGroup {
             \.queueWorkPerEntry, \.deduplicationWindow, \.idleQueueLife, \.scheduleGrace,
             \.workPerEntry, \.jobBlockBytes, \.itemsPerSlice,
             \.scheduledJobLimit, \.cacheRemovals,
+            \.recentResultLife, \.recentResultBytes,
         ]
     }
 }

@@ -11,7 +11,7 @@ struct JobAgent: ServiceAgent {
             case .service(let message, let numbering) = request
         else { return }
         let size = info.size + info.precedingSize
-        var needsRoom = false
+        var hasResult = false
         var jobs = info.precedingJobs
         let adapted = message.mapCommands {
             guard var command = $0.command(to: Queues.self) else { return $0 }
@@ -19,12 +19,17 @@ struct JobAgent: ServiceAgent {
                 command = .receive(options.addingBlocks(of: $0.key, precedingJobs: jobs, &node))
                 jobs += options.count
             }
-            if case .completeIfRoom(let receipt, let result) = command {
-                needsRoom = true
-                return .queue($0.key, .complete(receipt, result: result))
+            if case .complete(let receipt, let result?) = command {
+                guard accepts(result, of: receipt, in: $0.key, size: size, connection, &node) else {
+                    return .queue($0.key, .complete(receipt, result: nil))
+                }
+                hasResult = true
+                return $0
             }
             return .queue($0.key, adapt(command, to: $0.key, size: size, connection, &node))
         }
+        // `checkHeadroom` then finds out whether the result takes any room in the state.
+        defer { if hasResult { info.growth = .full } }
         guard adapted != message else { return }
         request = .service(adapted, request: numbering)
         let old = exchange(&info, with: RequestInfo(adapted, numbering: numbering))
@@ -37,7 +42,21 @@ struct JobAgent: ServiceAgent {
         info.deliveryWork = old.deliveryWork
         info.precedingRewriteBytes = old.precedingRewriteBytes
         info.payloadBlocks = info.grants.flatMap { $0.finalReceive?.readBlocks ?? [] }
-        if needsRoom { info.growth = .full }
+    }
+
+    /// False if the result is left out. A kept job waits for room instead, and so does one that this
+    /// node does not know yet.
+    private func accepts(
+        _ result: [UInt8], of receipt: QueueReceipt, in queue: String, size: Int,
+        _ connection: ConnectionID, _ node: inout AgentContext
+    ) -> Bool {
+        guard
+            node.state.effectiveVersion.supports(.reliableResults)
+                || result.count <= Queues.maxFormerResultBytes
+        else { return false }
+        let isKept = node.state.services.state(of: Queues.self)?.isKept(receipt.message, in: queue)
+        let info = RequestInfo(caller: node.caller(of: connection), growth: .full, size: size)
+        return isKept != false || node.hasDiskRoom(forRecentResult: info)
     }
 
     private func adapt(
@@ -73,7 +92,7 @@ struct JobAgent: ServiceAgent {
             return command
         }
         switch command {
-        case .complete(let receipt, _): return .complete(receipt, result: nil)
+        case .complete: return command
         case .fail(let receipt, let failure):
             return .fail(receipt, JobFailure(delay: failure.delay, isFinal: failure.isFinal))
         case .renew(let receipt, var renewal):

@@ -35,6 +35,9 @@ extension Node {
             work.memory += growth?.memory ?? size
             work.total += growth?.total ?? size
             if growth?.total ?? size > 0 {
+                if case .complete(_, let result?)? = command {
+                    work.resultBytes = max(work.resultBytes, result.count)
+                }
                 let key = ServiceKey(message.service, TextKey(message.key))
                 work.destinations.append(key.headroomDestination)
             }
@@ -61,7 +64,7 @@ extension Node {
         for command in commands {
             let holder: String
             switch command.command(to: Queues.self) {
-            case .send?, .complete?, .completeIfRoom?:
+            case .send?, .complete?:
                 holder = queues.contents(of: command.key, at: core.state.stamp)
             case nil where Services.traits(of: command).growsState:
                 let service = Services.scope(of: command.service)

@@ -70,6 +70,9 @@ public struct HTTP1Limits: Equatable, Sendable {
     public var maximumFields: Int
     /// The maximum size of the decoded body.
     public var maximumBodyBytes: Int
+    /// By how much the body of an acknowledgment may exceed that. It has a receipt besides the result,
+    /// which may be as large as a job.
+    public static let acknowledgmentEnvelopeBytes = 4 << 10
     /// Streams the bodies of image uploads: the request is returned before its body, which may have
     /// any length. Applies to all PATCH requests, and to POST requests to `/images` with the tus
     /// content type.

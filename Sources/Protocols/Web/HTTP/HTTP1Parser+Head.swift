@@ -160,9 +160,18 @@ extension HTTP1Parser {
         var length = 0
         for index in value {
             length = length * 10 + Int(draft.fields.bytes[index] - 0x30)
-            guard length <= limit else { throw .bodyTooLarge }
+            guard length <= limit || fitsAcknowledgment(length) else { throw .bodyTooLarge }
         }
         return length
+    }
+
+    /// True if a body that exceeds the usual limit is allowed for this request's route.
+    @inline(never)
+    func fitsAcknowledgment(_ length: Int) -> Bool {
+        let path = draft.target.utf8.prefix { $0 != UInt8(ascii: "?") }
+        return length - HTTP1Limits.acknowledgmentEnvelopeBytes <= limits.maximumBodyBytes
+            && path.starts(with: "/queue/".utf8) && path.count { $0 == UInt8(ascii: "/") } == 3
+            && path.suffix(4).elementsEqual("/ack".utf8)
     }
 
     // MARK: Character classes

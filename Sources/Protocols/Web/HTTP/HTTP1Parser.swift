@@ -238,7 +238,10 @@ public struct HTTP1Parser: Equatable, Sendable {
             chargedBytes += line.upperBound - index
             guard chargedBytes <= limits.maximumFieldBytes else { throw .bodyTooLarge }
         }
-        guard isStreaming || size <= limits.maximumBodyBytes - draft.body.count else {
+        guard
+            isStreaming || size <= limits.maximumBodyBytes - draft.body.count
+                || fitsAcknowledgment(draft.body.count + min(size, .max / 2))
+        else {
             throw .bodyTooLarge
         }
         if size == 0 {

@@ -107,6 +107,9 @@ extension ModelChecker {
         where limits.imageQuota > 0
             && (message.batch?.commands.first ?? message).command(to: Images.self)?.newImage != nil:
             return true
+        // A job without `keep` never waits for its result.
+        case (.stateFull, .service(let message, _)) where message.finishesUnkeptJob(at: node):
+            return false
         // A retry that gets its stored answer needs no space.
         case (.stateFull, _) where hasStoredAnswer(pending.request, connection, step, node):
             return false

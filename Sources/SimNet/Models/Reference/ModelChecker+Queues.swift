@@ -56,10 +56,12 @@ extension ModelChecker {
                 model.lostJobs.contains(job.id)
                 ? nil : model.services.queues.job(job.id, in: name)?.view.body
             return shown.withoutBody == job && shownTime == time && shown.body == body ?? shown.body
-        // A sealed result is gone with its job.
+        // A sealed or large result is gone with its job.
         case (.job(let job, _), .notFound?):
-            return witness.hasSealedJobs && job.result != nil && job.dueAt != nil
+            guard let result = job.result else { return false }
+            return (witness.hasSealedJobs && job.dueAt != nil || result.count > 64 << 10)
                 && model.services.queues.job(job.id, in: name)?.view.result == nil
+                && model.services.queues.recentResult(job.id, in: name) == nil
         default: return actual == expected
         }
     }

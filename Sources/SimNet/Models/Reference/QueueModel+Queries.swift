@@ -34,7 +34,9 @@ extension QueueModel {
                     body: $0.body)
             }
             return .dead(page, next: dead.dropFirst(page.count).first?.id)
-        case .job(let id): return job(id, in: name).map { .job($0.view, at: now) } ?? .notFound
+        case .job(let id):
+            let view = job(id, in: name)?.view ?? recentResult(id, in: name)
+            return view.map { .job($0, at: now) } ?? .notFound
         case .jobs(let state, let after, let limit):
             let jobs = queue.jobs.filter { $0.view.state == state && $0.view.id > after }
             let page = Self.page(of: jobs, limit: max(limit, 1), size: \.nominalBytes).map(\.view)

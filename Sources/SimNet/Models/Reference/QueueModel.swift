@@ -100,6 +100,7 @@ struct QueueModel: Sendable {
     }
 
     private(set) var queues = SortedMap<TextKey, Queue>()
+    var recent = RecentResultsModel()
     private var lastNumber: UInt64 = 0
     private var sourceAllowance: UInt64?
 
@@ -113,6 +114,7 @@ struct QueueModel: Sendable {
         {
             return .refused(refusal)
         }
+        if let outcome = applyToResults(command, of: name, entry) { return outcome }
         let before = if case .schedule = command { self } else { QueueModel?.none }
         let outcome = change(TextKey(name), &entry) { $0.apply(command, by: commandID) }
         if let before, case .schedule(_, _, _, let creator?) = command,
@@ -136,14 +138,15 @@ struct QueueModel: Sendable {
         change(TextKey(name), &entry) { $0.cancel(commandID) }
     }
 
-    /// When the next delay, delivery, wait, key or kept job expires, or a rate limit opens.
-    var nextExpiry: ClusterTime? { queues.values.compactMap(\.nextExpiry).min() }
+    /// When the next delay, delivery, wait, key, kept job or result expires, or a rate limit opens.
+    var nextExpiry: ClusterTime? { earliest(nextExpiryInQueues, recent.expiries.min()) }
+    private var nextExpiryInQueues: ClusterTime? { queues.values.compactMap(\.nextExpiry).min() }
 
     /// Expires what is due, one queue at a time, until the entry has done its share of work.
     mutating func expire(_ entry: inout ModelEntry) {
         var expiries = entry.limits.queueWorkPerEntry
         var deliveries = entry.limits.queueWorkPerEntry
-        while expiries > 0, deliveries > 0, let time = nextExpiry, time <= entry.stamp,
+        while expiries > 0, deliveries > 0, let time = nextExpiryInQueues, time <= entry.stamp,
             let name = queues.first(where: { $0.value.nextExpiry == time })?.key
         {
             change(name, &entry) { step in
@@ -152,6 +155,7 @@ struct QueueModel: Sendable {
                 deliveries = step.budget
             }
         }
+        recent.expire(entry)
     }
 
     mutating func change<Result>(

@@ -57,8 +57,6 @@ struct QueueStep {
             .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _),
             .extendBlocked(let receipt, _), .renew(let receipt, _):
             outcome = work(command, on: [receipt], by: commandID)
-        case .completeIfRoom(let receipt, let result):
-            return apply(.complete(receipt, result: result), by: commandID)
         case .revive:
             let ids = nextDeadLetters()
             for id in ids { revive(id) }
@@ -171,6 +169,11 @@ struct QueueStep {
         case .giveBack(_, let delay):
             fail(index, .failed, JobFailure(delay: delay == .zero ? nil : delay))
         case .fail(_, let failure): fail(index, .failed, failure)
+        case .complete(_, nil)
+        where queue.jobs[index].options.keep > .zero && entry.version.supports(.reliableResults):
+            fail(index, .unstorableResult, JobFailure(isFinal: true))
+            deliver()
+            return .refused(.resultNotStored)
         case .refund(_, let delay):
             queue.jobs[index].view.deliveries -= 1
             requeue(index, after: delay)

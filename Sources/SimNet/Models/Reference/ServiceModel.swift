@@ -486,6 +486,7 @@ struct ServiceModel: Sendable {
         let keys: [(kind: String, key: TextKey?)] = [
             (Locks.name, lock?.key),
             (Queues.name, queues.queues.first { $0.value.nextExpiry == time }?.key),
+            (Queues.name, queues.recent.queue(expiringAt: time)),
             (Cache.name, valueEnds.first { clusterTime(of: $0.0) == time }?.1),
             ("the idempotency key", keyedBatches.first { $0.value.expiresAt == time }?.key),
             (Images.name, images.expiries.first { clusterTime(of: $0.0) == time }?.1),
@@ -523,6 +524,7 @@ struct ServiceModel: Sendable {
         guard let next = nextExpiry, next <= entry.stamp else { return 0 }
         var times = (images.expiries + valueEnds).map { clusterTime(of: $0.0) }
         times += keyedBatches.values.map(\.expiresAt)
+        times += queues.recent.expiries
         times += rooms.restrictionEnds.map { clusterTime(of: $0.time) }
         for lock in locks.locks.values { times += (lock.holders + lock.waiters).map(\.expiresAt) }
         for queue in queues.queues.values {

@@ -19,6 +19,8 @@ struct JobChecker: QueueHistoryChecker {
         var canceledAt: Instant?
         /// When a worker asked to acknowledge it and got the confirmation, and the job's `keep`.
         var acknowledged: (from: Instant, to: Instant, keep: Interval)?
+        /// The result of that acknowledgment.
+        var result: [UInt8]?
         /// After this delivery failed, no other may be received before `until`.
         var pause: (delivery: UInt64, until: Instant)?
         /// It may have become a dead letter without a body, or have lost its result.
@@ -57,8 +59,7 @@ struct JobChecker: QueueHistoryChecker {
 
     mutating func began(_ request: QueueRequest) {
         switch request.command {
-        case .complete(let receipt, let payload?)?, .report(let receipt, _, let payload)?,
-            .completeIfRoom(let receipt, let payload)?:
+        case .complete(let receipt, let payload?)?, .report(let receipt, _, let payload)?:
             jobs[receipt.message, default: Job()].payloads.append(payload)
         case .fail(let receipt, let failure)?:
             for case let text? in [failure.error, failure.worker, failure.trace] {
@@ -149,8 +150,9 @@ struct JobChecker: QueueHistoryChecker {
         else { return }
         let delay: Interval?
         switch command {
-        case .acknowledge, .complete, .completeIfRoom:
+        case .acknowledge, .complete:
             jobs[id]?.acknowledged = (request.at, now, details.options.keep)
+            if case .complete(_, let result) = command { jobs[id]?.result = result }
             return
         case .giveBack(_, let time): delay = time == .zero ? nil : time
         case .fail(_, let failure) where !failure.isFinal: delay = failure.delay
@@ -188,8 +190,14 @@ struct JobChecker: QueueHistoryChecker {
             "nobody canceled this job")
         if let acknowledged = job.acknowledged, acknowledged.to < request.at {
             try require(
-                view.state == .done && acknowledged.keep > .zero, "this job was acknowledged before"
-            )
+                view.state == .done && (acknowledged.keep > .zero || job.result != nil),
+                "this job was acknowledged before")
+            // A cluster that still runs the previous release drops a large result.
+            if let result = job.result, acknowledged.keep > .zero, !job.isLost {
+                try require(
+                    view.result == result || result.count > 64 << 10 && view.isResultDropped,
+                    "this job is kept and done, but does not have its result")
+            }
         }
         guard let sent = job.sent else { return }
         try require(

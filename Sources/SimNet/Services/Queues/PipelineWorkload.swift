@@ -77,7 +77,7 @@ package struct PipelineWorkload: ServiceWorkload {
         new.attempts = Queues.attempts.upperBound
         // The default pause of a job whose lease has often expired would outlast the run.
         new.options.backoff = .milliseconds(1)
-        if handler == .returnsResult { new.options.keep = .seconds(1) }
+        if handler == .returnsResult, sendCount % 4 != 0 { new.options.keep = .seconds(1) }
         return new
     }
 
@@ -91,7 +91,7 @@ package struct PipelineWorkload: ServiceWorkload {
         let life: Interval? = options.fillsDisk ? nil : .seconds(1)
         switch handler {
         case .commits: return ServiceMessage(Batch([acknowledgment, successor]))
-        case .returnsResult: return .queue(queue, .completeIfRoom(job, result: value))
+        case .returnsResult: return .queue(queue, .complete(job, result: value))
         case .sends, .caches:
             guard !hasWritten else { return acknowledgment }
             handledJob = JobLease(queue: queue, message: job.message, delivery: job.delivery)

@@ -49,7 +49,7 @@ struct QueueChecker: QueueHistoryChecker {
             maybeConsumed[request.queue, default: 0] += options.count
         case .acknowledge(let receipts)?:
             for receipt in receipts { removed.insert(receipt.message) }
-        case .complete(let receipt, _)?, .completeIfRoom(let receipt, _)?:
+        case .complete(let receipt, _)?:
             removed.insert(receipt.message)
         case .cancelJob(let id)?: removed.insert(id)
         case .purge?, .purgeDead?: purges[request.queue, default: RequestSpan()].begin()

@@ -201,7 +201,7 @@ extension QueueCommand {
         case .acknowledge(let receipts), .acknowledgeEach(let receipts): receipts
         case .complete(let receipt, _), .giveBack(let receipt, _), .fail(let receipt, _),
             .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _),
-            .completeIfRoom(let receipt, _), .extendBlocked(let receipt, _), .renew(let receipt, _):
+            .extendBlocked(let receipt, _), .renew(let receipt, _):
             [receipt]
         case .send, .receive, .revive, .purge, .purgeDead, .cancelJob, .retryJob, .awaitJob,
             .configure, .schedule, .unschedule, .runSchedule, .cancelNamed, .releaseJobs,

@@ -81,9 +81,10 @@ extension QueueWorkload {
         case 4:
             let error = String(repeating: "\u{E9}", count: RequestRules.maxErrorBytes / 2)
             return .fail(receipt, JobFailure(delay: delay, error: error))
-        case 5 where !options.speaksHTTP: return .complete(receipt, result: nil)
+        case 5: return .complete(receipt, result: nil)
         case 6 where prng.chance(1, in: 8):
-            return .complete(receipt, result: json(bytes: RequestRules.maxResultBytes))
+            let size = prng.chance(1, in: 4) ? RequestRules.maxResultBytes : 64 << 10 + 1
+            return .complete(receipt, result: json(bytes: size))
         // Failing without a delay lets a job fill its history.
         default: return .fail(receipt, JobFailure(delay: .zero, error: text))
         }

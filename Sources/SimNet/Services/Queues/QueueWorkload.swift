@@ -126,9 +126,9 @@ struct QueueWorkload: ServiceWorkload {
         let command: QueueCommand
         switch prng.below(20) {
         case 0..<3: command = .complete(receipt, result: options.value(text))
-        case 3 where options.mayMeetOldNodes, 9 where options.mayMeetOldNodes:
-            command = .extend(receipt, visibility)
-        case 3: command = .completeIfRoom(receipt, result: options.value(text))
+        case 3:
+            command = .complete(receipt, result: prng.chance(1, in: 2) ? options.value(text) : nil)
+        case 9 where options.mayMeetOldNodes: command = .extend(receipt, visibility)
         case 5..<8 where sendsReceiptLists:
             // Some have expired meanwhile. The others must not suffer from that.
             let items = (prng.chance(1, in: 3) ? oldReceipt.map { [$0] } ?? [] : []) + work
@@ -270,7 +270,7 @@ struct QueueWorkload: ServiceWorkload {
         // Other clients have taken this client's message.
         case (.receive, .empty): if queue == finalQueue { hasSent = false }
         case (.acknowledge, .acknowledged), (.complete, .acknowledged), (.giveBack, .givenBack),
-            (.fail, .givenBack), (.refund, .givenBack), (.completeIfRoom, .acknowledged):
+            (.fail, .givenBack), (.refund, .givenBack), (.complete(_, nil), .resultNotStored):
             if queue == finalQueue { hasAcknowledged = true }
             for receipt in command.receipts { drop(receipt, queue) }
             followUp = command.lookupAfterward.map { .queues($0, queue) }

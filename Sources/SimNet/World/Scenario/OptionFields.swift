@@ -156,6 +156,8 @@ public struct OptionField: Sendable {
         OptionField("queue-work-per-entry", \.state.queueWorkPerEntry),
         OptionField("deduplication-window", \.state.deduplicationWindow),
         OptionField("idle-queue-life", \.state.idleQueueLife),
+        OptionField("recent-result-life", \.state.recentResultLife),
+        OptionField("recent-result-bytes", \.state.recentResultBytes),
         OptionField("schedule-grace", \.state.scheduleGrace),
         OptionField("scheduled-job-limit", \.state.scheduledJobLimit),
         OptionField("late-answer-life", \.state.lateAnswerLife),

@@ -47,7 +47,7 @@ extension Options {
             \.disks.outage, \.limits.upgradeDelay, \.limits.erasureDelay, \.limits.blockIdleTime,
             \.shortHistoryAge, \.state.historyAge, \.state.messageKeyLife,
             \.state.idempotencyKeyLife, \.state.deduplicationWindow, \.state.idleQueueLife,
-            \.state.lateAnswerLife, \.state.scheduleGrace,
+            \.state.lateAnswerLife, \.state.scheduleGrace, \.state.recentResultLife,
         ]
         for path in periods where self[keyPath: path] != production[keyPath: path] {
             self[keyPath: path] = (self[keyPath: path] * load.stretch / load.pace).roundedUp

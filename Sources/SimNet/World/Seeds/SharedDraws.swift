@@ -153,6 +153,8 @@ let sharedDraws: KeyValuePairs<String, Draws> = [
     50% queue-work-per-entry 1..3
     50% deduplication-window 1s..20s
     50% idle-queue-life 1ms..5s
+    50% recent-result-life 1ms..5s
+    50% recent-result-bytes 1K<<8K
     50% schedule-grace 0s..3s
     50% scheduled-job-limit 1<<16
     50% late-answer-life 0s..5s
