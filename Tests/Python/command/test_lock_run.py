@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pty
 import secrets
 import select
 import signal
@@ -14,7 +15,7 @@ from pathlib import Path
 import pytest
 from test_command import parley, running
 
-from cluster import Cluster, until
+from cluster import PROGRAMS, Cluster, until
 
 pytestmark = pytest.mark.long
 
@@ -108,6 +109,31 @@ def test_the_lock_has_an_owner_and_is_only_released_on_purpose(
     assert cluster.request("DELETE", f"/lock/{name}")[0] == 409
     parley(cluster.nodes, "lock", "release", name)
     assert f"Nobody holds {name}" in parley(cluster.nodes, "lock", "release", name, code=1)
+
+
+def test_the_command_reads_the_terminal_and_gets_its_signals(cluster: Cluster, name: str) -> None:
+    script = "trap 'exit 7' INT; read line; echo got $line; while sleep 0.1; do :; done"
+    master, terminal = pty.openpty()
+    with (
+        open(master, "r+b", buffering=0) as screen,
+        subprocess.Popen(
+            ["setsid", "--ctty", PROGRAMS / "parley", "lock", "run", name, "sh", "-c", script],
+            env={"PATH": os.environ["PATH"], "PARLEY_HTTP_NODES": cluster.nodes},
+            stdin=terminal,
+            stdout=terminal,
+        ) as process,
+    ):
+        try:
+            os.close(terminal)
+            screen.write(b"it\n")
+            shown = b""
+            while b"got it" not in shown:
+                shown += screen.read(4096)
+            screen.write(b"\x03")
+            assert process.wait(60) == 7
+        finally:
+            process.kill()
+    assert cluster.call("GET", f"/lock/{name}")["status"] == "available"
 
 
 def test_a_command_that_cannot_start_does_not_keep_the_lock(cluster: Cluster, name: str) -> None:

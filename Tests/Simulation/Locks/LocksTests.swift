@@ -146,6 +146,25 @@ struct LocksTests {
         #expect(table.apply(repeated) == .renewed(table.grant("ann", 1, left: 20)))
     }
 
+    @Test(
+        "a renewal without a duration is served during an update, with the former default",
+        arguments: zip([28, 29] as [UInt32], [60, 3_600] as [Int64]))
+    func renewalDuringUpdate(version: UInt32, seconds: Int64) {
+        var net = NodeNet.ready(1) { $0.versions = NodeConfiguration.oldestVersion...version }
+        let client = net.connectClient(1)
+        func answer(to command: LockCommand) -> LockAnswer? {
+            let replies = net.send(1, client, .service(.lock("a", command), request: nil))
+            guard case .reply(.answered(let answer))? = replies.first else { return nil }
+            return answer.answer(of: Locks.self)
+        }
+        let options = AcquireOptions(
+            owner: "", isShared: false, lease: .seconds(3_600), wait: .zero)
+        guard case .granted(let grant)? = answer(to: .acquire(options)),
+            case .renewed(let renewed)? = answer(to: .extend(fence: grant.fence, lease: nil))
+        else { return #expect(Bool(false), "the lock was not granted and renewed") }
+        #expect(renewed.lease > .seconds(seconds - 5) && renewed.lease <= .seconds(seconds))
+    }
+
     @Test("a canceled request neither waits nor holds")
     func cancelled() {
         var table = Table()

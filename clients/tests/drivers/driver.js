@@ -178,7 +178,8 @@ const commands = {
   sources: (parley, { queue }) => ids(parley.sources.list(queue)),
   delete_source: (parley, { queue, id }) => parley.sources.delete(queue, id),
   call: (parley, { route, name }) => parley.call(route, name).then(() => null),
-  lock: (parley, { do: _, name, ...options }) => parley.lock(name, options, ({ fence }) => fence),
+  lock: (parley, { name, ttl, wait, shared, keep }) =>
+    parley.lock(name, { ttl, wait, shared, keep }, ({ fence }) => fence),
   work(parley, { queue, concurrency, grace, lease, exit_at }) {
     if (exit_at) closeAndExit(exit_at);
     return parley.work(queue, handle, { concurrency, grace, lease });
