@@ -104,7 +104,7 @@ export async function aLateBulkOfJobsAddsNone() {
 
 export async function aLateRenewalDoesNotShortenKeep() {
   const { parley, hold } = await gateway();
-  const held = hold(/^PUT .*ttl=9$/, () => {});
+  const held = hold(/^PUT .*ttl=9&/, () => {});
   await parley.lock(name, { ttl: 9, keep: 600 }, () => held);
   await (await held).deliver();
   assert.ok((await lock()).expires_in > 300);
