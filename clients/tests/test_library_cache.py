@@ -56,7 +56,7 @@ def test_a_deletion_keeps_a_running_load_from_the_cache_and_from_later_callers(
 
 
 def test_a_value_that_is_too_large_is_returned(start: Start, cluster: Cluster, name: str) -> None:
-    driver, value = start(), "x" * 1_100_000
+    driver, value = start(cluster.nodes), "x" * 1_100_000
     assert driver.call("load", key=name, value=value) == [value]
     assert cached(cluster, name) is None
     assert "may not be stored" in driver.stderr
@@ -92,7 +92,7 @@ def test_nothing_is_stored_in_a_cluster_that_records_no_deletions(
 def test_an_increment_gives_its_ttl_to_a_reset_counter_and_extends_none(
     start: Start, cluster: Cluster, name: str
 ) -> None:
-    driver = start()
+    driver = start(cluster.nodes)
     driver.call("set", key=name, value=0)
     assert [driver.call("increment", key=name, ttl=ttl) for ttl in (1000, 9000)] == [1, 2]
     assert 0 < cluster.call("POST", f"/cache/{name}/increment")["ttl"] <= 1000

@@ -270,6 +270,8 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             !options.isScripted, !isQuiescing,
             prng.chance(1, in: 3)
         else { return nil }
+        // No client watches a miss, whose version changes with every other key.
+        if query == ServiceMessage(Cache.self, query.key, query: CacheQuery.load) { return nil }
         var wait = options.randomDuration(1..<3_000, &prng)
         guard options.isIrregular else {
             guard let lastQueryAnswer, lastQueryAnswer.key == query.key else { return nil }
