@@ -164,9 +164,10 @@ def test_a_message_whose_acknowledgment_was_lost_is_not_repeated(
 
 @pytest.mark.parametrize("has_expired", [False, True])
 def test_a_running_task_regains_its_lease(
-    app: Any, client: Parley, name: str, has_expired: bool
+    url: str, client: Parley, name: str, has_expired: bool
 ) -> None:
-    messages: list[Any] = []
+    # No routine renewal is due during the test.
+    app, messages = make_app(url, lease=DAY), list[Any]()
     with app.connection() as link, Consumer(link, [Queue("q")], on_message=messages.append):
         Producer(link).publish("long", "q")
         drain(link, messages, 1)
@@ -174,11 +175,11 @@ def test_a_running_task_regains_its_lease(
         if has_expired:
             client.call("queue.nack", delivery.queue, delivery.receipt, delay=0)
         else:
-            # Only a renewal shortens it again.
-            client.call("queue.extend", delivery.queue, delivery.receipt, visibility=DAY)
+            # Only a renewal lengthens it again.
+            client.call("queue.extend", delivery.queue, delivery.receipt, visibility=600)
         delivery.cluster.call_soon(delivery.lease.lose)
         jobs = functools.partial(client.jobs, delivery.queue, "active")
-        until(lambda: any((job.due_in or 0) < 60 for job in jobs()), "the lease")
+        until(lambda: any((job.due_in or 0) > 600 for job in jobs()), "the lease")
         Producer(link).publish("next", "q")
         drain(link, messages, 2)
         assert messages[1].payload == "next"
