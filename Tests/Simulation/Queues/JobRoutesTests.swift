@@ -106,7 +106,8 @@ struct JobRoutesTests {
 
     @Test("an interval keeps its last millisecond")
     func fractions() throws {
-        let definition = ScheduleDefinition(Array("{}".utf8), .every(.milliseconds(1_001)))
+        var definition = ScheduleDefinition(Array("{}".utf8), .every(.milliseconds(1_001)))
+        definition.attempts = Queues.unspecifiedAttempts
         let body = #"{"data": {}, "every": 1.001}"#
         #expect(try command(.put, "/schedules/s", body) == .schedule("s", definition))
     }
@@ -114,7 +115,8 @@ struct JobRoutesTests {
     @Test("tz and pause are not ignored")
     func synonyms() throws {
         let zone = try #require(TimeZoneRules(posix: "CET-1CEST,M3.5.0,M10.5.0/3"))
-        let definition = ScheduleDefinition(Array("{}".utf8), .cron("@daily", zone))
+        var definition = ScheduleDefinition(Array("{}".utf8), .cron("@daily", zone))
+        definition.attempts = Queues.unspecifiedAttempts
         let body = #"{"data": {}, "cron": "@daily", "tz": "\#(zone.name)"}"#
         #expect(try command(.put, "/schedules/s", body) == .schedule("s", definition))
         let pause = QueueCommand.configure(QueueSettingsChange(isPaused: true))
