@@ -118,7 +118,7 @@ public struct Cache: Service {
             let stamp = entry.calendarTime
             table.set(key, CachedValue(bytes, version: version, end: lifetime.map { stamp + $0 }))
             return .done(.written(version: version))
-        case .remove: return .done(remove(key, entry))
+        case .remove: return .done(remove(key, &entry))
         case .increment(let amount, let lifetime):
             return .done(increment(key, by: amount, lifetime: lifetime, &entry))
         }
@@ -131,10 +131,12 @@ public struct Cache: Service {
         return version > lastVersion || removals.mayContain(key, after: version)
     }
 
-    private mutating func remove(_ key: TextKey, _ entry: borrowing AppliedEntry) -> CacheAnswer {
+    private mutating func remove(_ key: TextKey, _ entry: inout AppliedEntry) -> CacheAnswer {
         let isPresent = table.version(of: key) > 0
         // A client may be computing the missing value right now.
         guard isPresent || entry.version.supports(.recentRemovals) else { return .absent }
+        // The removal of an ended value fails, yet its watchers can no longer learn from `expire`.
+        if !isPresent, hides(key.text) { entry.recordChange(of: ServiceKey(Self.number, key)) }
         let version = nextVersion(entry)
         discard(key, at: version, entry)
         return isPresent ? .removed(version: version) : .absent

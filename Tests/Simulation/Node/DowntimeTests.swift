@@ -114,6 +114,17 @@ struct DowntimeTests {
         }
     }
 
+    @Test("the deletion of a value that has ended wakes its watchers")
+    func deletionBeforeSweep() throws {
+        var cache = Cache()
+        var write = applied(1)
+        _ = try cache.apply(.put([0x31], ifVersion: nil, life: .seconds(1)), to: "a", &write)
+        cache.hide(endedBy: .zero + .seconds(2))
+        var deletion = applied(2, seconds: 2)
+        _ = try cache.apply(.remove(ifVersion: nil), to: "a", &deletion)
+        #expect(deletion.changedKeys == [ServiceKey(Cache.number, TextKey("a"))])
+    }
+
     @Test("downtime ends bans and unfinished uploads, but no leases")
     func services() throws {
         var cluster = Cluster([0])
