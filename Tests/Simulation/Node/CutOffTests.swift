@@ -3,7 +3,8 @@ import Testing
 
 @testable import SimulationSupport
 
-private let lock = ServiceMessage.locks(.state, "a")
+/// Not the one that clients wait for, whose state changes with each waiter.
+private let lock = ServiceMessage.locks(.state, "b")
 
 private func acquire(wait: Int64) -> ClientRequest {
     let options = AcquireOptions(
@@ -16,7 +17,8 @@ extension NodeNet {
     fileprivate mutating func prepareWaits() -> [(request: ClientRequest, error: RequestError)] {
         let client = connectClient(leader)
         _ = send(leader, client, acquire(wait: 0))
-        _ = send(leader, client, .service(.queue("jobs", .send(NewMessage([0x31]))), request: nil))
+        let job = NewMessage(Array("{}".utf8))
+        _ = send(leader, client, .service(.queue("jobs", .send(job)), request: nil))
         var options = ReceiveOptions()
         options.wait = .seconds(600)
         let value = ServiceMessage.cached("k")

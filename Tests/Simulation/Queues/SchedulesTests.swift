@@ -190,7 +190,7 @@ struct SchedulesTests {
         #expect(net.error(of: .queues(.settings, "a"), reader) == nil)
     }
 
-    @Test("a full state skips due times, and drops results and errors without failing the worker")
+    @Test("a full state holds due runs, and drops results and errors without failing the worker")
     func fullState() {
         var net = NodeNet.ready { $0.limits.stateBytes = 20_000 }
         let client = net.connectClient(1)
@@ -210,7 +210,7 @@ struct SchedulesTests {
         #expect(net.jobs(.dead).map(\.error) == [nil])
         let before = net.jobs(.ready).count
         net.run(2_000)
-        #expect(net.jobs(.ready).count == before && net.schedule()?.skipped ?? 0 >= 2)
+        #expect(net.jobs(.ready).count == before && net.schedule()?.skipped == 0)
     }
 
     @Test(
@@ -230,12 +230,20 @@ struct SchedulesTests {
         definition.startAt = wall((net.wall.milliseconds / 1_000 + 2) * 1_000)
         definition.endAt = definition.startAt
         _ = net.ask(.queue("a", .schedule("s", definition)), client)
-        let filler = [UInt8](repeating: 0x31, count: isQueueFull ? 1 : 20_000)
-        _ = net.ask(.queue(isQueueFull ? "a" : "b", .send(NewMessage(filler))), client)
+        let filler = [UInt8](repeating: 0x31, count: 20_000)
+        let (fill, empty): (ServiceMessage, ServiceMessage) =
+            isQueueFull
+            ? (.queue("a", .send(NewMessage(everySecond.body))), .queue("a", .purge))
+            : (
+                .cache("filler", .put(filler, ifVersion: nil, life: nil)),
+                .cache("filler", .remove(ifVersion: nil))
+            )
+        #expect(net.error(of: fill, client) == nil)
+        net.run(500)
         let index = net[1].state.applied.index
         net.run(expected.fullFor)
         #expect(net[1].state.applied.index == index && !net.hasSpun)
-        _ = net.ask(.queue(isQueueFull ? "a" : "b", .purge), client)
+        #expect(net.error(of: empty, client) == nil)
         net.run(500)
         #expect(net.jobs(.ready).count == expected.runs)
         #expect(net.schedule()?.skipped == 1 - expected.runs)
@@ -246,14 +254,15 @@ struct SchedulesTests {
         var net = NodeNet.ready(1) { $0.state.scheduledJobLimit = 600 }
         let client = net.connectClient(1)
         var definition = everySecond
-        definition.startAt = wall((net.wall.milliseconds / 1_000 + 5) * 1_000)
+        definition.startAt = wall((net.wall.milliseconds / 1_000 + 10) * 1_000)
         definition.endAt = definition.startAt
+        let job = NewMessage(everySecond.body)
         for id in 0..<600 {
-            for command in [QueueCommand.send(NewMessage([0x31])), .schedule("\(id)", definition)] {
+            for command in [QueueCommand.send(job), .schedule("\(id)", definition)] {
                 _ = net.send(1, client, .service(.queue("b", command), request: nil), for: 2)
             }
         }
-        net.run(5_000)
+        net.run(10_000)
         _ = net.ask(.queue("a", .schedule("s", everySecond)), client)
         net.run(3_100)
         #expect(net.schedule()?.runs ?? 0 >= 3)
