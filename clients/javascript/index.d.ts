@@ -209,7 +209,7 @@ export interface Cache {
   /** Adds `by` (default: 1) and returns the sum. `ttl` applies unless the value has one. */
   increment(key: string, options?: CallOptions & { by?: number; ttl?: number }): Promise<number>;
   /**
-   * Returns the value. On a miss, returns the result of `loader` in any case, and stores it unless
+   * Returns the value. On a miss, returns the result of `loader`, and tries to store it unless
    * the key has changed meanwhile. Calls that overlap share one result, also a failure.
    */
   load<T>(

@@ -159,7 +159,7 @@ class Cache:
     def load(self, key: str, loader: Callable[[], T], *, ttl: Duration | None = None) -> T:
         """Returns the value. On a miss, overlapping callers share one run of `loader`.
 
-        Its result is returned in any case, and stored unless the key has changed meanwhile.
+        Its result is returned even if the cluster cannot store it, or the key has changed.
         """
         began = moment()
         while not (entry := self.entry(key)):
