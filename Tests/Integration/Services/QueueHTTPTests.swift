@@ -106,14 +106,14 @@ extension Live {
             #expect(dueTimes - times.count == last.json["skipped"] as? Int)
         }
 
-        @Test("a waiting consumer gets 504 when its node has no leader", .long)
+        @Test("a waiting consumer gets 504 when its node is cut off, and the next one 503", .long)
         func leaderless() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
             let socket = try RawSocket(port: nodes[0].ports.http)
             // The second request is pipelined behind the first. Its response closes the connection.
-            for path in ["/queue/jobs?wait=600", "/queue/jobs/stats"] {
-                socket.send(Array("GET \(path) HTTP/1.1\r\nHost: localhost\r\n\r\n".utf8))
+            for fields in ["Host: localhost", "Host: localhost\r\nConnection: close"] {
+                socket.send(Array("GET /queue/jobs?wait=600 HTTP/1.1\r\n\(fields)\r\n\r\n".utf8))
             }
             try eventually("the worker waits") {
                 try sendRequest("GET", nodes[1], "/queue/jobs/stats").json["waiting_consumers"]
@@ -122,6 +122,7 @@ extension Live {
             for node in nodes[1...] { node.kill() }
             let answer = String(decoding: try socket.receiveAll(within: 60), as: UTF8.self)
             #expect(answer.hasPrefix("HTTP/1.1 504"), "\(answer)")
+            #expect(answer.contains("HTTP/1.1 503"), "\(answer)")
         }
 
         @Test("unacknowledged messages are redelivered, and none is lost when the leader dies")

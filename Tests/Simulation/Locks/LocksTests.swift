@@ -224,13 +224,13 @@ struct LocksTests {
             net.connectClient(leader), net.connectClient(away), net.connectClient(leader)
         )
         _ = net.send(leader, ann, acquire("ann", 60))
-        _ = net.send(away, bob, acquire("bob", 2))
+        _ = net.send(away, bob, acquire("bob", 1))
         _ = net.send(leader, cat, acquire("cat", 60))
         net.isolate(away)
         let fence = net[leader].state.services.state(of: Locks.self)?.holder
         _ = net.send(leader, ann, .service(.lock("a", .release(fence: fence)), request: nil))
-        // Bob holds the lock for two seconds, and then Cat gets it.
-        net.run(4_000)
+        // Bob holds the lock for a second, and then Cat gets it. A longer cut would end his wait.
+        net.run(1_100)
         #expect(net.received(leader, cat).count == 1)
         #expect(net.received(away, bob) == [])
         net.heal()

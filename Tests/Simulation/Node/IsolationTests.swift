@@ -316,10 +316,10 @@ struct IsolationTests {
             return
         }
         #expect(jobs.map(\.count) == [1])
-        // The node was only partitioned, so its client is told to retry.
-        cluster.net.heal()
-        cluster.net.run(1_500)
-        #expect(cluster.error(lost) == .unavailable && cluster.net.marks.contains(.waitWithdrawn))
+        #expect(cluster.net.marks.contains(.waitWithdrawn))
+        // The node was only partitioned, and cannot know that its client has got nothing.
+        cluster.net.run(1_000)
+        #expect(cluster.error(lost) == .outcomeUnknown)
     }
 }
 
