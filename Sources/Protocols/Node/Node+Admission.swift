@@ -136,6 +136,7 @@ extension Node {
         if max(info.since, info.call == nil ? 0 : Calls.since) > core.state.effectiveVersion {
             return .error(.unavailable)
         }
+        if mayHaveOutdatedJobRules(for: info) { return .error(.unavailable) }
         if let limit = core.admission.checkRequests(info, load) { return .limit(limit) }
         if let limit = core.admission.checkSpace(info, load),
             !core.state.services.hasAnswered(info),

@@ -64,9 +64,10 @@ extension Queues {
         case .cancelJob(let id):
             let wasThere = updateRecent { $0.remove(id, from: name) }
             return wasThere && !isInQueue(id, name) ? .canceled(.done) : nil
-        case .retryJob(let id): return recentResult(id, in: name).map { .notDead($0.state) }
-        case .awaitJob(let id, _):
+        case .retryJob(let id), .awaitJob(let id, _):
             guard var job = recentResult(id, in: name) else { return nil }
+            entry.work += Work.copying(job.result?.count ?? 0)
+            if case .retryJob = command { return .notDead(job.state) }
             if job.result?.count ?? 0 > Self.maxQuotedResultBytes { job.result = [] }
             return .job(job, at: entry.stamp)
         default: return nil

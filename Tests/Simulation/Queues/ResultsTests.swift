@@ -52,6 +52,17 @@ struct ResultsTests {
         #expect(table.service.snapshotExcess == 0)
     }
 
+    @Test("a command that reads a recent result pays for its size")
+    func work() throws {
+        var table = Table()
+        let id = try table.finish(with: text(1 << 20))
+        for command in [QueueCommand.retryJob(id), .awaitJob(id, wait: .seconds(1))] {
+            var entry = applied(table.index + 1)
+            _ = try table.service.apply(command, to: "a", &entry)
+            #expect(entry.work >= Work.copying(1 << 20))
+        }
+    }
+
     @Test("a job without keep and without a storable result is forgotten")
     func forgotten() throws {
         var table = Table()

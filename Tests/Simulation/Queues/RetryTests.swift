@@ -104,6 +104,18 @@ struct RetryTests {
         #expect(table.service.sources.all.first?.value.definition.attempts == 25)
     }
 
+    @Test("a restarted node takes no job while it knows only a state of cluster version 28")
+    func outdatedSnapshot() {
+        var net = NodeNet.ready(3) { $0.versions = NodeConfiguration.oldestVersion...28 }
+        let id = net.followers[0]
+        net.storeSnapshot(of: id)
+        net.isolate(id)
+        net.restart(id)
+        let client = net.connectClient(id)
+        let send = ClientRequest.service(.queue("a", .send(NewMessage(Self.body))), request: nil)
+        #expect(net.send(id, client, send) == [.reply(send.failure(.unavailable))])
+    }
+
     @Test("an idempotency key matches a send as a node of either cluster version proposes it")
     func identity() {
         func send(attempts: Int, backoff: Interval?) -> ServiceMessage {

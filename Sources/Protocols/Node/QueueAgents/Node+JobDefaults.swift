@@ -7,4 +7,11 @@ extension Node {
         else { return }
         request = .service(message.mapCommands { $0.withFormerJobDefaults }, request: numbering)
     }
+
+    /// A node that has restarted may know only a snapshot from before the raise. It would give a
+    /// job the former defaults, and leave out a large result, which now makes a dead letter.
+    func mayHaveOutdatedJobRules(for info: RequestInfo) -> Bool {
+        core.session == nil && !core.state.effectiveVersion.supports(.retryPauses)
+            && info.messages.contains { $0.service == Queues.number && !$0.isQuery }
+    }
 }
