@@ -10,6 +10,7 @@ extension Promises {
         backup: A backup restores the state that its node had applied when the backup began, and has nothing that was erased before.
         blocks: The packs have every block that a node needs, and keep no dead or damaged one.
         bulk-order: The operations of a bulk take effect in order, and each write has a version of its own.
+        calendar: Downtime counts toward the ends of values, restrictions and uploads: no more than has passed, unless a majority's clocks are wrong, and not much less, if the voters' clocks are right.
         calm: Until the first fault, a cluster keeps its leader, and no load makes a node fall behind. A request to transfer the leadership is carried out only once.
         chat: All clients see a room's messages in the same order, without gaps or duplicates, and an acknowledged message is never lost (total order broadcast, Hadzilacos & Toueg 1994).
         cluster-time: Cluster time, which drives the expiry of sessions and leases, never runs ahead of real time, never decreases, and advances while there is a leader.
@@ -59,9 +60,10 @@ extension Promises {
         presence: Only members and watchers of a room receive its messages, and an idle member is removed once and not too early.
         ready: A load balancer can rely on what the nodes say about their readiness:
         recovery: Only an operator's complete restore or explicit command starts another cluster, and an outdated copy of a node never serves. No acknowledged write is lost otherwise, and fences and versions rise across restores and stay below 2^53.
-        redis-copy: The copy in Redis catches up with the queues, whatever happens to Redis, and preserves the lists of other programs.
+        redis-copy: The copy in Redis catches up with the queues, whatever happens to Redis, and never changes a list that another program has made or added to.
         restored: A state that is restored from a snapshot equals the original.
         retention: Only a limit in a member's settings deletes history. The log's initial limits never do, and neither does a missing setting.
+        retries: A job that has failed pauses before its next attempt, and does not pause longer than it should.
         rollback: After a member is upgraded, the log stays readable by its old program for the promised time.
         schedules: A schedule creates at most one job per due time, in order and at no other times. Every due time that it has passed either got a job or is reported as skipped.
         sharing: A closed host lists and opens only the rooms that a peer's token allows, and its guests have qualified names.

@@ -177,11 +177,11 @@ struct Route: Sendable {
             headers: [], retry: .unchanged, isShareable: false),
         "cache.get": Route(
             method: "GET", path: "/cache/{key}",
-            query: ["consistency"],
+            query: ["load", "consistency"],
             headers: ["If-None-Match", "If-Match"], retry: .unchanged, isShareable: true),
         "cache.set": Route(
             method: "POST", path: "/cache/{key}",
-            query: ["ttl"],
+            query: ["ttl", "miss_version"],
             headers: ["If-Match", "If-None-Match", "Idempotency-Key"], retry: .key, isShareable: true),
         "cache.delete": Route(
             method: "DELETE", path: "/cache/{key}",
