@@ -19,6 +19,8 @@ package enum Holdings {
         "budgets.fullAt", "bytesInPeriod",
         // An abandoned leave may never be applied. Their number is bounded.
         "lateLeaves",
+        // The clocks of the last campaign, one for each voter.
+        "raft.firstPayload",
         // A node renews its session, and remembers each proposal until a retry would be due.
         "proposalRetries.attempts",
     ]

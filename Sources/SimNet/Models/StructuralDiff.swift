@@ -26,6 +26,8 @@ enum StructuralDiff {
             guard let other = others.next(), other.label == name else { return ": \(a) and \(b)" }
             if isQueue, value is any Sequence || name == "head" { continue }
             if hints.contains(name ?? "") { continue }
+            // It stays set after the last hidden value is removed. The model checks what is hidden.
+            if name == "horizon", !(value is UInt64) { continue }
             if let found = difference(value, other.value) { return ".\(name ?? "some")" + found }
         }
         return nil

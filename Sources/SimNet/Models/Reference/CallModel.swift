@@ -36,7 +36,7 @@ struct CallModel: Sendable {
     private func mayHaveForgotten(usedAt: ClusterTime, _ entry: ModelEntry) -> Bool {
         let life = entry.limits.idempotencyKeyLife
         return entry.stamp >= usedAt + (life - life / 8)
-            || maxWeight > entry.limits.idempotencyKeyCount * 256
+            || maxWeight > min(entry.limits.idempotencyKeyCount * 256, entry.choices.callBytes)
     }
 
     /// Simulated clients never use a number for two requests.

@@ -78,15 +78,15 @@ extension ModelChecker {
 }
 
 extension ServiceMessage {
-    /// A hash of the commands to locks, the cache and registers, which nodes log unchanged; nil if
-    /// there are none.
+    /// A hash of the commands to locks, the cache and registers, which nodes log unchanged, apart
+    /// from renewals during an update; nil if there are none.
     fileprivate var attemptKey: UInt64? {
         var digest: Digest?
         for part in batch?.commands ?? [self] where !part.isQuery {
             switch part.service {
             case Locks.number, Cache.number, Registers.number:
                 var sum = digest ?? Digest()
-                part.digest(into: &sum)
+                part.withDowngradedLockRenewal.digest(into: &sum)
                 digest = sum
             default: break
             }

@@ -7,6 +7,8 @@ struct Witness: Sendable {
     var state: ReplicatedState
     /// Whether any job was ever sealed into a block.
     private(set) var hasSealedJobs = false
+    /// The least that a recorded disk has ever allowed the table of calls.
+    private var callBytes = Int.max
     private var effects = EntryEffects()
 
     init(limits: StateLimits) { state = ReplicatedState(limits: limits) }
@@ -23,6 +25,10 @@ struct Witness: Sendable {
         }
         hasSealedJobs = hasSealedJobs || report.marks.contains(.payloadsSealed)
         choices.hasSealedJobs = hasSealedJobs
+        if report.marks.contains(.diskRecorded) {
+            for row in memberRows ?? [] { callBytes = min(callBytes, row.disk?.callBytes ?? .max) }
+        }
+        choices.callBytes = callBytes
         choices.reachesWorkLimit = report.work >= state.limits.workPerEntry
         choices.unexplainedStops = report.earlyStops[...]
         return choices
@@ -50,6 +56,7 @@ extension Command {
 struct EntryChoices: Sendable {
     fileprivate var reachesWorkLimit = false
     fileprivate var hasSealedJobs = false
+    fileprivate(set) var callBytes = Int.max
     /// The jobs in the block that the entry gives up.
     fileprivate(set) var givenUpJobs: PayloadUsers?
     /// The witness's early stops, from the first one that the model has not reached or permitted.
