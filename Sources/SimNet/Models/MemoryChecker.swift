@@ -9,7 +9,7 @@ package struct MemoryChecker: Checker {
     /// The number of steps, counted over all nodes, between two checks.
     static let checkInterval = 64
     /// How many bytes a log may exceed its limits by, for entries that arrive while a slow disk
-    /// writes a snapshot and for the entry that crosses a limit.
+    /// writes a snapshot. The entry that crosses a limit, and its retry, are allowed for separately.
     static let logSlack = 512 << 10
 
     /// How many internal requests a node may have besides those of its clients: session renewals,
@@ -55,7 +55,7 @@ package struct MemoryChecker: Checker {
             id, "a log", node.raft.log.byteCount,
             limit: 4 * trigger + 2 * Raft.trailingForTransfers * raft.trailingBytes
                 + raft.uncommittedBytes
-                + MemoryChecker.logSlack)
+                + MemoryChecker.logSlack + 2 * maxRequestBytes)
         // A new leader also counts older entries as uncommitted until it commits one of its own.
         if node.raft.log.term(at: node.raft.commitIndex)
             == node.raft.term
