@@ -125,8 +125,9 @@ def test_a_result_may_be_as_large_as_a_job(
 def test_a_result_that_cannot_be_stored_makes_a_kept_job_a_dead_letter_at_once(
     start: Start, client: Driver, cluster: Cluster, name: str
 ) -> None:
-    # The last result is valid, but leaves no room for the rest of its batch.
-    commits = [each | {"commit": name} for each in [*UNSTORABLE, {"length": (1 << 20) - 2}]]
+    commits = [each | {"commit": name} for each in UNSTORABLE]
+    # This result is valid, but leaves no room for the rest of its batch.
+    commits.append({"length": (1 << 20) - 2, "commit": name})
     ids = [client.call("send", queue=name, data=data, keep=600) for data in UNSTORABLE + commits]
     work(start, cluster.nodes, name)
     for job in [ended(client, name, id) for id in ids]:
