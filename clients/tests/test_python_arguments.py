@@ -85,7 +85,7 @@ def test_what_json_would_alter_is_refused(parley: Parley) -> None:
         with pytest.raises(TypeError, match=f"only strings as keys, not {key}"):
             parley.cache.set("py-altered", {"a": [{key: 1}]})
         with pytest.raises(TypeError, match="only strings as keys"):
-            parley.send("py-altered", {key: 1})
+            parley.send("py-altered", {key: 1})  # type: ignore[dict-item]
     assert parley.cache.entry("py-altered") is None
 
 
