@@ -339,7 +339,7 @@ extension Options: CustomStringConvertible {
         add("libraries")
         add("archive", "stream", "backlog-jobs", "fill", "replacement", "rollout")
         add("capacity", "large-disks", "page", "outage", "ends-full", "backups")
-        add("pipelines", "state-limit")
+        if load.pipelines > 0 { add("pipelines", "state-limit") }
         for fault in Fault.allCases where self[fault] > .zero {
             parts.append("\(fault)=\(self[fault].milliseconds)ms")
         }

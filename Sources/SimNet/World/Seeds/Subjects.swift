@@ -51,7 +51,7 @@ extension Subject {
             draws: """
                 focus queue; hot-spot yes
                 50% scheduled-job-limit 1<<16
-                66% state-limit 8K..16K
+                80% cramped 1K<<16K
                 50% wallJump 1.5s..8s
                 """),
         Subject(
