@@ -6,10 +6,10 @@
       node2 leads in term 2
 8.000 damage node2 delete
 8.000 partition node2 | rest noticed for 12s
-      node3 campaigns in term 3
-      committed to 88
-      node3 leads in term 3
+      node1 campaigns in term 3
+      committed to 77
+      node1 leads in term 3
       node2 leads no more
        the faults stop for node1 node2 node3
-       committed to 236
+       committed to 267
        held

@@ -5,25 +5,25 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.100 client0 write r0 A
 2.100 client0 write r0 B
 2.100 client0 write r0 C
-      committed to 11
+      committed to 14
       client0 writes r0: done
-      committed to 12
+      committed to 15
       client0 writes r0: done
-      committed to 13
+      committed to 16
       client0 writes r0: done
 4.000 rot node3
 5.000 crash node3 for 500ms
       node3 is down
       node3 is lost
-      committed to 14
+      committed to 17
 7.000 client0 write r0 D
-      committed to 15
+      committed to 18
       client0 writes r0: done
        the faults stop for node1 node2
-       committed to 17
+       committed to 20
        held

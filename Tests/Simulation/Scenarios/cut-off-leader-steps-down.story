@@ -5,10 +5,10 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.100 client0 write r0 before
-      committed to 11
+      committed to 14
       client0 writes r0: done
 3.000 partition node1 | rest
 3.000 candidates node1
@@ -16,7 +16,7 @@
       node1 leads no more
       client0 writes r0: unknown
        the faults stop for node1 node2 node3
-       node3 campaigns in term 3
-       node3 leads in term 3
-       committed to 16
+       node2 campaigns in term 3
+       node2 leads in term 3
+       committed to 22
        held

@@ -5,7 +5,7 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.000 client1 at node1
 2.000 client2 at node1
@@ -22,7 +22,7 @@
 3.100 client5 write r5 F
       node2 campaigns in term 3
       node2 leads in term 3
-      committed to 11
+      committed to 16
       node1 leads no more
 4.000 crash node1 for 1s
       node1 is down
@@ -34,19 +34,20 @@
       client1 writes r1: unknown
       node1 starts, boot 2
 7.000 heal
-      committed to 14
+      committed to 20
 9.000 candidates node1
 9.000 crash node2
       node2 is down
       node1 campaigns in term 4
       node1 leads in term 4
-      committed to 15
+      committed to 23
 11.000 stall disk node1 for 500ms
 11.010 client6 at node3
 11.020 client6 write r6 G
-       committed to 16
+       committed to 24
        client6 writes r6: done
+       committed to 26
        the faults stop for node1 node2 node3
        node2 starts, boot 2
-       committed to 31
+       committed to 42
        held

@@ -7,10 +7,10 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 14
+      committed to 19
 2.000 client0 at node1
 2.100 client0 write r0 before
-      committed to 15
+      committed to 20
       client0 writes r0: done
 3.000 drop append node1->node3
 3.000 drop append node1->node4
@@ -45,14 +45,14 @@
       node5 starts, boot 2
        node5 campaigns in term 5
        node5 leads in term 5
-       committed to 20
+       committed to 28
 13.000 heal
 13.000 restart node1
        node1 starts, boot 3
-       committed to 23
+       committed to 33
 15.000 client1 at node3
 15.000 client1 read r0
        client1 reads r0: before
        the faults stop for node1 node2 node3 node4 node5
-       committed to 27
+       committed to 37
        held

@@ -5,11 +5,11 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 operator backs-up node1 as monday
 2.000 client0 at node1
 2.100 client0 write r0 A
-      committed to 11
+      committed to 14
       client0 writes r0: done
 2.500 operator backs-up node1 as tuesday
 3.000 operator restores tuesday on node1 node2 for 100ms
@@ -26,13 +26,13 @@
 9.000 operator restores tuesday on node3 for 100ms
       node3 is down
       node3 starts, boot 2
-      committed to 12
+      committed to 15
       node1 campaigns in term 4
       node1 leads in term 4
-       committed to 20
+       committed to 26
 12.000 client0 at node3
 12.100 client0 read r0
        client0 reads r0: A
        the faults stop for node1 node2 node3
-       committed to 22
+       committed to 28
        held

@@ -9,5 +9,5 @@
        node2 is down
        node2 starts, boot 2
        the faults stop for node1 node2 node3
-       committed to 486
+       committed to 423
        held

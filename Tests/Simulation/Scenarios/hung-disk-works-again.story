@@ -5,31 +5,32 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 candidates all
 2.000 client0 at node2
 2.000 client1 at node3
 2.100 client0 write r0 before
-      committed to 11
+      committed to 14
       client0 writes r0: done
 3.000 stall disk node1 for 14s
 3.100 client0 write r0 A
-      committed to 12
+      committed to 15
       client0 writes r0: done
       node1 leads no more
       node2 campaigns in term 3
       node2 leads in term 3
-      committed to 13
+      committed to 18
 7.000 client0 write r0 B
-      committed to 14
+      committed to 19
       client0 writes r0: done
 8.000 client1 read r0
       client1 reads r0: B
+       committed to 21
 18.000 client1 write r0 C
-       committed to 15
+       committed to 22
        client1 writes r0: done
 18.500 client0 read r0
        client0 reads r0: C
        the faults stop for node1 node2 node3
-       committed to 19
+       committed to 26
        held

@@ -5,7 +5,7 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.000 client1 at node1
 2.000 client2 at node1
@@ -21,8 +21,9 @@
 3.010 client4 write r4 E
       node2 campaigns in term 3
       node2 leads in term 3
-      committed to 11
+      committed to 15
       node1 leads no more
+      committed to 16
 4.800 heal
 4.800 reset node1<->node2 within 0s
 4.800 drop forward node1->any
@@ -32,5 +33,5 @@
       client3 writes r3: unknown
       client4 writes r4: unknown
        the faults stop for node1 node2 node3
-       committed to 21
+       committed to 28
        held

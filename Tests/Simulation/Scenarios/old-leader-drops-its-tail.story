@@ -5,7 +5,7 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.000 client1 at node1
 2.000 client2 at node1
@@ -16,13 +16,13 @@
 3.030 client2 write r0 C
       node2 campaigns in term 3
       node2 leads in term 3
-      committed to 11
+      committed to 16
       node1 leads no more
-      committed to 15
+      committed to 20
+      client0 writes r0: done
       client2 writes r0: done
       client1 writes r0: done
-      client0 writes r0: done
-      committed to 16
-      the faults stop for node1 node2 node3
       committed to 22
+      the faults stop for node1 node2 node3
+      committed to 28
       held

@@ -5,17 +5,17 @@
       committed to 1
       node3 campaigns in term 2
       node3 leads in term 2
-      committed to 10
+      committed to 13
 2.000 candidates all
 2.000 client0 at node1
 2.100 client0 write r0 before
-      committed to 11
+      committed to 14
       client0 writes r0: done
 3.000 cut node1<->node3
 6.000 client1 at node2
 6.000 client1 write r0 A
-      committed to 12
+      committed to 15
       client1 writes r0: done
        the faults stop for node1 node2 node3
-       committed to 16
+       committed to 19
        held

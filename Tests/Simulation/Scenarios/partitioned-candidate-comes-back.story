@@ -14,10 +14,10 @@
 4.000 candidates node1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 9
+      committed to 11
 5.500 client0 at node1
 6.000 client0 write r0 A
-      committed to 10
+      committed to 12
       client0 writes r0: done
 8.000 crash node1 node2 for 200ms
       node1 is down
@@ -31,7 +31,7 @@
 8.300 heal
       node1 campaigns in term 7
       node1 leads in term 7
-      committed to 15
+      committed to 19
        the faults stop for node1 node3
-       committed to 17
+       committed to 21
        held

@@ -5,7 +5,7 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.000 client1 at node1
 2.000 client2 at node1
@@ -18,14 +18,17 @@
 3.300 client1 write r1 B
 3.300 client2 write r2 C
 3.300 client3 write r3 D
-      committed to 14
+      committed to 17
+      client1 writes r1: done
       client3 writes r3: done
       client0 writes r0: done
       client2 writes r2: done
-      client1 writes r1: done
 3.700 reset node1<->node3 within 0s
+      committed to 20
 4.200 drop heartbeat node1->node3
+      committed to 24
 8.000 heal
+      committed to 28
        the faults stop for node1 node2 node3
-       committed to 22
+       committed to 36
        held

@@ -5,15 +5,15 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.100 client0 write r0 before
-      committed to 11
+      committed to 14
       client0 writes r0: done
 3.000 drop probe node1->any
 3.000 drop heartbeat node1->any
 3.000 client0 write r0 A
-      committed to 12
+      committed to 15
       client0 writes r0: done
 3.150 crash node1
       node1 is down
@@ -23,11 +23,12 @@
       node2 campaigns in term 3
       node2 leads in term 3
 5.000 client1 read r0
-      committed to 13
+      committed to 16
       client1 reads r0: A
+      committed to 19
 9.000 restart node1
       node1 starts, boot 2
-      committed to 14
+      committed to 21
        the faults stop for node1 node2 node3
-       committed to 18
+       committed to 25
        held

@@ -11,11 +11,11 @@
       node3 campaigns in term 3
       node1 leads no more
       node1 campaigns in term 4
-      committed to 13
+      committed to 16
       node1 leads in term 4
 9.000 client0 write r0 A
       client0 writes r0: done
        node2 starts, boot 2
        the faults stop for node1 node2 node3
-       committed to 21
+       committed to 27
        held

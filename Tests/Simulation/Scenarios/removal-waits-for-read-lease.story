@@ -26,5 +26,5 @@
       node3 starts, boot 2
        the faults stop for node1 node2
        node3 is down
-       committed to 85
+       committed to 88
        held

@@ -5,10 +5,10 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.100 client0 write r0 A
-      committed to 11
+      committed to 14
       client0 writes r0: done
 2.500 operator backs-up node1 as monday
 3.000 crash node3
@@ -21,15 +21,15 @@
       node2 starts, boot 1
 6.000 operator empties node3 for 100ms
       node3 starts, boot 1
-      committed to 12
+      committed to 15
       node1 campaigns in term 4
       node1 leads in term 4
-      committed to 18
+      committed to 22
 8.000 client0 at node1
 8.100 client0 read r0
       client0 reads r0: A
        the faults stop for node1
        node2 is down
        node3 is down
-       committed to 20
+       committed to 24
        held

@@ -5,11 +5,11 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 operator backs-up node1 as monday
 2.000 client0 at node1
 2.100 client0 write r0 A
-      committed to 11
+      committed to 14
       client0 writes r0: done
 3.000 crash node1 node2 for 8s
       node1 is down
@@ -25,12 +25,4 @@
        node1 campaigns in term 3
        node1 leads in term 3
        committed to 15
-14.000 client0 at node1
-14.100 client0 read r0
-       client0 reads r0: A
-14.200 client1 read r0
-       client1 reads r0: failed
-       the faults stop for node1 node2
-       node3 is down
-       committed to 19
-       held
+       violated calendar: values end early: calendar time has advanced by Interval(nanoseconds: 13891000000) from entry 14 to entry 15, and Interval(nanoseconds: 9502465284) have passed

@@ -5,17 +5,17 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.100 client0 write r0 before
-      committed to 11
+      committed to 14
       client0 writes r0: done
 3.000 crash node3
       node3 is down
-      committed to 12
+      committed to 15
 4.000 rot tail node2
 4.000 client0 write r0 A
-      committed to 13
+      committed to 16
       client0 writes r0: done
 4.100 crash node1 node2
       node1 is down
@@ -31,10 +31,10 @@
        node2 campaigns in term 4
        node1 campaigns in term 5
        node1 leads in term 5
-       committed to 18
+       committed to 24
 14.000 client1 at node3
 14.000 client1 read r0
        client1 reads r0: A
        the faults stop for node1 node2 node3
-       committed to 22
+       committed to 28
        held

@@ -5,7 +5,7 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 5.000 client0 at node2
 6.000 crash node1
       node1 is down
@@ -16,9 +16,10 @@
 9.600 client0 write r0 B
        client0 writes r0: failed
        node2 leads in term 3
-       committed to 12
+       committed to 15
        client0 writes r0: done
+       committed to 17
        the faults stop for node1 node2 node3
        node1 starts, boot 2
-       committed to 15
+       committed to 21
        held

@@ -5,7 +5,7 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.000 client1 at node1
 2.000 partition node3 | rest
@@ -15,16 +15,16 @@
 2.100 delay matched node2->node1 by 100ms
 2.100 client0 write r0 A
 2.120 client1 write r0 B
-      committed to 11
-      client0 writes r0: done
-      committed to 12
-      client1 writes r0: done
-      committed to 13
-4.000 heal
       committed to 14
+      client0 writes r0: done
+      committed to 15
+      client1 writes r0: done
+      committed to 18
+4.000 heal
+      committed to 20
 5.000 client2 at node2
 5.000 client2 read r0
       client2 reads r0: B
        the faults stop for node1 node2 node3
-       committed to 20
+       committed to 26
        held

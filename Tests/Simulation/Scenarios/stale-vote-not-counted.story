@@ -16,6 +16,6 @@
       node2 campaigns in term 3
       node1 campaigns in term 9
       node1 leads in term 9
-      committed to 10
+      committed to 13
        the faults stop for node1 node2 node3
        held

@@ -18,8 +18,8 @@
       client3 loses its connection
 1.200 client3 join lobby
       client2 joins lobby from number 1 on
-      client3 joins lobby after number 0
       client1 joins lobby after number 0
+      client3 joins lobby after number 0
       client0 joins lobby after number 0
 2.500 partition node3 | rest for 3s
 2.500 damage node3 delete
@@ -31,5 +31,5 @@
 12.500 damage node3 delete
 14.000 client3 leave lobby
        the faults stop for node1 node2 node3
-       committed to 155
+       committed to 182
        held

@@ -14,15 +14,15 @@
       node3 starts, boot 2
       node2 campaigns in term 3
       node1 leads no more
-      committed to 19
+      committed to 22
       node2 leads in term 3
       node1 campaigns in term 4
       node2 leads no more
-      committed to 23
+      committed to 28
       node1 leads in term 4
       node2 campaigns in term 5
       node1 leads no more
-      committed to 26
+      committed to 33
       node2 leads in term 5
       node3 is down
       node3 starts, boot 1
@@ -34,7 +34,7 @@
        node3 starts, boot 2
        node1 campaigns in term 6
        node2 leads no more
-       committed to 48
+       committed to 57
        node1 leads in term 6
        node3 is down
        node3 starts, boot 1
@@ -46,13 +46,13 @@
        node3 starts, boot 2
        node2 campaigns in term 7
        node1 leads no more
-       committed to 63
+       committed to 74
        node2 leads in term 7
        node1 campaigns in term 8
        node2 leads no more
-       committed to 68
+       committed to 79
        node1 leads in term 8
        the faults stop for node1 node2
        node3 is down
-       committed to 75
+       committed to 88
        held

@@ -5,10 +5,10 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.100 client0 write r0 A
-      committed to 11
+      committed to 14
       client0 writes r0: done
 3.000 crash node1 node2 node3 power
       node1 is down
@@ -19,15 +19,15 @@
 3.200 operator restores survivor on node1 founders node1 for 100ms
       node1 starts, boot 2
 8.000 operator continues on node1
-      committed to 12
+      committed to 15
       node1 campaigns in term 4
       node1 leads in term 4
-      committed to 16
+      committed to 20
 10.000 client0 at node1
 10.100 client0 read r0
        client0 reads r0: A
 10.200 client0 write r0 B
-       committed to 17
+       committed to 21
        client0 writes r0: done
 11.000 restart node2
        node2 starts, boot 2
@@ -43,5 +43,5 @@
        client1 reads r0: A
        the faults stop for node2 node3
        node1 is down
-       committed to 18
+       committed to 23
        held

@@ -5,21 +5,21 @@
       committed to 1
       node3 campaigns in term 2
       node3 leads in term 2
-      committed to 19
+      committed to 26
 8.000 crash node3
       node3 is down
 8.000 candidates node1
 8.000 drop preVoteRequest node1->any skip 2
        node1 campaigns in term 3
        node1 leads in term 3
-       committed to 20
+       committed to 28
 11.850 crash node2 lose unsynced for 500ms
        node2 is down
        node2 starts, boot 2
-       committed to 21
+       committed to 31
 13.000 heal
-       committed to 24
+       committed to 64
        the faults stop for node1 node2 node3
        node3 starts, boot 2
-       committed to 26
+       committed to 77
        held

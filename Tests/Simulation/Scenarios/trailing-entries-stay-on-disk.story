@@ -5,43 +5,43 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.000 crash node3 for 3s
       node3 is down
 2.100 client0 write r0 value1
-      committed to 11
-      client0 writes r0: done
-2.200 client0 write r0 value2
-      committed to 12
-      client0 writes r0: done
-2.300 client0 write r0 value3
-      committed to 13
-      client0 writes r0: done
-2.400 client0 write r0 value4
       committed to 14
       client0 writes r0: done
-2.500 client0 write r0 value5
+2.200 client0 write r0 value2
       committed to 15
       client0 writes r0: done
-2.600 client0 write r0 value6
+2.300 client0 write r0 value3
       committed to 16
       client0 writes r0: done
+2.400 client0 write r0 value4
       committed to 17
-2.700 client0 write r0 value7
+      client0 writes r0: done
+2.500 client0 write r0 value5
       committed to 18
       client0 writes r0: done
-2.800 client0 write r0 value8
+2.600 client0 write r0 value6
       committed to 19
       client0 writes r0: done
-2.900 client0 write r0 value9
       committed to 20
+2.700 client0 write r0 value7
+      committed to 21
+      client0 writes r0: done
+2.800 client0 write r0 value8
+      committed to 22
+      client0 writes r0: done
+2.900 client0 write r0 value9
+      committed to 23
       client0 writes r0: done
       node3 starts, boot 2
-      committed to 22
+      committed to 25
 7.000 client1 at node3
 7.000 client1 read r0
       client1 reads r0: value9
       the faults stop for node1 node2 node3
-      committed to 26
+      committed to 29
        held

@@ -7,19 +7,19 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 14
+      committed to 19
 2.000 client0 at node1
 2.100 client0 write r0 before
-      committed to 15
+      committed to 20
       client0 writes r0: done
 3.000 crash node4 node5
       node4 is down
       node5 is down
-      committed to 16
+      committed to 21
 4.000 rot tail node2
 4.000 rot tail node3
 4.000 client0 write r0 A
-      committed to 17
+      committed to 22
       client0 writes r0: done
 4.100 crash node1 node2 node3
       node1 is down
@@ -62,10 +62,10 @@
        node2 campaigns in term 26
        node1 campaigns in term 27
        node1 leads in term 27
-       committed to 24
+       committed to 32
 18.000 client1 at node3
 18.000 client1 read r0
        client1 reads r0: A
        the faults stop for node1 node2 node3 node4 node5
-       committed to 28
+       committed to 38
        held

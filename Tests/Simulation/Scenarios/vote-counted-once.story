@@ -19,6 +19,6 @@
 5.000 heal
       node1 campaigns in term 9
       node1 leads in term 9
-      committed to 14
+      committed to 19
        the faults stop for node1 node2 node3 node4 node5
        held

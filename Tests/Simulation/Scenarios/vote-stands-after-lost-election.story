@@ -13,9 +13,9 @@
 1.200 drop any node5->node2
       node5 campaigns in term 2
       node5 leads in term 2
-      committed to 13
+      committed to 16
       node1 campaigns in term 2
 9.000 heal
-      committed to 17
+      committed to 22
        the faults stop for node1 node2 node3 node4 node5
        held

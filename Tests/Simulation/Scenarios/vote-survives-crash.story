@@ -23,7 +23,7 @@
 5.000 heal
       node5 campaigns in term 3
       node5 leads in term 3
-      committed to 14
+      committed to 19
        the faults stop for node1 node2 node3 node4 node5
-       committed to 16
+       committed to 21
        held

@@ -5,11 +5,11 @@
       committed to 1
       node1 campaigns in term 2
       node1 leads in term 2
-      committed to 10
+      committed to 13
 2.000 client0 at node1
 2.000 client1 at node3
 2.100 client0 write r0 A
-      committed to 11
+      committed to 14
       client0 writes r0: done
 3.000 candidates node3
 3.000 cut node1<->node3 for 4s
@@ -27,12 +27,13 @@
 4.200 client1 write r0 B
 4.280 client0 read r0
       client0 reads r0: A
-      node1 leads no more
       node3 campaigns in term 4
       node3 leads in term 4
-      committed to 13
-      client1 writes r0: done
       committed to 16
+      client1 writes r0: done
+      committed to 19
+      node1 leads no more
+      committed to 22
        the faults stop for node1 node2 node3
-       committed to 20
+       committed to 26
        held

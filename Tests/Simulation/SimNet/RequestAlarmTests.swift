@@ -40,7 +40,7 @@ struct RequestAlarmTests {
     func withdrawnWait() {
         var model = ServiceModel(
             limits: StateLimits(), connectionIDs: ConnectionIDMap(clientCount: 0))
-        model.begin(LogIndex(1), .zero)
+        model.begin(LogIndex(1), .zero, downtime: .zero, hidesEndedValues: true)
         let options = AcquireOptions(
             owner: "", isShared: false, lease: .seconds(9), wait: .seconds(9))
         let commands = (1...3).map { CommandID(session: SessionID($0), sequence: 1) }
