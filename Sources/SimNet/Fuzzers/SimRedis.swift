@@ -47,7 +47,9 @@ package struct SimRedis: Sendable {
     private mutating func change(
         _ key: TextKey, _ numbers: [Int], pushing bodies: ArraySlice<[UInt8]>
     ) -> RedisValue {
-        let (trustsNames, length, trimmed) = (numbers[0] == 1, numbers[1], numbers[2])
+        let trustsNames = numbers[0] == 1
+        let length = numbers[1]
+        let trimmed = numbers[2]
         var list = lists[key] ?? []
         let isTrusted = members.contains(key) && (trustsNames || !fingerprints.contains(key))
         guard list.isEmpty || isTrusted || fingerprints[key] == Self.fingerprint(list) else {

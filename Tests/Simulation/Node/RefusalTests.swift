@@ -47,15 +47,20 @@ private struct Fixture {
         return repeating(atOnce: atOnce) { _, _ in .service(.queue("q", .send(job)), request: nil) }
     }
 
+    /// One result may exceed the headroom in memory, so there are two.
     func storingResult() -> Fixture {
         var (fixture, job) = (self, NewMessage(Array("{}".utf8)))
         job.options.keep = .seconds(60)
-        for command in [QueueCommand.send(job), .receive(ReceiveOptions())] {
+        let (send, receive) = (QueueCommand.send(job), QueueCommand.receive(ReceiveOptions()))
+        for command in [send, receive, send, receive] {
             _ = fixture.net.result(of: .queue("q", command), client)
         }
-        let command = QueueCommand.complete(
-            QueueReceipt(message: 1, delivery: 2), result: Array(repeating: 0x31, count: 60_000))
-        return fixture.repeating { _, _ in .service(.queue("q", command), request: nil) }
+        let result = [UInt8](repeating: 0x31, count: 60_000)
+        return fixture.repeating { _, number in
+            let id: UInt64 = number == 0 ? 1 : 3
+            let receipt = QueueReceipt(message: id, delivery: id + 1)
+            return .service(.queue("q", .complete(receipt, result: result)), request: nil)
+        }
     }
 
     func subscribing() -> Fixture {

@@ -61,7 +61,7 @@ extension ScenarioRun {
         "wiped-node-returns-as-new-member",
         "full-leader-drops-forged-chunk",
         "pack-truncated-under-waiting-append", "rest-of-bulk-needs-log-space",
-        "results-outlast-clock-jumps",
+        "cut-off-node-ends-waits", "results-outlast-clock-jumps",
         "retry-in-tail-needs-no-block", "slow-bulk-is-halved", "stalled-node-announces-net-change",
         "snapshot-keeps-its-space", "throttled-client-makes-progress",
         "watch-answered-by-next-tick", "stale-log-room-expires", "stuck-learner-is-removed",

@@ -91,7 +91,7 @@ struct ModelObligationTests {
         #expect(amounts() == [])
         let later = Entry(
             index: checker.model.index.next, term: harness.node.state.applied.term,
-            stamp: checker.model.stamp + .seconds(2), kind: .noop, payload: [])
+            stamp: checker.model.stamp + .seconds(2), kind: .checkpoint, payload: [])
         var witness = checker.witness
         checker.model.apply(later, &witness)
         #expect(amounts() == [1])

@@ -79,7 +79,10 @@ extension World {
     /// restores. Real ones take longer than real clocks differ.
     private mutating func synchronizeClocks() {
         let latest = environment.hosts.map(\.clock.wallOffset).max() ?? 0
-        for host in hosts.indices { environment.hosts[host].clock.wallOffset = latest }
+        for host in hosts.indices {
+            let old = exchange(&environment.hosts[host].clock.wallOffset, with: latest)
+            checkers.calendar.jumped(hosts[host].id, by: Interval(nanoseconds: latest - old))
+        }
     }
 
     /// Stops the node, and gives the host an empty disk and the name that it has in the settings.

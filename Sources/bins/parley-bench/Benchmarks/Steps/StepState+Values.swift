@@ -118,6 +118,11 @@ extension StepState {
                     .ask("remove accepting loss") { change($0, .removeAcceptingLoss) },
                     .submit("record disk", change(0, .recordDisk(nil))),
                     .submit("record access", change(0, .recordAccess(nil))),
+                    .event("record a clock") { node in
+                        node.withCore {
+                            _ = $0.submit(.recordClock(origin: TimedNode.start, term: $0.raft.term))
+                        }
+                    },
                     .ask("lead") { change($0, .lead) },
                     .ask("list") { _ in ServiceMessage(Members.self, "", query: Nothing()) },
                 ]
