@@ -18,8 +18,9 @@
 3.300 client1 write r1 B
 3.300 client2 write r2 C
 3.300 client3 write r3 D
-      committed to 17
+      committed to 14
       client1 writes r1: done
+      committed to 17
       client3 writes r3: done
       client0 writes r0: done
       client2 writes r2: done

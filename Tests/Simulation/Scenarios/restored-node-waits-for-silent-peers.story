@@ -24,5 +24,13 @@
        node2 starts, boot 2
        node1 campaigns in term 3
        node1 leads in term 3
-       committed to 15
-       violated calendar: values end early: calendar time has advanced by Interval(nanoseconds: 13891000000) from entry 14 to entry 15, and Interval(nanoseconds: 9502465284) have passed
+       committed to 20
+14.000 client0 at node1
+14.100 client0 read r0
+       client0 reads r0: A
+14.200 client1 read r0
+       client1 reads r0: failed
+       the faults stop for node1 node2
+       node3 is down
+       committed to 24
+       held

@@ -83,7 +83,9 @@ extension QueueWorkload {
             return .fail(receipt, JobFailure(delay: delay, error: error))
         case 5: return .complete(receipt, result: nil)
         case 6 where prng.chance(1, in: 8):
-            let size = prng.chance(1, in: 4) ? RequestRules.maxResultBytes : 64 << 10 + 1
+            // A WebSocket message must hold the rest of the command too.
+            let largest = RequestRules.maxResultBytes - (options.speaksHTTP ? 0 : 1_024)
+            let size = prng.chance(1, in: 4) ? largest : 64 << 10 + 1
             return .complete(receipt, result: json(bytes: size))
         // Failing without a delay lets a job fill its history.
         default: return .fail(receipt, JobFailure(delay: .zero, error: text))
@@ -203,7 +205,7 @@ extension QueueWorkload {
         case 7:
             let error = String(repeating: "e", count: RequestRules.maxErrorBytes + 1)
             return .fail(receipt, JobFailure(error: error))
-        case 8 where prng.chance(1, in: 4):
+        case 8 where prng.chance(1, in: 4) && options.speaksHTTP:
             return .complete(receipt, result: json(bytes: RequestRules.maxResultBytes + 1))
         default: return .complete(receipt, result: malformed)
         }
