@@ -83,9 +83,9 @@ extension QueueWorkload {
             return .fail(receipt, JobFailure(delay: delay, error: error))
         case 5: return .complete(receipt, result: nil)
         case 6 where prng.chance(1, in: 8):
-            // A WebSocket message must hold the rest of the command too.
-            let largest = RequestRules.maxResultBytes - (options.speaksHTTP ? 0 : 1_024)
-            let size = prng.chance(1, in: 4) ? largest : 64 << 10 + 1
+            // No WebSocket message holds the largest result.
+            let isLargest = prng.chance(1, in: 4) && options.speaksHTTP
+            let size = isLargest ? RequestRules.maxResultBytes : 64 << 10 + 1
             return .complete(receipt, result: json(bytes: size))
         // Failing without a delay lets a job fill its history.
         default: return .fail(receipt, JobFailure(delay: .zero, error: text))
