@@ -17,7 +17,7 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|(-?\d+)(?![\d.eE])|[-\d][-+\d.eE]*/g;
  * @returns {import("./index.js").Json}
  */
 export function parseJSON(text) {
-  // Also for a text with such integers, since `TOKEN` is right only for valid JSON.
+  // This always runs first, since `TOKEN` is right only for valid JSON.
   const rounded = JSON.parse(text);
   if (!MANY_DIGITS.test(text)) return rounded;
   const marked = text.replace(TOKEN, (token, integer) => {

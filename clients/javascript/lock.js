@@ -57,7 +57,7 @@ async function hold(client, name, body, options, slot) {
     throw new TypeError(`keep must be between 0.1 seconds and a day, not ${keep}.`);
   }
   checkSeconds("ttl", ttl);
-  // Whoever waited for a kept lock would repeat the work.
+  // A caller that waited for a kept lock would repeat the work.
   const { wait = keep > 0 ? 0 : Infinity } = options;
   const { fence, since, spec } = await acquire(client, name, ttl, slot, { ...options, wait });
   const lease = new Lease(client, spec, since, signal);

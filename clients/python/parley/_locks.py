@@ -54,7 +54,7 @@ class Hold:
         self.cluster = cluster
         self.name = name
         self._ttl = ttl
-        # Whoever waited for a kept lock would repeat the work.
+        # A caller that waited for a kept lock would repeat the work.
         self._wait = (0.0 if keep else math.inf) if wait is None else wait
         self._is_shared = flag("shared", shared)
         self._keep = keep

@@ -42,7 +42,7 @@ extension Parley {
             throw ParleyError("keep must be between 0.1 seconds and a day.")
         }
         let locker = await Locker(cluster: cluster, name: name, ttl: ttl, isShared: shared)
-        // Whoever waited for a kept lock would repeat the work.
+        // A caller that waited for a kept lock would repeat the work.
         let wait = wait ?? (keep == nil ? .infinity : 0)
         return try await locker.run(wait: wait, keep: keep, body)
     }
