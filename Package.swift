@@ -120,7 +120,7 @@ func tests(_ folder: String, uses: String, name: String? = nil, isHot: Bool = fa
 /// A C library from a Debian package.
 func system(_ name: String, apt: String, pkgConfig: String? = nil) -> Target {
     .systemLibrary(
-        name: name, path: "Sources/LiveNet/\(name)", pkgConfig: pkgConfig, providers: [.apt([apt])])
+        name: name, path: "Sources/LiveNet/C/\(name)", pkgConfig: pkgConfig, providers: [.apt([apt])])
 }
 
 /// A small C or C++ module of our own.
@@ -136,54 +136,54 @@ var modules: [Target] = [
     // `Machine`, time, IDs, binary encoding, the JSON writer, collections.
     pure("ParleyKernel", "Protocols/Kernel", isBase: true),
     // `HostMachine`: the contract between a user's machine and its host.
-    pure("ParleyHost", "Protocols/Host", uses: "ParleyKernel", isBase: true),
+    pure("ParleyHost", "Protocols/UserMachines/HostMachine", uses: "ParleyKernel", isBase: true),
     // Consensus and its messages.
-    pure("ParleyRaft", "Protocols/Raft", uses: "ParleyKernel", isBase: true),
+    pure("ParleyRaft", "Protocols/Consensus/Raft", uses: "ParleyKernel", isBase: true),
     // Log and snapshot files, recovery.
-    pure("ParleyLog", "Protocols/Log", uses: "ParleyRaft", isBase: true),
+    pure("ParleyLog", "Protocols/Consensus/Log", uses: "ParleyRaft", isBase: true),
     // `Replicated`: Raft and its log around a user's state machine.
-    pure("ParleyReplication", "Protocols/Replication", uses: "ParleyHost ParleyLog", isBase: true),
+    pure("ParleyReplication", "Protocols/UserMachines/Replicated", uses: "ParleyHost ParleyLog", isBase: true),
     // HTTP/1.1, WebSocket, the state of a client connection.
-    pure("ParleyWeb", "Protocols/Web", uses: "ParleyKernel"),
+    pure("ParleyWeb", "Protocols/Edge/Web", uses: "ParleyKernel"),
     // XML-RPC values.
-    pure("ParleyXMLRPC", "Protocols/XMLRPC", uses: "ParleyKernel"),
+    pure("ParleyXMLRPC", "Protocols/Edge/XMLRPC", uses: "ParleyKernel"),
     // The `Service` protocol and what services share.
-    pure("ParleyServiceKit", "Protocols/ServiceKit", uses: "ParleyKernel"),
+    pure("ParleyServiceKit", "Protocols/Services/Kit", uses: "ParleyKernel"),
     // Locks.
-    pure("ParleyLocks", "Protocols/Locks", uses: "ParleyServiceKit", inlines: false),
+    pure("ParleyLocks", "Protocols/Services/Locks", uses: "ParleyServiceKit", inlines: false),
     // Queues, their schedules, and their copy in Redis.
-    pure("ParleyQueues", "Protocols/Queues", uses: "ParleyServiceKit", inlines: false),
+    pure("ParleyQueues", "Protocols/Services/Queues/State", uses: "ParleyServiceKit", inlines: false),
     // The cache.
-    pure("ParleyCache", "Protocols/Cache", uses: "ParleyServiceKit", inlines: false),
+    pure("ParleyCache", "Protocols/Services/Cache", uses: "ParleyServiceKit", inlines: false),
     // Rooms, histories, mirrors of federated rooms.
-    pure("ParleyChat", "Protocols/Chat", uses: "ParleyServiceKit"),
+    pure("ParleyChat", "Protocols/Services/Chat/State", uses: "ParleyServiceKit"),
     // The metadata of images.
-    pure("ParleyImages", "Protocols/Images", uses: "ParleyServiceKit"),
+    pure("ParleyImages", "Protocols/Services/Images/State", uses: "ParleyServiceKit"),
     // Compare-and-set registers.
-    pure("ParleyRegisters", "Protocols/Registers", uses: "ParleyServiceKit"),
+    pure("ParleyRegisters", "Protocols/Services/Registers", uses: "ParleyServiceKit"),
     // Blocks in packs, local snapshots, disk space.
     pure("ParleyStorage", "Protocols/Storage", uses: "ParleyRaft ParleyServiceKit"),
     // Replicated state, sessions, requests, membership, access.
-    pure("ParleyCore", "Protocols/Core", uses: "ParleyStorage ParleyChat ParleyImages ParleyRegisters"),
+    pure("ParleyCore", "Protocols/Node/Base", uses: "ParleyStorage ParleyChat ParleyImages ParleyRegisters"),
     // Fan-out, presence, federation calls.
-    pure("ParleyChatAgent", "Protocols/ChatAgent", uses: "ParleyCore"),
+    pure("ParleyChatAgent", "Protocols/Services/Chat/Agent", uses: "ParleyCore"),
     // Uploads and their replication.
-    pure("ParleyImageAgent", "Protocols/ImageAgent", uses: "ParleyCore"),
+    pure("ParleyImageAgent", "Protocols/Services/Images/Agent", uses: "ParleyCore"),
     // `Node`, the list of services, backups, recordings.
-    pure("ParleyNode", "Protocols/Node", uses: "ParleyLog ParleyChatAgent ParleyImageAgent ParleyLocks ParleyQueues ParleyCache"),
+    pure("ParleyNode", "Protocols/Node/Assembly", uses: "ParleyLog ParleyChatAgent ParleyImageAgent ParleyLocks ParleyQueues ParleyCache"),
     // A client's requests and responses over HTTP, WebSocket and XML-RPC.
-    pure("ParleyEdge", "Protocols/Edge", uses: "ParleyNode ParleyWeb ParleyXMLRPC"),
+    pure("ParleyEdge", "Protocols/Edge/Conversation", uses: "ParleyNode ParleyWeb ParleyXMLRPC"),
     // Re-exports the modules above.
-    pure("Protocols", "Protocols/Protocols", uses: "ParleyEdge"),
+    pure("Protocols", "Protocols/Exports", uses: "ParleyEdge"),
 
     // The engine: event queue, hosts, links, disks, clocks, fault plans, shrinking, report data.
-    pure("SimCore", "SimNet/Core", uses: "ParleyKernel", isBase: true),
+    pure("SimCore", "SimNet/Engine", uses: "ParleyKernel", isBase: true),
     // `Simulation`: runs and checks any `HostMachine`.
-    pure("SimHost", "SimNet/Host", uses: "SimCore ParleyHost", isBase: true),
+    pure("SimHost", "SimNet/UserMachines", uses: "SimCore ParleyHost", isBase: true),
     // Consensus checkers.
-    pure("SimRaft", "SimNet/Raft", uses: "SimCore ParleyRaft", isBase: true),
+    pure("SimRaft", "SimNet/Consensus/Checkers", uses: "SimCore ParleyRaft", isBase: true),
     // Exhaustive search.
-    pure("SimExplore", "SimNet/Explore", uses: "SimRaft", inlines: false),
+    pure("SimExplore", "SimNet/Consensus/Explore", uses: "SimRaft", inlines: false),
     // Protocols for workloads and checkers.
     pure("SimKit", "SimNet/Kit", uses: "SimRaft ParleyNode"),
     // Simulated clients.
@@ -195,31 +195,31 @@ var modules: [Target] = [
     // The permission model and its checker.
     pure("SimAccess", "SimNet/Access", uses: "SimKit", inlines: false),
     // `World`: drives Parley's nodes and clients; scenarios.
-    pure("SimWorld", "SimNet/World", uses: "SimClients SimServices SimModels SimAccess Protocols"),
+    pure("SimWorld", "SimNet/Cluster", uses: "SimClients SimServices SimModels SimAccess Protocols"),
     // Shrinking, branching, federated clusters; re-exports the simulator.
-    pure("SimNet", "SimNet/SimNet", uses: "SimWorld SimExplore"),
+    pure("SimNet", "SimNet/Tools", uses: "SimWorld SimExplore"),
     // Fuzzers for single connections: HTTP, WebSocket, transfers, XML-RPC.
-    pure("SimEdge", "SimNet/EdgeFuzzers", uses: "SimCore ParleyEdge", inlines: false),
+    pure("SimEdge", "SimNet/Fuzzers/Edge", uses: "SimCore ParleyEdge", inlines: false),
     // Fuzzers for a single node, tokens, pools and the copy in Redis; the list of all fuzzers.
-    pure("SimFuzzers", "SimNet/Fuzzers", uses: "SimWorld SimEdge", inlines: false),
+    pure("SimFuzzers", "SimNet/Fuzzers/Node", uses: "SimWorld SimEdge", inlines: false),
 
     // JSON parsing, TLS, encryption, compression (simdjson, OpenSSL, zlib).
     live("LiveCodecs", "LiveNet/Codecs", uses: "ParleyWeb CJSON COpenSSL CZlib", isHot: true),
     // Event loop, sockets, files, links between nodes, HTTP and WebSocket clients (libuv).
-    live("LiveCore", "LiveNet/Core", uses: "LiveCodecs ParleyLog CUV", isHot: true),
+    live("LiveCore", "LiveNet/Loop", uses: "LiveCodecs ParleyLog CUV", isHot: true),
     // `LiveHost`: runs any `HostMachine` on libuv.
-    live("ParleyLiveHost", "LiveNet/Host", uses: "LiveCore ParleyHost"),
+    live("ParleyLiveHost", "LiveNet/UserMachines/LiveHost", uses: "LiveCore ParleyHost"),
     // Routes, tokens, chat JSON, XML (Expat); no I/O.
     live("EdgeCodecs", "LiveNet/EdgeCodecs", uses: "LiveCodecs Protocols CExpat"),
     // Servers, storage, settings (hiredis, libcurl).
     live("LiveNet", "LiveNet/Server", uses: "LiveCore EdgeCodecs CRedis CCurl CPage"),
     // `Simulation.run`: reads `SIM_SEED` and writes the report.
-    live("ParleySimulation", "LiveNet/Simulation", uses: "SimHost CReport CTrap"),
+    live("ParleySimulation", "LiveNet/UserMachines/SimulationRunner", uses: "SimHost CReport CTrap"),
     // Gives the real codecs to the simulator.
     live("SimCodecs", "LiveNet/SimCodecs", uses: "SimNet EdgeCodecs"),
 
     // Arguments, help and output of the programs.
-    live("Console", "bins/Console", uses: "ParleyKernel CBuild"),
+    live("Console", "bins/ProgramKit", uses: "ParleyKernel CBuild"),
     // The state and screen of `parley chat`.
     live("TerminalClient", "bins/parley/Terminal", uses: "EdgeCodecs"),
     program("parley", uses: "LiveNet TerminalClient Console CBuild CNcurses COpenSSL", exclude: ["Terminal"]),
@@ -275,14 +275,14 @@ var modules: [Target] = [
     system("CZlib", apt: "zlib1g-dev", pkgConfig: "zlib"),
     system("CRedis", apt: "libhiredis-dev"),
     system("CCurl", apt: "libcurl4-openssl-dev"),
-    c("CJSON", "Sources/LiveNet/CJSON", links: ["simdjson"]),
-    c("CNcurses", "Sources/LiveNet/CNcurses", links: ["ncursesw", "tinfo"]),
+    c("CJSON", "Sources/LiveNet/C/CJSON", links: ["simdjson"]),
+    c("CNcurses", "Sources/LiveNet/C/CNcurses", links: ["ncursesw", "tinfo"]),
     // The console and the JavaScript library, which browsers get from a node.
-    c("CPage", "Sources/LiveNet/CPage"),
+    c("CPage", "Sources/LiveNet/C/CPage"),
     // The page that shows a run of the simulator.
     .target(name: "CReport", path: "Sources/bins/CReport", exclude: ["report.html"]),
     // Prints the seed when a user's machine traps.
-    c("CTrap", "Sources/LiveNet/CTrap"),
+    c("CTrap", "Sources/LiveNet/C/CTrap"),
     // The commit for --version.
     .plugin(name: "WriteCommit", capability: .buildTool()),
     .target(name: "CCommit", path: "Sources/bins/CCommit", plugins: ["WriteCommit"]),

@@ -172,7 +172,7 @@ def embedded() -> str:
         for path in (ROOT / "clients" / folder).iterdir()
         if path.suffix in (".html", ".css", ".js", ".svg")
     )
-    files = "".join(f'BEGIN("/{path}")\n#embed "../../../{path}"\nEND\n' for path in paths)
+    files = "".join(f'BEGIN("/{path}")\n#embed "../../../../{path}"\nEND\n' for path in paths)
     note = "Written by scripts/generators/clients.py from the files in clients/. Do not edit."
     return f"// {note}\n{files}"
 
@@ -185,7 +185,7 @@ def main() -> int:
         "clients/python/parley/_routes.py": python(table),
         "clients/javascript/routes.js": javascript(table),
         "clients/swift/Sources/ParleyClient/Routes.swift": swift(table),
-        "Sources/LiveNet/CPage/files.h": embedded(),
+        "Sources/LiveNet/C/CPage/files.h": embedded(),
         "package.json": re.sub(r'(?<="version": ")[^"]*', VERSION, package, count=1),
         "deployment/helm/Chart.yaml": re.sub(r"(?<=ersion: )\d.*", VERSION, chart),
     }

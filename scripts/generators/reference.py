@@ -22,7 +22,7 @@ from reference_routes import routes
 
 ROOT = Path(__file__).resolve().parents[2]
 START_SECONDS = 60
-PROMISES = "Sources/SimNet/SimNet/Failure/Promises+Table.swift"
+PROMISES = "Sources/SimNet/Tools/Failure/Promises+Table.swift"
 
 
 def find_all(pattern: str, text: str) -> list[re.Match[str]]:
@@ -106,7 +106,7 @@ def constant(interpolation: re.Match[str]) -> str:
 
 def limits(programs: Path) -> str:
     """A node says which limits exist, so that the pattern cannot miss one."""
-    source = (ROOT / "Sources/Protocols/Core/Admission/Limit.swift").read_text()
+    source = (ROOT / "Sources/Protocols/Node/Base/Admission/Limit.swift").read_text()
     pattern = r'\.(\w+): \.init\(\s*error: \.(\w+),((?:\s*\w+:\s*".*",?)+)'
     declared = {snake_case(found[1]): found for found in find_all(pattern, source)}
     rows = []
@@ -158,7 +158,7 @@ def checkers() -> str:
 
 
 def subjects() -> str:
-    source = "Sources/SimNet/World/Seeds/Subjects.swift"
+    source = "Sources/SimNet/Cluster/Seeds/Subjects.swift"
     pattern = (
         r'Subject\(\s*"(.*?)",\s*"(.*?)",\s*weight: (\d+), mixes: ([^"]*?),\s*'
         r'(?:partners:\s*".*?",\s*)?reaches:\s*"(.*?)"'

@@ -57,7 +57,7 @@ def test_each_command_of_the_prose_has_run() -> None:
 def test_each_command_that_the_doctor_recommends_was_provoked() -> None:
     texts = [path.read_text() for path in ROOT.glob("Sources/bins/parley/**/*.swift")]
     source = "".join(text for text in texts if re.search(r"DoctorCommand(\.Report| \{)", text))
-    source += "".join(path.read_text() for path in ROOT.glob("Sources/Protocols/Node/Health/*"))
+    source += "".join(path.read_text() for path in ROOT.glob("Sources/Protocols/Node/Assembly/Health/*"))
     # Without comments and the usage, and with concatenated strings joined.
     source = re.sub(r'^ *//[^\n]*|""".*?"""|"\s*\+ "', "", source, flags=re.M | re.S)
     # It also passes on the remedies of limits.

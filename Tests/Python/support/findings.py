@@ -32,7 +32,7 @@ _direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 def names() -> list[str]:
     """The raw values of `Finding.Name`."""
-    source = (ROOT / "Sources/Protocols/Node/Health/Finding.swift").read_text()
+    source = (ROOT / "Sources/Protocols/Node/Assembly/Health/Finding.swift").read_text()
     cases = source.split("enum Name:")[1].split("}")[0]
     found = re.findall(r'^ *case (\w+)(?: = "(\w+)")?$', cases, re.MULTILINE)
     assert len(found) == len(re.findall(r"^ *case ", cases, re.MULTILINE)) > 0

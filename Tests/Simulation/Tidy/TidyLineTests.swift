@@ -70,7 +70,10 @@ extension TidyTests {
     @Test("the programs and the driver re-export nothing, so each file imports what it uses")
     func noHiddenImports() {
         // These two are products, whose users import only them.
-        let products = ["Sources/LiveNet/Host/", "Sources/LiveNet/Simulation/"]
+        let products = [
+            "Sources/LiveNet/UserMachines/LiveHost/",
+            "Sources/LiveNet/UserMachines/SimulationRunner/",
+        ]
         let sources = ["Sources/bins", "Sources/LiveNet"].flatMap(TidyPackage.sources(below:))
             .filter { !products.contains(where: $0.path.hasPrefix) }
         #expect(!sources.isEmpty)

@@ -83,11 +83,12 @@ import Testing
         let allowed = [
             "Sources/Protocols/Kernel/", "Sources/SimNet/Kit/NodeRef.swift",
             // Threads write their results into one array.
-            "Sources/SimNet/Host/Simulation+Check.swift",
+            "Sources/SimNet/UserMachines/Simulation+Check.swift",
             // Compares the memory of values that are not `Equatable`.
             "Sources/SimNet/Models/StructuralDiff.swift",
             // A view of one row among millions.
-            "Sources/SimNet/Explore/Explorer.swift", "Sources/SimNet/Explore/RowView.swift",
+            "Sources/SimNet/Consensus/Explore/Explorer.swift",
+            "Sources/SimNet/Consensus/Explore/RowView.swift",
         ]
         let found = sources("Sources/Protocols", "Sources/SimNet").flatMap(TidyRules.unsafeCode)
         #expect(found.filter { !allowed.contains(where: $0.path.hasPrefix) } == [])
