@@ -164,11 +164,11 @@ var modules: [Target] = [
     // Blocks in packs, local snapshots, disk space.
     pure("ParleyStorage", "Protocols/Storage", uses: "ParleyRaft ParleyServiceKit"),
     // Replicated state, sessions, requests, membership, access.
-    pure("ParleyCore", "Protocols/Node/Base", uses: "ParleyStorage ParleyChat ParleyImages ParleyRegisters"),
+    pure("ParleyNodeBase", "Protocols/Node/Base", uses: "ParleyStorage ParleyChat ParleyImages ParleyRegisters"),
     // Fan-out, presence, federation calls.
-    pure("ParleyChatAgent", "Protocols/Services/Chat/Agent", uses: "ParleyCore"),
+    pure("ParleyChatAgent", "Protocols/Services/Chat/Agent", uses: "ParleyNodeBase"),
     // Uploads and their replication.
-    pure("ParleyImageAgent", "Protocols/Services/Images/Agent", uses: "ParleyCore"),
+    pure("ParleyImageAgent", "Protocols/Services/Images/Agent", uses: "ParleyNodeBase"),
     // `Node`, the list of services, backups, recordings.
     pure("ParleyNode", "Protocols/Node/Assembly", uses: "ParleyLog ParleyChatAgent ParleyImageAgent ParleyLocks ParleyQueues ParleyCache"),
     // A client's requests and responses over HTTP, WebSocket and XML-RPC.
@@ -177,11 +177,11 @@ var modules: [Target] = [
     pure("Protocols", "Protocols/Exports", uses: "ParleyEdge"),
 
     // The engine: event queue, hosts, links, disks, clocks, fault plans, shrinking, report data.
-    pure("SimCore", "SimNet/Engine", uses: "ParleyKernel", isBase: true),
+    pure("SimEngine", "SimNet/Engine", uses: "ParleyKernel", isBase: true),
     // `Simulation`: runs and checks any `HostMachine`.
-    pure("SimHost", "SimNet/UserMachines", uses: "SimCore ParleyHost", isBase: true),
+    pure("SimHost", "SimNet/UserMachines", uses: "SimEngine ParleyHost", isBase: true),
     // Consensus checkers.
-    pure("SimRaft", "SimNet/Consensus/Checkers", uses: "SimCore ParleyRaft", isBase: true),
+    pure("SimRaft", "SimNet/Consensus/Checkers", uses: "SimEngine ParleyRaft", isBase: true),
     // Exhaustive search.
     pure("SimExplore", "SimNet/Consensus/Explore", uses: "SimRaft", inlines: false),
     // Protocols for workloads and checkers.
@@ -199,34 +199,34 @@ var modules: [Target] = [
     // Shrinking, branching, federated clusters; re-exports the simulator.
     pure("SimNet", "SimNet/Tools", uses: "SimWorld SimExplore"),
     // Fuzzers for single connections: HTTP, WebSocket, transfers, XML-RPC.
-    pure("SimEdge", "SimNet/Fuzzers/Edge", uses: "SimCore ParleyEdge", inlines: false),
+    pure("SimEdge", "SimNet/Fuzzers/Edge", uses: "SimEngine ParleyEdge", inlines: false),
     // Fuzzers for a single node, tokens, pools and the copy in Redis; the list of all fuzzers.
     pure("SimFuzzers", "SimNet/Fuzzers/Node", uses: "SimWorld SimEdge", inlines: false),
 
     // JSON parsing, TLS, encryption, compression (simdjson, OpenSSL, zlib).
     live("LiveCodecs", "LiveNet/Codecs", uses: "ParleyWeb CJSON COpenSSL CZlib", isHot: true),
     // Event loop, sockets, files, links between nodes, HTTP and WebSocket clients (libuv).
-    live("LiveCore", "LiveNet/Loop", uses: "LiveCodecs ParleyLog CUV", isHot: true),
+    live("LiveLoop", "LiveNet/Loop", uses: "LiveCodecs ParleyLog CUV", isHot: true),
     // `LiveHost`: runs any `HostMachine` on libuv.
-    live("ParleyLiveHost", "LiveNet/UserMachines/LiveHost", uses: "LiveCore ParleyHost"),
+    live("ParleyLiveHost", "LiveNet/UserMachines/LiveHost", uses: "LiveLoop ParleyHost"),
     // Routes, tokens, chat JSON, XML (Expat); no I/O.
     live("EdgeCodecs", "LiveNet/EdgeCodecs", uses: "LiveCodecs Protocols CExpat"),
     // Servers, storage, settings (hiredis, libcurl).
-    live("LiveNet", "LiveNet/Server", uses: "LiveCore EdgeCodecs CRedis CCurl CPage"),
+    live("LiveNet", "LiveNet/Server", uses: "LiveLoop EdgeCodecs CRedis CCurl CPage"),
     // `Simulation.run`: reads `SIM_SEED` and writes the report.
     live("ParleySimulation", "LiveNet/UserMachines/SimulationRunner", uses: "SimHost CReport CTrap"),
     // Gives the real codecs to the simulator.
     live("SimCodecs", "LiveNet/SimCodecs", uses: "SimNet EdgeCodecs"),
 
     // Arguments, help and output of the programs.
-    live("Console", "bins/ProgramKit", uses: "ParleyKernel CBuild"),
+    live("ProgramKit", "bins/ProgramKit", uses: "ParleyKernel CBuild"),
     // The state and screen of `parley chat`.
     live("TerminalClient", "bins/parley/Terminal", uses: "EdgeCodecs"),
-    program("parley", uses: "LiveNet TerminalClient Console CBuild CNcurses COpenSSL", exclude: ["Terminal"]),
-    program("parley-node", uses: "LiveNet Console"),
-    program("parley-sim", uses: "SimCodecs SimFuzzers Console CReport"),
+    program("parley", uses: "LiveNet TerminalClient ProgramKit CBuild CNcurses COpenSSL", exclude: ["Terminal"]),
+    program("parley-node", uses: "LiveNet ProgramKit"),
+    program("parley-sim", uses: "SimCodecs SimFuzzers ProgramKit CReport"),
     // The commands of `parley-bench`.
-    live("Benchmarks", "bins/parley-bench/Benchmarks", uses: "SimNet SimHost LiveNet Console"),
+    live("Benchmarks", "bins/parley-bench/Benchmarks", uses: "SimNet SimHost LiveNet ProgramKit"),
     program("parley-bench", uses: "Benchmarks", exclude: ["Benchmarks"]),
 
     .testTarget(name: "TestTiers", path: "Tests/Tiers"),
@@ -250,7 +250,7 @@ var modules: [Target] = [
     tests("Simulation/Storage", uses: "ParleyStorage"),
     tests("Simulation/Tidy", uses: "SimNet"),
     tests("Terminal", uses: "TerminalClient"),
-    tests("Integration/Support", uses: "LiveNet Console", name: "IntegrationSupport"),
+    tests("Integration/Support", uses: "LiveNet ProgramKit", name: "IntegrationSupport"),
     tests("Integration/Access", uses: "IntegrationSupport COpenSSL"),
     tests("Integration/Chat", uses: "IntegrationSupport"),
     tests("Integration/Cluster", uses: "IntegrationSupport Benchmarks"),

@@ -1,4 +1,4 @@
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// The base class of client connections of all protocols. Confined to the thread of its loop.

@@ -1,6 +1,6 @@
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import Protocols
 
 /// The thread that reads blocks from packs, so that neither the loop nor the log waits for them.
 final class BlockReader: @unchecked Sendable {

@@ -1,7 +1,7 @@
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import Protocols
 
 /// Holds the certificate for clients, reloads it when its files change, and warns before it expires.
 final class CertificateMonitor {

@@ -1,8 +1,8 @@
-import Synchronization
 import EdgeCodecs
 import LiveCodecs
-import LiveCore
+import LiveLoop
 import Protocols
+import Synchronization
 
 /// Drives the `Conversation` of one client: feeds it socket events and performs its effects.
 final class ClientConnection: BaseConnection, StreamHandler {

@@ -1,7 +1,7 @@
-import LiveCore
-import Synchronization
 import EdgeCodecs
+import LiveLoop
 import Protocols
+import Synchronization
 
 /// Authentication: which tokens are valid at this node. `Node` does the authorization.
 extension ClientLoop {

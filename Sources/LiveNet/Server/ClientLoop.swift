@@ -1,6 +1,6 @@
 import EdgeCodecs
 import LiveCodecs
-import LiveCore
+import LiveLoop
 import Protocols
 import Synchronization
 

@@ -1,8 +1,8 @@
-import Synchronization
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import Protocols
+import Synchronization
 
 /// The node's side of all client loops. Confined to the node's thread.
 ///

@@ -1,7 +1,7 @@
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import Protocols
 
 /// Writes the last line of the log when a signal ends the process, and names the log entry that was
 /// being applied.

@@ -1,5 +1,5 @@
-import LiveCore
 import Glibc
+import LiveLoop
 
 /// Writes long runs of bytes to files without going through the page cache.
 ///

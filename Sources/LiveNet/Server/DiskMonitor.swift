@@ -1,7 +1,7 @@
-import LiveCore
-import Protocols
 import CUV
 import Glibc
+import LiveLoop
+import Protocols
 
 /// Runs a `SpaceKeeper` on the data directory's file system, with the file `ballast`.
 final class DiskMonitor: SpaceManager, @unchecked Sendable {

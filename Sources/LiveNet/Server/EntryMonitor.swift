@@ -1,6 +1,6 @@
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import Protocols
 import Synchronization
 
 /// Tracks the log entry that is being applied, and reports one that takes too long.

@@ -1,5 +1,5 @@
-import LiveCore
 import EdgeCodecs
+import LiveLoop
 import Protocols
 
 /// The routes that describe the node itself: health, status, metrics.

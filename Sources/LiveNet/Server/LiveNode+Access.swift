@@ -1,4 +1,4 @@
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// Authorization of the requests that the driver answers itself, and access logging.

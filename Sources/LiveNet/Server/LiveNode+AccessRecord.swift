@@ -1,4 +1,4 @@
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// Carries the mode that a node without `ACCESS` takes from its cluster to the client loops.

@@ -1,7 +1,7 @@
 import EdgeCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import Protocols
 
 // The node's side of `GET /backup`, and the time of the last complete backup.
 extension LiveNode {

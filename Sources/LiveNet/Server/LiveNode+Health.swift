@@ -1,5 +1,5 @@
 import LiveCodecs
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// Gives `Health` what it needs, and shows its findings in the log and the metrics.

@@ -1,4 +1,4 @@
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// Log lines for the node's operator.

@@ -1,6 +1,6 @@
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import Protocols
 
 /// Tells the links where to find the peers.
 extension LiveNode {

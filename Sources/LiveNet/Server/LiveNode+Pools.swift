@@ -1,4 +1,4 @@
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// Reports which shared resources are nearly exhausted, and by whom.

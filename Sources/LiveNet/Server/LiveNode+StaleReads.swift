@@ -1,5 +1,5 @@
-import LiveCore
 import EdgeCodecs
+import LiveLoop
 import Protocols
 
 /// Answers queries from the local replica.

@@ -1,4 +1,4 @@
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// The messages for one peer that wait for the disk.

@@ -1,8 +1,8 @@
 import EdgeCodecs
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import Protocols
 
 /// The real driver of one `Node`: feeds it events and performs its effects.
 ///

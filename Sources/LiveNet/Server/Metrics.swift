@@ -1,8 +1,8 @@
 import EdgeCodecs
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import Protocols
 
 /// The `/metrics` route: JSON, or the Prometheus text format for clients that accept plain text.
 extension LiveNode {

@@ -1,6 +1,6 @@
-import LiveCodecs
 import EdgeCodecs
-import LiveCore
+import LiveCodecs
+import LiveLoop
 import Protocols
 
 /// Declares the routes that describe the node itself. `LiveNode` answers them.

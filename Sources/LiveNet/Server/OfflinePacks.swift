@@ -1,4 +1,4 @@
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// The packs of a data directory that no node is using, for a restore.

@@ -1,5 +1,5 @@
 import LiveCodecs
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// A sequence of WebSocket text messages for any number of clients. Each message is encoded into

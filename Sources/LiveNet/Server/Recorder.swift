@@ -1,6 +1,6 @@
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import Protocols
 
 /// Records the inputs of one node, so that `parley-sim replay --recording` can reproduce its run.
 ///

@@ -1,7 +1,7 @@
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import Protocols
 
 /// The files of one node's recordings in a directory. Used by one thread at a time.
 ///

@@ -1,5 +1,5 @@
 import EdgeCodecs
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// How often each `Limit` has refused a request, for `/metrics`.

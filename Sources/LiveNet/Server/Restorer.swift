@@ -1,7 +1,7 @@
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import Protocols
 
 /// Creates the data directory of a node that bootstraps a new cluster from a backup.
 public enum Restorer {

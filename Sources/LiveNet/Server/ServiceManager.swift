@@ -1,5 +1,5 @@
-import LiveCore
 import Glibc
+import LiveLoop
 
 /// Reports readiness, status, watchdog pings and shutdown to systemd or another supervisor, using
 /// the protocol of sd_notify(3).

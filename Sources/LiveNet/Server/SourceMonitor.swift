@@ -1,4 +1,4 @@
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// Finds the sources that skip events, for the log and `/metrics`.

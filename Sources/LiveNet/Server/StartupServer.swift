@@ -1,7 +1,7 @@
 import EdgeCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import Protocols
 
 /// Serves the HTTP port while the node loads a large data directory, so that supervisors do not
 /// consider it dead.

@@ -1,4 +1,4 @@
-import SimCore
+import SimEngine
 
 /// What one run, or many together, have exercised.
 struct Coverage {

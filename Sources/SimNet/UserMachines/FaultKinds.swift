@@ -1,4 +1,4 @@
-import SimCore
+import SimEngine
 
 /// The kinds of faults that a simulation may inject.
 ///

@@ -1,4 +1,4 @@
-import SimCore
+import SimEngine
 
 /// A simulated client, which waits for at most one request.
 struct ClientState {

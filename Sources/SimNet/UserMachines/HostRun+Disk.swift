@@ -1,4 +1,4 @@
-import SimCore
+import SimEngine
 
 // Performs `disk` effects, one at a time for each host, and lets them fail.
 extension HostRun {

@@ -1,4 +1,4 @@
-import SimCore
+import SimEngine
 
 /// The messages that were lost with their link, and that another transport may still deliver.
 struct StaleMessages<Message> {

@@ -1,4 +1,4 @@
-import SimCore
+import SimEngine
 
 /// The names of the properties that every simulation checks.
 enum BuiltInProperty {

@@ -1,4 +1,4 @@
-import SimCore
+import SimEngine
 
 /// The trace and the timeline of a run. Only a failed run is repeated with one.
 struct RunLog {

@@ -1,4 +1,4 @@
-import SimCore
+import SimEngine
 
 /// One fault of a script. Its description is the Swift expression that creates it.
 ///

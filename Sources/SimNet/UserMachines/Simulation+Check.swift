@@ -1,4 +1,4 @@
-import SimCore
+import SimEngine
 
 // Runs the seeds of a simulation without I/O, and shrinks the first failure to a small scenario.
 extension Simulation {

@@ -1,4 +1,4 @@
-import SimCore
+import SimEngine
 
 /// Runs a `HostMachine` on several simulated hosts, injects faults, and checks its properties.
 ///

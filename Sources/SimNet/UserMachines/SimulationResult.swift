@@ -1,4 +1,4 @@
-import SimCore
+import SimEngine
 
 /// What the runs of a simulation covered, when none of them failed.
 public struct SimulationResult: Equatable, Sendable, CustomStringConvertible {

@@ -1,5 +1,5 @@
-import Console
 import Benchmarks
 import Glibc
+import ProgramKit
 
 exit(bench.run(CommandLine.arguments.dropFirst()))

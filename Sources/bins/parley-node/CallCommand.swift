@@ -1,10 +1,10 @@
-import Console
 import EdgeCodecs
-import LiveCodecs
-import LiveCore
-import LiveNet
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import LiveNet
+import ProgramKit
+import Protocols
 
 /// `parley-node call METHOD URL [ARGUMENT ...]`: makes one XML-RPC call and prints the result as
 /// JSON.

@@ -1,7 +1,7 @@
-import Protocols
-import Console
-import LiveCore
+import LiveLoop
 import LiveNet
+import ProgramKit
+import Protocols
 
 /// `parley-node healthcheck`: checks the health of the local node that has the same settings.
 enum HealthCommand {

@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 import Protocols
 import SimCodecs
 import SimNet

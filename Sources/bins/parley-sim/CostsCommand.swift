@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 import SimNet
 
 /// Prints the table of costs, or compares it with a file.

@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 import SimNet
 
 /// The arguments of `explore`.

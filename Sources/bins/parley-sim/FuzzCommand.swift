@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 import SimFuzzers
 import SimNet
 

@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 
 /// The files of one recording of a node, in order.
 struct Recording {

@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 import SimNet
 
 /// `replay SEED`: reruns one seed and prints the result.

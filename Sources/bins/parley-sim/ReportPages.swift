@@ -1,6 +1,6 @@
-import Console
-import SimNet
 import CReport
+import ProgramKit
+import SimNet
 @preconcurrency import Glibc
 
 /// Writes the HTML report of a recorded run, including the command that reproduces it. On failure,

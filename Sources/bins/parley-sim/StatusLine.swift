@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 
 @preconcurrency import Glibc
 

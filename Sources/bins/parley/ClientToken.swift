@@ -1,10 +1,10 @@
-import Console
 import EdgeCodecs
-import LiveCodecs
-import LiveCore
-import LiveNet
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import LiveNet
+import ProgramKit
+import Protocols
 
 /// The access token that `parley` sends with every request.
 ///

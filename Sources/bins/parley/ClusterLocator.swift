@@ -1,9 +1,9 @@
-import Protocols
-import Console
-import LiveCodecs
-import LiveCore
-import LiveNet
 import Glibc
+import LiveCodecs
+import LiveLoop
+import LiveNet
+import ProgramKit
+import Protocols
 import TerminalClient
 
 /// Decides how every command reaches a cluster: at which addresses, whether with TLS, and trusting

@@ -1,6 +1,6 @@
-import TerminalClient
-import Console
 import Glibc
+import ProgramKit
+import TerminalClient
 
 let parley = Program(
     "parley",

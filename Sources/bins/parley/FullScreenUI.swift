@@ -1,7 +1,7 @@
-import Console
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import ProgramKit
+import Protocols
 import TerminalClient
 
 /// `parley chat` on a terminal: feeds keys and network events to `ChatApp` and draws its frames.

@@ -1,7 +1,7 @@
-import Console
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import ProgramKit
+import Protocols
 import TerminalClient
 
 /// `parley chat --plain`: one room, line by line, for pipes and dumb terminals.

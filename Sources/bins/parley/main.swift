@@ -1,5 +1,5 @@
-import Console
 import Glibc
+import ProgramKit
 
 let code = parley.run(CommandLine.arguments.dropFirst())
 // A thread may still be waiting for a hung node, and `exit` would tear down state that it uses.

@@ -1,6 +1,6 @@
-import LiveCore
 import EdgeCodecs
 import Glibc
+import LiveLoop
 import LiveNet
 import Protocols
 import Synchronization

@@ -1,8 +1,8 @@
-import LiveCore
 import COpenSSL
 import EdgeCodecs
 import Foundation
 import Glibc
+import LiveLoop
 import LiveNet
 import Protocols
 import Synchronization

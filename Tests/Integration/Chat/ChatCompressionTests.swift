@@ -1,8 +1,8 @@
-import LiveCodecs
-import LiveCore
 import EdgeCodecs
 import Foundation
 import Glibc
+import LiveCodecs
+import LiveLoop
 import LiveNet
 import Protocols
 import Testing

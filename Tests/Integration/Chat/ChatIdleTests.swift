@@ -1,6 +1,6 @@
-import LiveCore
 import Foundation
 import Glibc
+import LiveLoop
 import Protocols
 import TestTiers
 import Testing

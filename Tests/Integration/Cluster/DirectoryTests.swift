@@ -5,7 +5,7 @@ import TestTiers
 import Testing
 
 @testable import IntegrationSupport
-@testable import ParleyCore
+@testable import ParleyNodeBase
 
 /// `Tests/Directories` has a data directory for every format so far, each written by the release
 /// that used it. `1.tgz` has those of all members of a version 1 cluster. Extending.md explains how

@@ -1,11 +1,11 @@
-import Console
 import Foundation
 import Glibc
+import ProgramKit
 import TestTiers
 import Testing
 
-@testable import IntegrationSupport
 @testable import Benchmarks
+@testable import IntegrationSupport
 
 extension Live {
     @Suite("three nodes under load and faults", .long)

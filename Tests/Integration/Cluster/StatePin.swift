@@ -1,6 +1,6 @@
 import Protocols
 
-@testable import ParleyCore
+@testable import ParleyNodeBase
 
 /// Identifies a replicated state, and the effects of all entries that led to it.
 struct StatePin: Equatable, CustomStringConvertible {

@@ -2,7 +2,7 @@ import Foundation
 import LiveCodecs
 import Protocols
 
-@testable import ParleyCore
+@testable import ParleyNodeBase
 
 /// An unpacked archive of `Tests/Directories`. The README there describes the layout.
 struct StoredArchive {

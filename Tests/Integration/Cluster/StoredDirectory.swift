@@ -1,5 +1,5 @@
 import Protocols
-import SimCore
+import SimEngine
 
 /// A data directory in memory, after its recovery.
 struct StoredDirectory {

@@ -1,5 +1,5 @@
-import LiveCore
 import Glibc
+import LiveLoop
 import LiveNet
 import Protocols
 import SimNet
@@ -7,8 +7,8 @@ import Synchronization
 import TestTiers
 import Testing
 
-@testable import IntegrationSupport
 @testable import Benchmarks
+@testable import IntegrationSupport
 
 extension Live {
     /// Real data directories satisfy the disk contract, and the simulated disk can reproduce

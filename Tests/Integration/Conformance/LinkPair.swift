@@ -1,5 +1,5 @@
-import LiveCore
 import Glibc
+import LiveLoop
 import Protocols
 import Testing
 

@@ -3,7 +3,7 @@ import Protocols
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveCore
+@testable import LiveLoop
 @testable import LiveNet
 
 @Suite("storage")

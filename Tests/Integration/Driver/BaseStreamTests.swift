@@ -1,12 +1,12 @@
-import LiveCodecs
 import EdgeCodecs
 import Glibc
+import LiveCodecs
 import LiveNet
 import Protocols
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveCore
+@testable import LiveLoop
 
 @Suite("loop and streams")
 struct BaseStreamTests {

@@ -3,7 +3,7 @@ import Protocols
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveCore
+@testable import LiveLoop
 
 @Suite("timeouts of a busy loop")
 struct LoopTimeoutTests {

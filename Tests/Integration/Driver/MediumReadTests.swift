@@ -4,7 +4,7 @@ import Protocols
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveCore
+@testable import LiveLoop
 
 @Suite("reading the medium")
 struct MediumReadTests {

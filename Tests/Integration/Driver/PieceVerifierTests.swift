@@ -2,7 +2,7 @@ import LiveCodecs
 import Protocols
 import Testing
 
-@testable import LiveCore
+@testable import LiveLoop
 @testable import LiveNet
 
 @Suite("verifying the parts of pieces")

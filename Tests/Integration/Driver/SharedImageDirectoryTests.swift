@@ -2,7 +2,7 @@ import Protocols
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveCore
+@testable import LiveLoop
 @testable import LiveNet
 
 @Suite("a shared image directory")

@@ -2,7 +2,7 @@ import LiveNet
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveCore
+@testable import LiveLoop
 
 @Suite("shared payloads")
 struct SharedPayloadTests {

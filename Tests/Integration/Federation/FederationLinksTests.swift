@@ -1,6 +1,6 @@
-import LiveCodecs
-import LiveCore
 import EdgeCodecs
+import LiveCodecs
+import LiveLoop
 import Protocols
 import Testing
 

@@ -1,10 +1,10 @@
-import LiveCore
+import LiveLoop
 import LiveNet
 import TestTiers
 import Testing
 
-@testable import IntegrationSupport
 @testable import Benchmarks
+@testable import IntegrationSupport
 
 @Suite("The loads of parley-bench", .long)
 struct BenchLoadTests {

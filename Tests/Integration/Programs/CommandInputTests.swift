@@ -1,5 +1,5 @@
-import Console
 import Glibc
+import ProgramKit
 import Testing
 
 @testable import IntegrationSupport

@@ -1,5 +1,5 @@
-import LiveCore
 import Foundation
+import LiveLoop
 import LiveNet
 import Testing
 

@@ -1,7 +1,7 @@
-import LiveCodecs
-import LiveCore
 import EdgeCodecs
 import Foundation
+import LiveCodecs
+import LiveLoop
 import LiveNet
 import Protocols
 import Testing

@@ -1,7 +1,7 @@
-import LiveCore
-import Console
 import Glibc
+import LiveLoop
 import LiveNet
+import ProgramKit
 
 /// A directory that is removed after the test.
 final class TemporaryDirectory {

@@ -1,5 +1,5 @@
-import Console
 import Glibc
+import ProgramKit
 import Synchronization
 import Testing
 

@@ -2,8 +2,8 @@ import Protocols
 import Testing
 
 @testable import ParleyChat
-@testable import ParleyCore
 @testable import ParleyNode
+@testable import ParleyNodeBase
 @testable import SimulationSupport
 
 @Suite("Rooms are deleted in all clusters or in none")

@@ -2,8 +2,8 @@ import Protocols
 import Testing
 
 @testable import ParleyChatAgent
-@testable import ParleyCore
 @testable import ParleyNode
+@testable import ParleyNodeBase
 @testable import SimulationSupport
 
 @Suite("What guests are told when they lose a mirror")

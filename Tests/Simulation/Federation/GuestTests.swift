@@ -4,8 +4,8 @@ import Testing
 
 @testable import ParleyChat
 @testable import ParleyChatAgent
-@testable import ParleyCore
 @testable import ParleyNode
+@testable import ParleyNodeBase
 @testable import SimulationSupport
 
 @Suite("Guests after the host has lost track of them")

@@ -1,8 +1,8 @@
 import Protocols
 import Testing
 
-@testable import ParleyCore
 @testable import ParleyLocks
+@testable import ParleyNodeBase
 @testable import SimulationSupport
 
 private typealias Table = ServiceLog<Locks>

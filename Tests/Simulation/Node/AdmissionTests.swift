@@ -1,9 +1,9 @@
 import Protocols
 import Testing
 
-@testable import ParleyCore
-@testable import ParleyStorage
+@testable import ParleyNodeBase
 @testable import ParleyServiceKit
+@testable import ParleyStorage
 
 @Suite("Admission, without a node")
 struct AdmissionTests {

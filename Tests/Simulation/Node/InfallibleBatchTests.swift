@@ -2,7 +2,7 @@ import Protocols
 import TestTiers
 import Testing
 
-@testable import ParleyCore
+@testable import ParleyNodeBase
 @testable import SimulationSupport
 
 @Suite("Batches that need no rollback")

@@ -2,7 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyChatAgent
-@testable import ParleyCore
+@testable import ParleyNodeBase
 @testable import SimulationSupport
 
 @Suite("Node: limits on clients")

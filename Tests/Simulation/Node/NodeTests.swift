@@ -2,8 +2,8 @@ import Protocols
 import TestTiers
 import Testing
 
-@testable import ParleyCore
 @testable import ParleyNode
+@testable import ParleyNodeBase
 @testable import SimulationSupport
 
 @Suite("Node: starting a cluster")

@@ -1,7 +1,7 @@
 import Protocols
 import Testing
 
-@testable import ParleyCore
+@testable import ParleyNodeBase
 
 @Suite("The table of pending commands")
 struct PendingCommandsTests {

@@ -3,7 +3,7 @@ import TestTiers
 import Testing
 
 @testable import ParleyChat
-@testable import ParleyCore
+@testable import ParleyNodeBase
 @testable import SimulationSupport
 
 @Suite("Replicated state")

@@ -1,8 +1,8 @@
 import Protocols
 import Testing
 
-@testable import ParleyCore
 @testable import ParleyNode
+@testable import ParleyNodeBase
 @testable import SimulationSupport
 
 @Suite("Revocations")

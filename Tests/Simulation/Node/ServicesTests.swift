@@ -1,8 +1,8 @@
 import Protocols
 import Testing
 
-@testable import ParleyCore
 @testable import ParleyNode
+@testable import ParleyNodeBase
 @testable import SimulationSupport
 
 /// A minimal test service: clients hold a name for a limited time, one after another.

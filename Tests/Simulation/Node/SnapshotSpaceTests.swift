@@ -1,7 +1,7 @@
 import Protocols
 import Testing
 
-@testable import ParleyCore
+@testable import ParleyNodeBase
 @testable import ParleyStorage
 @testable import SimulationSupport
 

@@ -34,7 +34,7 @@ struct TraceTests {
     /// True for a line with a qualified name, a wrapper, or four numbers in a list.
     private func isDump(_ line: String) -> Bool {
         let words = line.utf8.split { " ([<".utf8.contains($0) }
-        let prefixes = ["Parley", "Swift.", "SimCore", "SimKit", "Optional", "rawValue"]
+        let prefixes = ["Parley", "Swift.", "SimEngine", "SimKit", "Optional", "rawValue"]
         var numbers = 0
         for word in words {
             let isItem = word.count > 1 && word.dropLast().allSatisfy { $0 >= 48 && $0 <= 57 }

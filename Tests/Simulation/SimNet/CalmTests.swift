@@ -3,7 +3,7 @@ import SimNet
 import TestTiers
 import Testing
 
-@testable import SimCore
+@testable import SimEngine
 @testable import SimWorld
 
 /// Checks that apply while there are no faults, and the detection of runs whose time stalls.

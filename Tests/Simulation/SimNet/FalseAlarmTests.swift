@@ -4,7 +4,7 @@ import SimNet
 import Testing
 
 @testable import SimClients
-@testable import SimCore
+@testable import SimEngine
 @testable import SimModels
 @testable import SimServices
 @testable import SimWorld

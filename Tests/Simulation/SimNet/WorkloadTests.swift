@@ -3,7 +3,7 @@ import SimNet
 import TestTiers
 import Testing
 
-@testable import ParleyCore
+@testable import ParleyNodeBase
 @testable import SimServices
 @testable import SimulationSupport
 

@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
-@testable import SimCore
+@testable import SimEngine
 @testable import SimWorld
 
 /// What a simulated disk may do to files, and what it must not do.

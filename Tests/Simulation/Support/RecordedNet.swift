@@ -1,6 +1,6 @@
 import Protocols
 
-@testable import ParleyCore
+@testable import ParleyNodeBase
 
 /// Three nodes on one clock with instant disks. Each is recorded as on a live node.
 struct RecordedNet {

@@ -1,6 +1,6 @@
 import Protocols
 
-@testable import ParleyCore
+@testable import ParleyNodeBase
 
 /// Applies operations to a state as a log would, with its own stamps and indexes.
 struct StateDriver {

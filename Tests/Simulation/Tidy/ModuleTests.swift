@@ -48,8 +48,10 @@ struct Module {
     }
 
     @Test(
-        "a change to a service does not recompile the core, the agents or the exhaustive search",
-        arguments: ["ParleyCore", "ParleyChatAgent", "ParleyImageAgent", "SimExplore", "LiveCore"])
+        "a change to a service does not recompile the base, the agents or the exhaustive search",
+        arguments: [
+            "ParleyNodeBase", "ParleyChatAgent", "ParleyImageAgent", "SimExplore", "LiveLoop",
+        ])
     func services(module: String) throws {
         let closure = try #require(Module.named(module)).closure
         #expect(closure.contains("ParleyKernel"))

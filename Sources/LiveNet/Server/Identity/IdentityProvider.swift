@@ -1,7 +1,7 @@
 import EdgeCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import Protocols
 
 /// Keeps the keys of one issuer up to date on a background thread.
 ///

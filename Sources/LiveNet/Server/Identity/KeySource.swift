@@ -1,7 +1,7 @@
-import LiveCodecs
-import LiveCore
-import Protocols
 import CCurl
+import LiveCodecs
+import LiveLoop
+import Protocols
 
 /// Where the public keys of an identity provider are loaded from.
 enum KeySource: Equatable, Sendable {

@@ -1,4 +1,4 @@
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// The requests of one event loop that wait for the keys of an identity provider.

@@ -1,6 +1,6 @@
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import Protocols
 
 /// Reads and writes the marks of an image directory. `ImageVolume` decides what they mean.
 ///

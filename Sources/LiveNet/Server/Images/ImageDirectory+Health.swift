@@ -1,6 +1,6 @@
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import Protocols
 
 extension ImageDirectory {
     /// Writes and syncs a file without a name. NFS lacks `O_TMPFILE`, so it has one for a moment.

@@ -1,7 +1,7 @@
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import Protocols
 
 /// The directory with a node's image files. One thread uses it.
 ///

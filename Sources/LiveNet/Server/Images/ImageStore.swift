@@ -1,6 +1,6 @@
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import Protocols
 
 /// Performs the steps on an `ImageDirectory` in order, on a dedicated thread.
 ///

@@ -1,6 +1,6 @@
-import LiveCodecs
-import LiveCore
 import Glibc
+import LiveCodecs
+import LiveLoop
 
 /// Computes the hashes of uploaded pieces on a dedicated thread, while they are replicated.
 final class PieceHasher: @unchecked Sendable {

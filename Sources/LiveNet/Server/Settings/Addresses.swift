@@ -1,4 +1,4 @@
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// Parses member lists in any of these formats:

@@ -1,5 +1,5 @@
 import EdgeCodecs
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// Access control settings.

@@ -1,7 +1,7 @@
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import Protocols
 
 /// The settings for federation with other clusters.
 public struct FederationSettings: Equatable, Sendable {

@@ -1,5 +1,5 @@
 import LiveCodecs
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// The validated settings of a node process.

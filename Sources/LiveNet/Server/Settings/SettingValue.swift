@@ -1,7 +1,7 @@
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import Protocols
 
 /// Normalizes setting values, around which editors, shells and environment files may leave quotes,
 /// spaces or line breaks.

@@ -1,6 +1,6 @@
-import ParleyLog
 import Glibc
-import LiveCore
+import LiveLoop
+import ParleyLog
 
 /// The locked directory of a host.
 struct HostDirectory {

@@ -1,6 +1,6 @@
 import LiveCodecs
+import LiveLoop
 import ParleyLog
-import LiveCore
 
 /// Steps one machine on a loop of its own, and performs its effects.
 ///

@@ -1,4 +1,4 @@
-import LiveCore
+import LiveLoop
 
 /// The only state that a host's thread shares with others: commands go in, and the reason why the
 /// host ended comes out.

@@ -1,6 +1,6 @@
-import LiveCodecs
 import Glibc
-import LiveCore
+import LiveCodecs
+import LiveLoop
 
 /// The identity of a `LiveHost`, and where it finds its peers and its files.
 public struct HostSettings: Sendable {

@@ -1,5 +1,5 @@
 import Glibc
-import LiveCore
+import LiveLoop
 
 /// Runs a `HostMachine` with real connections, files and timers.
 ///

@@ -1,2 +1,2 @@
 @_exported import ParleyEdge
-@_exported import SimCore
+@_exported import SimEngine

@@ -1,5 +1,5 @@
-import Console
 import Glibc
+import ProgramKit
 
 package let bench = Program(
     "parley-bench",

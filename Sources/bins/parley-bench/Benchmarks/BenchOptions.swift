@@ -1,5 +1,5 @@
-import Console
-import LiveCore
+import LiveLoop
+import ProgramKit
 import Protocols
 
 /// The options of one command. `init()` gives the defaults.

@@ -1,6 +1,6 @@
-import Console
 import LiveCodecs
-import LiveCore
+import LiveLoop
+import ProgramKit
 import Protocols
 
 /// A chat client that sends one request at a time, and runs the loop until the reply arrives.

@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 
 /// The results of a chat load.
 struct ChatReport {

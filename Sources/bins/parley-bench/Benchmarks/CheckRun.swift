@@ -1,8 +1,8 @@
-import Console
 import EdgeCodecs
-import LiveCodecs
-import LiveCore
 import Glibc
+import LiveCodecs
+import LiveLoop
+import ProgramKit
 import SimNet
 
 /// The options of `parley-bench check`.

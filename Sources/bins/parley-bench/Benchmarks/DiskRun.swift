@@ -1,7 +1,7 @@
-import Console
-import LiveCore
-import LiveNet
 import Glibc
+import LiveLoop
+import LiveNet
+import ProgramKit
 import SimNet
 
 /// The options of `parley-bench disk`.

@@ -1,5 +1,5 @@
-import Console
-import LiveCore
+import LiveLoop
+import ProgramKit
 
 /// The options of `parley-bench fan-out` and `parley-bench nats`.
 struct FanOutOptions: BenchOptions {

@@ -1,6 +1,6 @@
-import Console
-import LiveCore
 import Glibc
+import LiveLoop
+import ProgramKit
 
 /// The options of `parley-bench http`.
 struct HTTPOptions: BenchOptions {

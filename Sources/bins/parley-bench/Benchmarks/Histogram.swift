@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 
 /// A log-linear histogram of durations. The relative error is at most 1.6%, and the cost does not
 /// depend on the number of samples.

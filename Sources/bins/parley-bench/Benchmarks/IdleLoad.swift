@@ -1,6 +1,6 @@
-import Console
 import LiveCodecs
-import LiveCore
+import LiveLoop
+import ProgramKit
 import Protocols
 
 /// Holds many idle connections to one node, and measures their effect on its memory and latency.

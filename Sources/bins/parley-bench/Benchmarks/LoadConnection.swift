@@ -1,4 +1,4 @@
-import LiveCore
+import LiveLoop
 
 /// The most digits that a load reads of a number from a server. More could overflow an `Int`.
 let maxDigits = 18

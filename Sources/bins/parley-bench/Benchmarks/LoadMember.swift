@@ -1,5 +1,5 @@
-import Console
-import LiveCore
+import LiveLoop
+import ProgramKit
 import Protocols
 
 /// One member of a room in a chat load. It connects, joins and, with `--reconnect`, fails over.

@@ -1,5 +1,5 @@
-import Console
-import LiveCore
+import LiveLoop
+import ProgramKit
 
 /// Measures the throughput and latency of a load, in the same way for every kind of server.
 final class Measurement {

@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 
 /// The options of `parley-bench micro`.
 struct MicroOptions: BenchOptions {

@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 import Protocols
 
 /// Benchmarks of state machines.

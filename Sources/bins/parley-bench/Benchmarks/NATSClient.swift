@@ -1,5 +1,5 @@
-import LiveCore
 import Glibc
+import LiveLoop
 
 /// One connection to a NATS server, in its plain-text protocol (docs.nats.io, "Client Protocol").
 ///

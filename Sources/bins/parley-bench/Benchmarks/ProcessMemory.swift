@@ -1,5 +1,5 @@
-import Console
 import Glibc
+import ProgramKit
 
 /// The memory usage of a process and of the kernel, in bytes, read from `/proc`.
 struct ProcessMemory {

@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 
 /// Prints the line of JSON that scripts read.
 func printResult(of benchmark: String, _ fields: JSONFields) {

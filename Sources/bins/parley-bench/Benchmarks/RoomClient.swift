@@ -1,5 +1,5 @@
 import LiveCodecs
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// A member of a chat room that counts its messages. Like `NATSClient`, it reads them in place.

@@ -1,5 +1,5 @@
-import Console
-import LiveCore
+import LiveLoop
+import ProgramKit
 
 /// Why a command could not produce a result.
 struct BenchFailure: Error {

@@ -1,7 +1,7 @@
-import Console
 import EdgeCodecs
 import LiveCodecs
-import LiveCore
+import LiveLoop
+import ProgramKit
 import Protocols
 
 /// The options of `parley-bench state`.

@@ -1,8 +1,8 @@
-import Console
-import LiveCore
-import LiveNet
-import Protocols
 import Glibc
+import LiveLoop
+import LiveNet
+import ProgramKit
+import Protocols
 
 /// The options of `parley-bench storage`.
 struct StorageOptions: BenchOptions {

@@ -1,7 +1,7 @@
-import Console
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import ProgramKit
+import Protocols
 
 /// `parley backup`.
 enum BackupCommand {

@@ -1,7 +1,7 @@
-import Console
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import ProgramKit
+import Protocols
 
 /// Why `parley backup` or `parley restore` has failed.
 struct BackupError: Error, CustomStringConvertible {

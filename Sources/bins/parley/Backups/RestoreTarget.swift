@@ -1,7 +1,7 @@
-import Console
-import LiveNet
-import Protocols
 import Glibc
+import LiveNet
+import ProgramKit
+import Protocols
 
 /// The data directory that a restore writes.
 ///

@@ -1,8 +1,8 @@
-import Console
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import ProgramKit
+import Protocols
 
 /// Why `parley export` or `parley erase` cannot go on.
 struct DataError: Error, CustomStringConvertible {

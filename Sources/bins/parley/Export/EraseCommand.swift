@@ -1,6 +1,6 @@
-import Console
-import Protocols
 import Glibc
+import ProgramKit
+import Protocols
 
 /// `parley erase`: revokes a user, and removes the user's data.
 enum EraseCommand {

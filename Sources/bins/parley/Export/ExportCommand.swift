@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 
 /// `parley export`: writes a cluster's data to files that other programs can read.
 enum ExportCommand {

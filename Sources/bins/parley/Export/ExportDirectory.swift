@@ -1,6 +1,6 @@
-import Console
-import LiveCodecs
 import Glibc
+import LiveCodecs
+import ProgramKit
 
 /// The directory of an export.
 ///

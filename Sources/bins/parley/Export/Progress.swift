@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 import Protocols
 
 /// Reports progress on standard error: at once, after a second, and then less and less often, so

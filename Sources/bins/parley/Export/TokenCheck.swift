@@ -1,7 +1,7 @@
-import LiveCore
-import Console
 import EdgeCodecs
 import LiveCodecs
+import LiveLoop
+import ProgramKit
 import Protocols
 
 /// Reads the permissions in this program's own token, before the work begins.

@@ -1,5 +1,5 @@
-import Console
 import LiveCodecs
+import ProgramKit
 import Protocols
 
 /// A user as `ISSUER/USER`. Revocations and images carry both parts, but chat has only the second.

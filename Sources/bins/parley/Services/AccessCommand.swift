@@ -1,9 +1,9 @@
-import Console
 import EdgeCodecs
+import Glibc
 import LiveCodecs
 import LiveNet
+import ProgramKit
 import Protocols
-import Glibc
 
 /// `parley access`: derives keys, and issues, inspects and revokes tokens.
 enum AccessCommand {

@@ -1,5 +1,5 @@
 import LiveCodecs
-import LiveCore
+import LiveLoop
 import Protocols
 
 /// A node's response to `GET /blocks`.

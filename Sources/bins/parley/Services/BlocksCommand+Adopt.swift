@@ -1,5 +1,5 @@
-import Console
-import LiveCore
+import LiveLoop
+import ProgramKit
 import Protocols
 
 // `parley blocks adopt`.

@@ -1,7 +1,7 @@
-import Protocols
-import Console
-import LiveCore
 import Glibc
+import LiveLoop
+import ProgramKit
+import Protocols
 
 /// `parley blocks`: finds damaged history, jobs and images, and gives up what no member has.
 enum BlocksCommand {

@@ -1,5 +1,5 @@
-import Console
 import LiveCodecs
+import ProgramKit
 import Protocols
 
 /// `parley cache`: gets, sets, increments and deletes cached values.

@@ -1,8 +1,8 @@
-import Console
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import ProgramKit
+import Protocols
 
 /// `parley cluster`: shows and changes the membership.
 enum ClusterCommand {

@@ -1,6 +1,6 @@
-import Console
 import LiveCodecs
-import LiveCore
+import LiveLoop
+import ProgramKit
 import Protocols
 
 /// The checks of `parley doctor`: shows the nodes' findings, and adds what needs a view from outside.

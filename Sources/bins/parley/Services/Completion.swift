@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 
 /// `parley completion bash`: prints a shell completion script.
 enum Completion {

@@ -1,5 +1,5 @@
 import LiveCodecs
-import LiveCore
+import LiveLoop
 import Protocols
 
 // What `parley doctor` says about addresses, certificates and tokens.

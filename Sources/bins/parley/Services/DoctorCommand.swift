@@ -1,8 +1,8 @@
-import Console
+import Glibc
 import LiveCodecs
 import LiveNet
+import ProgramKit
 import Protocols
-import Glibc
 
 /// `parley doctor`: diagnoses problems and suggests remedies.
 enum DoctorCommand {

@@ -1,5 +1,5 @@
-import Console
 import Glibc
+import ProgramKit
 
 /// Where `parley images get-image` writes. A file is replaced only once the download is complete.
 final class DownloadTarget {

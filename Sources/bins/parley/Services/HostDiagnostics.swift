@@ -1,9 +1,9 @@
 import EdgeCodecs
+import Glibc
 import LiveCodecs
-import LiveCore
+import LiveLoop
 import LiveNet
 import Protocols
-import Glibc
 
 /// The checks of `parley doctor --here`: whether a node could run on this machine.
 struct HostDiagnostics {

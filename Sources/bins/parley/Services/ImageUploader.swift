@@ -1,8 +1,8 @@
-import Console
 import EdgeCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import ProgramKit
+import Protocols
 
 /// Uploads one file with the tus protocol. After a failure it queries the offset and resumes there.
 struct ImageUploader {

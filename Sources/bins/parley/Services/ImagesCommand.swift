@@ -1,9 +1,9 @@
-import Console
-import LiveCodecs
-import LiveCore
-import LiveNet
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import LiveNet
+import ProgramKit
+import Protocols
 import TerminalClient
 
 /// `parley images`: runs one command, or reads commands from a prompt.

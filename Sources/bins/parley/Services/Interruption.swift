@@ -1,7 +1,7 @@
-import Console
-import LiveCore
-import Protocols
 import Glibc
+import LiveLoop
+import ProgramKit
+import Protocols
 import Synchronization
 
 /// Postpones SIGINT, SIGTERM and SIGHUP, so that a command can give back what its user never got.

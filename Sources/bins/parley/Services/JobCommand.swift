@@ -1,6 +1,6 @@
 import EdgeCodecs
-import Console
 import LiveCodecs
+import ProgramKit
 import Protocols
 
 /// The actions of `parley queue` that inspect and control jobs, and a queue's settings.

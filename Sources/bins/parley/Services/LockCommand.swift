@@ -1,5 +1,5 @@
 import LiveCodecs
-import Console
+import ProgramKit
 import Protocols
 
 /// `parley lock`: runs a command under a lock, lists the locks, or releases one.

@@ -1,7 +1,7 @@
-import Console
 import LiveCodecs
-import LiveCore
+import LiveLoop
 import LiveNet
+import ProgramKit
 import Protocols
 
 /// Asks the known addresses for `GET /cluster`, and then finds the members that are not among them.

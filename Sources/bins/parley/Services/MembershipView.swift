@@ -1,6 +1,6 @@
-import Protocols
-import LiveCore
 import Glibc
+import LiveLoop
+import Protocols
 
 /// The membership according to the node with the highest applied index, since a newcomer knows
 /// nothing yet.

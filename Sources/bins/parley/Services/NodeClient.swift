@@ -1,8 +1,8 @@
-import Console
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import ProgramKit
+import Protocols
 
 /// An HTTP client for a cluster. Tries the nodes in turn until one responds.
 struct NodeClient {

@@ -1,6 +1,6 @@
-import Console
 import Glibc
-import LiveCore
+import LiveLoop
+import ProgramKit
 import Protocols
 
 /// The processes that this one has started, with all their descendants.

@@ -1,9 +1,9 @@
-import Console
 import EdgeCodecs
-import LiveCodecs
-import LiveCore
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import ProgramKit
+import Protocols
 import TerminalClient
 
 /// `parley queue`: sends, receives and acknowledges messages.

@@ -1,5 +1,5 @@
 import EdgeCodecs
-import Console
+import ProgramKit
 import Protocols
 
 /// Values from the command line, for a request's JSON body or its query.

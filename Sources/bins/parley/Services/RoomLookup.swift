@@ -1,5 +1,5 @@
-import Console
 import LiveCodecs
+import ProgramKit
 import Protocols
 
 /// A node has refused to look up a room's name.

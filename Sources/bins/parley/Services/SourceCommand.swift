@@ -1,5 +1,5 @@
-import Console
 import LiveCodecs
+import ProgramKit
 import Protocols
 import TerminalClient
 

@@ -1,5 +1,5 @@
-import Console
-import LiveCore
+import LiveLoop
+import ProgramKit
 import Protocols
 
 /// `parley status`: shows the status that each node reports.

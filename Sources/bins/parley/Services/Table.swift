@@ -1,6 +1,6 @@
 import EdgeCodecs
-import Console
 import LiveCodecs
+import ProgramKit
 import Protocols
 import TerminalClient
 

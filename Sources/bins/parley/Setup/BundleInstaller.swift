@@ -1,7 +1,7 @@
-import LiveCore
-import Console
-import LiveNet
 import Glibc
+import LiveLoop
+import LiveNet
+import ProgramKit
 
 /// Installs a bundle on this machine and starts its node. It never writes to a data directory.
 struct BundleInstaller {

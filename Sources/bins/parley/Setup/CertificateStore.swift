@@ -1,5 +1,5 @@
-import Console
 import Glibc
+import ProgramKit
 
 /// The CA and the certificates in the operator's directory. Nothing is written before `save`, so a
 /// refused change leaves the directory as it was.

@@ -1,7 +1,7 @@
-import Console
-import LiveCodecs
-import Protocols
 import Glibc
+import LiveCodecs
+import ProgramKit
+import Protocols
 
 /// The operator's directory. It holds a cluster's keys and certificates, from which the bundles and
 /// the other files are derived. The cluster's key and the CA are replaced only on request.

@@ -1,6 +1,6 @@
-import Console
-import Protocols
 import Glibc
+import ProgramKit
+import Protocols
 
 /// `parley down`: stops the nodes of `parley up`.
 enum DownCommand {

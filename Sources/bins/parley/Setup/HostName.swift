@@ -1,7 +1,7 @@
-import Console
-import LiveCodecs
-import LiveCore
 import Glibc
+import LiveCodecs
+import LiveLoop
+import ProgramKit
 
 /// A DNS name or an IP address, which is safe to put in a certificate and in settings.
 struct HostName: Hashable {

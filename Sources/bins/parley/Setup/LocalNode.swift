@@ -1,7 +1,7 @@
-import Console
+import Glibc
 import LiveCodecs
 import LiveNet
-import Glibc
+import ProgramKit
 
 /// One of the three nodes of `parley up`, with its files in `.parley/nodeN`.
 struct LocalNode {

@@ -1,8 +1,8 @@
-import Protocols
-import LiveCore
-import LiveNet
 import COpenSSL
 import Glibc
+import LiveLoop
+import LiveNet
+import Protocols
 
 /// Connects to this machine's node as a client would. It sends no token.
 struct NodeProbe {

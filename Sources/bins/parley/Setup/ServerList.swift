@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 
 /// The servers of a cluster, each with the number of its node.
 struct ServerList: Equatable {

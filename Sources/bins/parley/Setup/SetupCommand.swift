@@ -1,5 +1,5 @@
+import ProgramKit
 import Protocols
-import Console
 
 /// `parley cluster init`, `install` and `renew`: sets up a cluster on servers.
 enum SetupCommand {

@@ -1,6 +1,6 @@
-import Console
-import LiveCodecs
 import Glibc
+import LiveCodecs
+import ProgramKit
 
 /// Why a cluster cannot be created, installed, started or stopped.
 struct SetupError: Error, CustomStringConvertible {

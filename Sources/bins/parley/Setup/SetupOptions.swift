@@ -1,5 +1,5 @@
-import Console
 import LiveNet
+import ProgramKit
 
 /// The arguments of `parley cluster init` and `renew`.
 struct SetupOptions {

@@ -1,5 +1,5 @@
-import Console
 import Glibc
+import ProgramKit
 
 /// Starts other programs.
 enum Subprocess {

@@ -1,6 +1,6 @@
-import Console
-import LiveCodecs
 import CBuild
+import LiveCodecs
+import ProgramKit
 
 /// Writes the files with which the backup timer, Prometheus and nginx reach a cluster.
 struct ToolConfiguration {

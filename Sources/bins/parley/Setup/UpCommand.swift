@@ -1,10 +1,10 @@
-import Console
 import EdgeCodecs
-import LiveCodecs
-import LiveCore
-import LiveNet
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveLoop
+import LiveNet
+import ProgramKit
+import Protocols
 import TerminalClient
 
 /// `parley up`: starts three nodes on the loopback interface.

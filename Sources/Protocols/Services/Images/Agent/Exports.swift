@@ -1,1 +1,1 @@
-@_exported import ParleyCore
+@_exported import ParleyNodeBase

@@ -1,4 +1,4 @@
-import Console
+import ProgramKit
 import Protocols
 
 /// The options of `parley-bench steps`.
