@@ -120,7 +120,8 @@ func tests(_ folder: String, uses: String, name: String? = nil, isHot: Bool = fa
 /// A C library from a Debian package.
 func system(_ name: String, apt: String, pkgConfig: String? = nil) -> Target {
     .systemLibrary(
-        name: name, path: "Sources/LiveNet/C/\(name)", pkgConfig: pkgConfig, providers: [.apt([apt])])
+        name: name, path: "Sources/LiveNet/C/\(name)", pkgConfig: pkgConfig,
+        providers: [.apt([apt])])
 }
 
 /// A small C or C++ module of our own.
@@ -229,13 +230,12 @@ var modules: [Target] = [
     live("Benchmarks", "bins/parley-bench/Benchmarks", uses: "SimNet SimHost LiveNet ProgramKit"),
     program("parley-bench", uses: "Benchmarks", exclude: ["Benchmarks"]),
 
-    .testTarget(name: "TestTiers", path: "Tests/Tiers"),
+    .testTarget(name: "TestTiers", path: "Tests/Simulation/Tiers"),
     tests("Simulation/Support", uses: "SimNet", name: "SimulationSupport"),
     tests("Simulation/Cache", uses: "SimulationSupport"),
     tests("Simulation/Chat", uses: "SimulationSupport EdgeCodecs"),
     tests("Simulation/Edge", uses: "SimEdge EdgeCodecs"),
     tests("Simulation/Federation", uses: "SimulationSupport EdgeCodecs"),
-    tests("Simulation/Host", uses: "SimHost ParleyReplication"),
     tests("Simulation/Images", uses: "SimulationSupport SimFuzzers"),
     tests("Simulation/Kernel", uses: "Protocols"),
     tests("Simulation/Locks", uses: "SimulationSupport"),
@@ -244,12 +244,13 @@ var modules: [Target] = [
     tests("Simulation/Queues", uses: "SimulationSupport SimFuzzers EdgeCodecs"),
     tests("Simulation/Raft", uses: "SimulationSupport SimCodecs"),
     tests("Simulation/Registers", uses: "SimulationSupport"),
-    tests("Simulation/Replication", uses: "ParleySimulation ParleyReplication", isHot: true),
+    tests("Simulation/Replicated", uses: "ParleySimulation ParleyReplication", isHot: true),
     tests("Simulation/Seeds", uses: "SimCodecs SimFuzzers"),
     tests("Simulation/SimNet", uses: "SimulationSupport SimCodecs SimFuzzers CReport"),
     tests("Simulation/Storage", uses: "ParleyStorage"),
+    tests("Simulation/Terminal", uses: "TerminalClient"),
     tests("Simulation/Tidy", uses: "SimNet"),
-    tests("Terminal", uses: "TerminalClient"),
+    tests("Simulation/UserMachines", uses: "SimHost ParleyReplication"),
     tests("Integration/Support", uses: "LiveNet ProgramKit", name: "IntegrationSupport"),
     tests("Integration/Access", uses: "IntegrationSupport COpenSSL"),
     tests("Integration/Chat", uses: "IntegrationSupport"),
@@ -257,9 +258,9 @@ var modules: [Target] = [
     tests("Integration/Conformance", uses: "IntegrationSupport Benchmarks"),
     tests("Integration/Driver", uses: "IntegrationSupport COpenSSL"),
     tests("Integration/Federation", uses: "IntegrationSupport"),
-    tests("Integration/Host", uses: "IntegrationSupport ParleySimulation ParleyLiveHost"),
     tests("Integration/Programs", uses: "IntegrationSupport Benchmarks"),
     tests("Integration/Services", uses: "IntegrationSupport"),
+    tests("Integration/UserMachines", uses: "IntegrationSupport ParleySimulation ParleyLiveHost"),
 
     // Each example is a package of its own, and also part of this one, so that `swift test` runs it.
     .target(name: "TwoPhaseCommit", dependencies: targets("ParleyHost"), path: "examples/two-phase-commit/Sources"),

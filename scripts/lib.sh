@@ -111,17 +111,17 @@ use_requirements() {
     local tools=$root/.tools list=$1 installed=$root/.tools/installed-${1##*/}
     install_missing python3 python3-venv "${@:2}"
     # One list includes the other.
-    if ! cat Tests/Python/requirements*.txt | cmp --silent - "$installed"; then
+    if ! cat Tests/Integration/Python/requirements*.txt | cmp --silent - "$installed"; then
         say "Installing with pip, into .tools: $list"
         [[ -x $tools/bin/pip ]] || python3 -m venv "$tools"
         "$tools/bin/pip" install --quiet --disable-pip-version-check --requirement "$list" </dev/null
-        cat Tests/Python/requirements*.txt >"$installed"
+        cat Tests/Integration/Python/requirements*.txt >"$installed"
     fi
     PATH=$tools/bin:$PATH
 }
 
 # use_tools [PACKAGE...]: the same with all Python tools.
-use_tools() { use_requirements Tests/Python/requirements.txt "$@"; }
+use_tools() { use_requirements Tests/Integration/Python/requirements.txt "$@"; }
 
 # Puts promtool into .tools, unless it is on the PATH. Installing its package would start Prometheus on
 # port 9090, which nodes use, so the package is only unpacked.

@@ -31,7 +31,7 @@ def release(tmp_path: Path) -> Path:
 
 
 def run_tests(release: Path, file: str, names: list[str]) -> None:
-    [path] = [*release.glob(f"clients/tests/{file}"), *release.glob(f"Tests/Python/*/{file}")]
+    [path] = [*release.glob(f"clients/tests/{file}"), *release.glob(f"Tests/**/Python/*/{file}")]
     tests = [f"{path}::{name}" for name in names]
     # INSTALLATIONS has today's libraries.
     inherited = {name: value for name, value in os.environ.items() if name != "INSTALLATIONS"}

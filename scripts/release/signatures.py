@@ -4,7 +4,8 @@
     signatures.py [COMMIT]    compares the working tree with COMMIT, by default RELEASE
 
 Put new fields and parameters last, with defaults. To accept a deliberate break, copy its line of
-the report to Tests/Promises/Breaks.txt. A line there that is no longer reported fails too.
+the report to Tests/Integration/Promises/Breaks.txt. A line there that is no longer reported fails
+too.
 """
 
 import json
@@ -23,7 +24,7 @@ import griffe
 ROOT = Path(__file__).resolve().parents[2]
 #: Move this forward after a release, so that what it has added is protected too.
 RELEASE = "14c8963c"
-ACCEPTED = "Tests/Promises/Breaks.txt"
+ACCEPTED = "Tests/Integration/Promises/Breaks.txt"
 
 
 def run(*words: str | Path) -> str:

@@ -18,7 +18,7 @@ from plant import ROOT, literal, write_package
 
 # The parts of Sources/Protocols that are no machines of a node, or that only other tests run.
 EXCLUDED = re.compile(
-    r"/(Host|Replication|Recording|OldRules)/"
+    r"/(UserMachines|Recording|OldRules)/"
     r"|/(Prng|Digest|Marks|TextFile|\w+\+Inspection"
     r"|NodeEventCodec|NodeConfigurationCodec|NodeEffectDigest)\.swift"
 )

@@ -9,7 +9,7 @@
 `tables` reads the output of `parley-sim kill-matrix` or `explore-matrix` from FILE or the
 standard input, and prints each row as it comes: in columns, or as Markdown.
 
-Tests/Planted/README.md describes the form of the bugs' files.
+Tests/Simulation/Planted/README.md describes the form of the bugs' files.
 """
 
 import itertools
@@ -97,7 +97,7 @@ def names_in(code: str) -> Counter[str]:
 
 def read_bugs() -> list[Bug]:
     """All bugs, by number."""
-    bugs = [Bug(path) for path in sorted((ROOT / "Tests/Planted").glob("*.bug"))]
+    bugs = [Bug(path) for path in sorted((ROOT / "Tests/Simulation/Planted").glob("*.bug"))]
     numbers = [bug.number for bug in bugs]
     if len(set(numbers)) != len(numbers):
         raise Misfit("two bugs have one number")

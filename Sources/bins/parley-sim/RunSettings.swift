@@ -154,7 +154,8 @@ extension Plant {
                     + "runs it")
         }
         for number in numbers where !bugs.contains(where: { $0.number == number }) {
-            throw UsageError("--bugs \(number): there is no such bug; see Tests/Planted/")
+            throw UsageError(
+                "--bugs \(number): there is no such bug; see Tests/Simulation/Planted/")
         }
         return bugs.filter { numbers.contains($0.number) }
     }

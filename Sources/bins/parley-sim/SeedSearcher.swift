@@ -5,7 +5,7 @@ import SimNet
 
 /// A bug that is compiled into this build and can be enabled at run time.
 struct PlantedBug: Sendable {
-    /// The number of its file in `Tests/Planted`.
+    /// The number of its file in `Tests/Simulation/Planted`.
     var number: Int
     var title: String
     /// The checkers that should catch it, separated by commas.

@@ -3,8 +3,8 @@ import Foundation
 
 @testable import IntegrationSupport
 
-/// The test data in `Tests/Directories`, which is the same for every version. Writes the data to a
-/// cluster, and verifies it.
+/// The test data in `Tests/Integration/Directories`, which is the same for every version. Writes
+/// the data to a cluster, and verifies it.
 struct DirectoryContents {
     /// The cluster version of the release that writes the data.
     let version: Int

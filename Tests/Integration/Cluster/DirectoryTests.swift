@@ -7,11 +7,11 @@ import Testing
 @testable import IntegrationSupport
 @testable import ParleyNodeBase
 
-/// `Tests/Directories` has a data directory for every format so far, each written by the release
-/// that used it. `1.tgz` has those of all members of a version 1 cluster. Extending.md explains how
-/// to add one.
+/// `Tests/Integration/Directories` has a data directory for every format so far, each written by
+/// the release that used it. `1.tgz` has those of all members of a version 1 cluster. Extending.md
+/// explains how to add one.
 enum OldDirectories {
-    static let path = package + "/Tests/Directories"
+    static let path = package + "/Tests/Integration/Directories"
     /// A federated cluster, with guests in its rooms and with users in rooms of the other cluster.
     static let federated = "1-federated.tgz"
     static let all = archives(in: "").filter { $0 != federated }

@@ -4,7 +4,7 @@ import Protocols
 
 @testable import ParleyNodeBase
 
-/// An unpacked archive of `Tests/Directories`. The README there describes the layout.
+/// An unpacked archive of `Tests/Integration/Directories`. The README there describes the layout.
 struct StoredArchive {
     struct BadLimits: Error {}
 

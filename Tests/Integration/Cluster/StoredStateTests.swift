@@ -5,7 +5,7 @@ import Testing
 @testable import IntegrationSupport
 
 /// Replays what earlier releases have stored, and compares the results with theirs. A failure means
-/// that users' data would open with another state. See `Tests/Directories/README.md`.
+/// that users' data would open with another state. See `Tests/Integration/Directories/README.md`.
 @Suite struct StoredStateTests {
     private static let archives = ["", "Releases/", "Backups/", "Simulated/", "Rules/"]
         .flatMap(OldDirectories.archives)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import IntegrationSupport
 
-/// Reads `Tests/Promises/Interface.txt`, which lists the stable interface in sections.
+/// Reads `Tests/Integration/Promises/Interface.txt`, which lists the stable interface in sections.
 enum Interface {
     /// One line, and the indented lines below it.
     struct Entry {
@@ -14,7 +14,8 @@ enum Interface {
 
     static func section(_ name: String) throws -> [Entry] {
         let text = String(
-            decoding: contents(of: package + "/Tests/Promises/Interface.txt"), as: UTF8.self)
+            decoding: contents(of: package + "/Tests/Integration/Promises/Interface.txt"),
+            as: UTF8.self)
         var entries: [Entry] = []
         var isInSection = false
         for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false)
@@ -43,7 +44,7 @@ enum Interface {
 
     /// The failure message for an addition that has no entry yet.
     static func unlisted(_ what: String) -> Comment {
-        "\(what) is new: add a line that uses it to Tests/Promises/Interface.txt, to keep it stable"
+        "\(what) is new: add a line that uses it to Tests/Integration/Promises/Interface.txt, to keep it stable"
     }
 }
 

@@ -7,7 +7,7 @@ import Testing
 @testable import IntegrationSupport
 
 /// Programs that follow the docs must keep working, so every line of
-/// `Tests/Promises/Interface.txt` is tested.
+/// `Tests/Integration/Promises/Interface.txt` is tested.
 @Suite("published settings")
 struct PublishedSettings {
     /// A description of the parsed settings, or the error.

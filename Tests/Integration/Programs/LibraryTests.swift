@@ -8,7 +8,7 @@ extension Live {
     /// Programs outside this repository use the host libraries.
     @Suite("published libraries", .long)
     struct PublishedLibraries {
-        @Test("every declaration in Tests/Promises/API.txt still exists")
+        @Test("every declaration in Tests/Integration/Promises/API.txt still exists")
         func symbols() throws {
             let tests = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
             let products = tests.split(separator: "/").dropLast().map { "/\($0)" }

@@ -55,8 +55,8 @@ func eventually(
 /// Loopback ports that no other test uses, in this process or in another.
 ///
 /// A process reserves a block of 100 TCP ports by binding the block's first port for UDP, and hands
-/// out each port once. `Tests/Python/support/ports.py` follows the same rule. The ports are below the
-/// ephemeral range, so a port stays free while its node is down.
+/// out each port once. `Tests/Integration/Python/support/ports.py` follows the same rule. The ports
+/// are below the ephemeral range, so a port stays free while its node is down.
 enum FreePorts {
     private static let blockSize: UInt16 = 100
     private static let unused = Mutex<Range<UInt16>>(0..<0)

@@ -95,7 +95,8 @@ private func makeImage(_ id: String) -> ClientRequest {
 
 @Suite("Refusals name their limit")
 struct RefusalTests {
-    /// These need packs, several nodes or the driver, so Tests/Python reaches them on real nodes.
+    /// These need packs, several nodes or the driver, so Tests/Integration/Python reaches them on
+    /// real nodes.
     private static let live: [Limit] = [.bulkSize, .rewrites, .damagedData, .backups, .lastCopy]
 
     /// The limits that a service reports in its answer, with their requests and statuses.

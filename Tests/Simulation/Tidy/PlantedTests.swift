@@ -11,7 +11,7 @@ struct PlantedTests {
     }
 
     private static func fileNames() throws -> [String] {
-        let folder = root.appendingPathComponent("Tests/Planted").path
+        let folder = root.appendingPathComponent("Tests/Simulation/Planted").path
         return try FileManager.default.contentsOfDirectory(atPath: folder).filter {
             $0.hasSuffix(".bug")
         }
@@ -34,7 +34,8 @@ struct PlantedTests {
     @Test("a bug that is left to a unit test breaks no promise, and names a test that exists")
     func namedTestsExist() throws {
         for name in try Self.fileNames() {
-            let lines = try Self.read("Tests/Planted/\(name)").components(separatedBy: "\n")
+            let lines = try Self.read("Tests/Simulation/Planted/\(name)").components(
+                separatedBy: "\n")
             let test = lines.first { $0.hasPrefix("test: ") }?.dropFirst(6)
             #expect(lines.contains("expect: test") == (test != nil), "\(name)")
             guard let test else { continue }

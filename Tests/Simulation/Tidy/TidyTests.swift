@@ -265,8 +265,9 @@ import Testing
     func testFilesAreUsed() {
         let swift = sources("Sources", "Tests")
         let files = TidyPackage.files(below: "Tests").filter {
-            !$0.hasSuffix(".swift") && !$0.hasPrefix("Tests/Planted/")
-                && !$0.hasPrefix("Tests/Python/") && !$0.hasPrefix("Tests/Directories/")
+            !$0.hasSuffix(".swift") && !$0.hasPrefix("Tests/Simulation/Planted/")
+                && !$0.hasPrefix("Tests/Integration/Python/")
+                && !$0.hasPrefix("Tests/Integration/Directories/")
         }
         let texts =
             swift.map { $0.literals.map(\.text).joined(separator: "\n") }
@@ -315,7 +316,9 @@ import Testing
 
     @Test("every planted bug still applies to the sources")
     func plantedBugsApply() {
-        let bugs = TidyPackage.files(below: "Tests/Planted").filter { $0.hasSuffix(".bug") }
+        let bugs = TidyPackage.files(below: "Tests/Simulation/Planted").filter {
+            $0.hasSuffix(".bug")
+        }
         let found = bugs.flatMap { bug in
             TidyRules.staleEdits(TidyPackage.content(of: bug), path: bug) {
                 let content = TidyPackage.content(of: $0)

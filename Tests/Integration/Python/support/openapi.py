@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 import yaml
 from jsonschema import Draft202012Validator  # type: ignore[import-untyped]
 
-DESCRIPTION = Path(__file__).resolve().parents[3] / "clients/openapi.yaml"
+DESCRIPTION = Path(__file__).resolve().parents[4] / "clients/openapi.yaml"
 JSON, PROBLEM = "application/json", "application/problem+json"
 Object = dict[str, Any]
 

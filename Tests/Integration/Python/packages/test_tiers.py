@@ -80,7 +80,7 @@ def test_only_the_quick_tier_leaves_out_long_python_tests(
         [sys.executable, "-m", "pytest", "-p", "tiers", "--collect-only", "--quiet"],
         cwd=tmp_path,
         env={
-            "PYTHONPATH": str(ROOT / "Tests/Python/support"),
+            "PYTHONPATH": str(ROOT / "Tests/Integration/Python/support"),
             "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
             "TEST_TIER": tier,
         },

@@ -89,7 +89,7 @@ def values(load: Load) -> None:
         refused(f"{UPGRADE} --set {value}", reason)
     apply = "kubectl apply --dry-run=server -f -"
     refused(f"helm template parley deployment/helm -s templates/key.yaml | {apply}", "immutable")
-    other = "helm template shop deployment/helm -f Tests/Python/kubernetes/values.yaml"
+    other = "helm template shop deployment/helm -f Tests/Integration/Python/kubernetes/values.yaml"
     run(f"{other} | {apply} --warnings-as-errors")
     text = run(other)
     assert '"2592000"' in text and ":20260301" in text
@@ -97,7 +97,7 @@ def values(load: Load) -> None:
 
 
 def add_operator() -> None:
-    run("kubectl apply -f Tests/Python/kubernetes/operator.yaml")
+    run("kubectl apply -f Tests/Integration/Python/kubernetes/operator.yaml")
     run("kubectl wait --for condition=Established crd --all")
 
 
@@ -270,8 +270,8 @@ def monitoring(load: Load) -> None:
         url = f"{pod['status']['podIP']}:{ports[endpoint['port']]['containerPort']}/metrics"
         assert "parley_ready" in run(f"curl -f -H {header} -H 'Accept: text/plain' {url}")
     rules = get("prometheusrule/parley")["spec"]
-    Path("Tests/Python/kubernetes/rules.json").write_text(json.dumps(rules))
-    run("promtool test rules Tests/Python/kubernetes/alerts.test.yml")
+    Path("Tests/Integration/Python/kubernetes/rules.json").write_text(json.dumps(rules))
+    run("promtool test rules Tests/Integration/Python/kubernetes/alerts.test.yml")
 
 
 def reinstall(load: Load) -> None:

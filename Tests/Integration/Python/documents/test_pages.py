@@ -30,7 +30,7 @@ def exists(path: Path, anchor: str) -> bool:
 
 def test_each_link_has_a_target() -> None:
     pages = [ROOT / page for page in PAGES if page != CONSOLE]
-    pages += [*ROOT.glob("examples/*/README.md"), *ROOT.glob("Tests/*/README.md")]
+    pages += [*ROOT.glob("examples/*/README.md"), *ROOT.glob("Tests/*/*/README.md")]
     assert [(page, link) for page in pages for link in links(page) if not exists(*link)] == []
 
 

@@ -61,7 +61,9 @@ def run(*command: str | Path, directory: Path = ROOT, **variables: str) -> str:
 def extract_release(directory: Path) -> None:
     """The libraries, the examples and their tests, as they were released."""
     archive = directory / "release.tar"
-    paths = ["VERSION", "clients", "examples", "package.json", "pytest.ini", "Tests/Python"]
+    paths = ["VERSION", "clients", "examples", "package.json", "pytest.ini"]
+    # The release may have the folder at another depth.
+    paths += [":(glob)Tests/**/Python/**"]
     run("git", "archive", "--output", archive, RELEASE, *paths, "scripts/release/signatures.py")
     run("tar", "-xf", archive, directory=directory)
 

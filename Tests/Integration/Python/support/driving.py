@@ -18,7 +18,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Self
 
-DRIVERS = Path(__file__).parents[3] / "clients/tests/drivers"
+DRIVERS = Path(__file__).parents[4] / "clients/tests/drivers"
 #: Only a test that fails waits this long.
 TIMEOUT = 60
 

@@ -35,7 +35,7 @@ class Repository:
             (self.path / name).chmod(0o755)
         for name in ["scripts/release/release-check", "scripts/lib.sh", "VERSION", ".gitignore"]:
             shutil.copy(ROOT / name, self.path / name)
-        bugs = self.path / "Tests/Planted"
+        bugs = self.path / "Tests/Simulation/Planted"
         bugs.mkdir(parents=True)
         for number, text in {1: "", 2: "missed: too rare", 3: ""}.items():
             (bugs / f"{number}.bug").write_text(f"number: {number}\n{text}\n")
@@ -207,7 +207,7 @@ def test_a_background_row_that_cannot_start_fails_the_run(repository: Repository
 
 def test_a_record_with_two_results_of_a_row_is_refused(repository: Repository) -> None:
     repository.check("deb")
-    (record,) = repository.path.glob("Tests/Releases/*")
+    (record,) = repository.path.glob("Tests/Integration/ReleaseChecks/*")
     record.write_text(record.read_text() + "deb FAILED 0123456789ab 1\n")
     assert repository.check(code=1) == []
     assert "repeats a name" in repository.output

@@ -25,7 +25,8 @@ ELSEWHERE = (
 def test_each_block_of_commands_belongs_to_a_test() -> None:
     """An early warning for `make test-all`, which skips most of those tests."""
     tests = "".join(
-        path.read_text() for path in ROOT.glob("Tests/Python/deployment/test_servers*.py")
+        path.read_text()
+        for path in ROOT.glob("Tests/Integration/Python/deployment/test_servers*.py")
     )
     for page in PAGES:
         for marker, language, text in blocks(page):
@@ -57,7 +58,9 @@ def test_each_command_of_the_prose_has_run() -> None:
 def test_each_command_that_the_doctor_recommends_was_provoked() -> None:
     texts = [path.read_text() for path in ROOT.glob("Sources/bins/parley/**/*.swift")]
     source = "".join(text for text in texts if re.search(r"DoctorCommand(\.Report| \{)", text))
-    source += "".join(path.read_text() for path in ROOT.glob("Sources/Protocols/Node/Assembly/Health/*"))
+    source += "".join(
+        path.read_text() for path in ROOT.glob("Sources/Protocols/Node/Assembly/Health/*")
+    )
     # Without comments and the usage, and with concatenated strings joined.
     source = re.sub(r'^ *//[^\n]*|""".*?"""|"\s*\+ "', "", source, flags=re.M | re.S)
     # It also passes on the remedies of limits.

@@ -22,7 +22,7 @@ from websockets.sync.client import ClientConnection, connect
 
 from ports import free_ports
 
-ROOT = Path(__file__).resolve().parents[3]
+ROOT = Path(__file__).resolve().parents[4]
 
 
 def _latest_build() -> Path:
