@@ -224,10 +224,10 @@ extension LiveNode {
             return problem(
                 .conflict, "There is a cluster", "\(settings.node) already belongs to one.")
         }
-        if let obstacle = node.core.foundingObstacle, !node.core.peering.mayFoundOnRequest {
+        if let obstacle = node.base.foundingObstacle, !node.base.peering.mayFoundOnRequest {
             return problem(.conflict, "The restore is not complete", text(of: obstacle))
         }
-        guard node.core.peering.restored != nil || !node.configuration.hasImages else {
+        guard node.base.peering.restored != nil || !node.configuration.hasImages else {
             return problem(.conflict, "There are images", leftoverImagesMessage)
         }
         step(.found)

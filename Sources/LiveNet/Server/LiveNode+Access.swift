@@ -29,7 +29,7 @@ extension LiveNode {
         let cause: FailureCause? =
             error == .forbidden
             ? FailureCause(missing: needs)
-            : withNode { $0.core.cause(ofEnded: access) }
+            : withNode { $0.base.cause(ofEnded: access) }
         return HTTPProblem(error).explained(by: cause)
     }
 

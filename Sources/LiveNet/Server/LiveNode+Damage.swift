@@ -47,40 +47,40 @@ enum BlockRoutes {
         202, "it will be done; GET /blocks shows how far it is", pending.schema)
     fileprivate static let pending = Shape.status("accepted")
 
-    fileprivate static let report = Shape<(live: LiveNode, core: NodeCore, access: Access?)> {
+    fileprivate static let report = Shape<(live: LiveNode, base: NodeBase, access: Access?)> {
         $0.member("node", "The name of this node.") { $0.live.settings.node }
         $0.member("boot", "How often it has started. A restart ends a verification.") {
-            $0.core.configuration.boot.rawValue
+            $0.base.configuration.boot.rawValue
         }
         $0.member("votes", "False for a learner, which neither fetches nor verifies images.") {
-            $0.core.raft.isVoter
+            $0.base.raft.isVoter
         }
         $0.member("incomplete", "True while it lacks blocks of its snapshot.") {
-            $0.core.storage.condition.isIncomplete
+            $0.base.storage.condition.isIncomplete
         }
         $0.member("damaged_files", "Its damaged log segments, snapshot, index or identity file.") {
-            $0.core.storage.damagedFiles
+            $0.base.storage.damagedFiles
         }
         $0.member("stored", "The number of blocks in its packs.") { $0.live.storage.blockCount }
         $0.member("verified", "How many of them a verification in progress has read.") {
-            live, core, _ in
-            let count = core.storage.scrub.verifiedCount
-            return (count ?? core.storage.verifiedFileCount.map { _ in Int.max })
+            live, base, _ in
+            let count = base.storage.scrub.verifiedCount
+            return (count ?? base.storage.verifiedFileCount.map { _ in Int.max })
                 .map { min($0, live.storage.blockCount) }
         }
         $0.member("damaged", "How many it knows to be damaged, until their repair is durable.") {
-            $0.core.storage.damagedBlockCount + $0.core.storage.unsavedRepairCount
+            $0.base.storage.damagedBlockCount + $0.base.storage.unsavedRepairCount
         }
         $0.member("unrecoverable", "How many of those are damaged on all members.") {
-            $0.core.unrecoverableBlockCount
+            $0.base.unrecoverableBlockCount
         }
         $0.member("stalled_entry", "The log entry that waits for a damaged block.") {
-            $0.core.stalledEntry?.rawValue
+            $0.base.stalledEntry?.rawValue
         }
         $0.list(
             "blocks", of: block, "Up to \(maxCount) damaged blocks, the unrecoverable ones first."
-        ) { live, core, access in
-            core.damagedBlocks(limit: maxCount).map {
+        ) { live, base, access in
+            base.damagedBlocks(limit: maxCount).map {
                 ($0, live.node.contents(of: $0.loss, for: access))
             }
         }
@@ -160,7 +160,7 @@ enum BlockRoutes {
 
 extension LiveNode {
     func blockReport(for access: Access?) -> HTTPResponse {
-        BlockRoutes.report.response((self, node.core, access))
+        BlockRoutes.report.response((self, node.base, access))
     }
 
     func verifyBlocks() -> HTTPResponse {
@@ -172,7 +172,7 @@ extension LiveNode {
     /// Gives up all of the blocks, or none.
     func giveUpBlocks(named list: String) -> HTTPResponse {
         let names = Set(list.split(separator: ",").map(String.init))
-        let blocks = node.core.damagedBlocks(limit: BlockRoutes.maxCount)
+        let blocks = node.base.damagedBlocks(limit: BlockRoutes.maxCount)
             .filter { names.contains("\($0.name)") }
         if let reason = blocks.compactMap(obstacle(toGivingUp:)).first {
             return HTTPProblem(.conflict, "Not given up", reason).response
@@ -194,7 +194,7 @@ extension LiveNode {
         guard !images.isEmpty else { return Self.accepted }
         let reason =
             images.compactMap { obstacle(holders: $0.possibleHolders) }.first
-            ?? (node.core.session == nil ? summary : nil)
+            ?? (node.base.session == nil ? summary : nil)
         if let reason { return HTTPProblem(.conflict, "Not given up", reason).response }
         for image in images {
             let owner = node.state.images[image.id]?.owner
@@ -230,11 +230,11 @@ extension LiveNode {
 
     private func obstacle(toGivingUp block: DamagedBlock) -> String? {
         if let reason = obstacle(holders: block.possibleHolders) { return reason }
-        if let index = node.core.stalledEntry {
+        if let index = node.base.stalledEntry {
             return
                 "Entry \(index.rawValue) needs a damaged block, so this node cannot apply a later one."
         }
-        return node.core.session == nil ? summary : nil
+        return node.base.session == nil ? summary : nil
     }
 
     private static let accepted = BlockRoutes.pending.response((), status: .accepted)

@@ -7,7 +7,7 @@ extension LiveNode {
     private static let poolWarningInterval = Interval.seconds(60)
 
     private var pools: [PoolUsage] {
-        withNode { $0.pools + $0.servicePools + [$0.core.diskPool].compactMap(\.self) } + [
+        withNode { $0.pools + $0.servicePools + [$0.base.diskPool].compactMap(\.self) } + [
             clients.budgets.usage, clients.connectionUsage,
         ]
     }

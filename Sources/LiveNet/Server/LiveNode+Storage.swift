@@ -30,9 +30,9 @@ extension LiveNode {
         deferredSends[peer] = sends
     }
 
-    var isDiskFull: Bool { withNode { $0.core.storage.disk.isFull } }
+    var isDiskFull: Bool { withNode { $0.base.storage.disk.isFull } }
     /// The disk is stalled only because it is full, so a restart would not help.
-    var isWaitingForSpace: Bool { withNode { $0.core.storage.disk.stalledAt != nil } }
+    var isWaitingForSpace: Bool { withNode { $0.base.storage.disk.stalledAt != nil } }
 
     func onDiskUsage(_ measured: DiskUsage) {
         var usage = measured
@@ -58,7 +58,7 @@ extension LiveNode {
             "the leader's snapshot does not fit into memory beside the current state: the node closes "
                 + "its connections and loads it from disk",
             ["state_bytes": .int(withNode { $0.state.byteCount })])
-        for id in withNode({ $0.core.clients.connections }) {
+        for id in withNode({ $0.base.clients.connections }) {
             clients.onLoop(of: id) { $0[id]?.close(.serviceRestart) }
         }
         end(.reloading)

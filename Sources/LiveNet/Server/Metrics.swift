@@ -124,10 +124,10 @@ extension LiveNode {
                 "block_repairs_total", counters[.blockRepaired],
                 "Steps that replaced a damaged block with a peer's."),
             Metric(
-                "damaged_blocks", node.core.storage.damagedBlockCount,
+                "damaged_blocks", node.base.storage.damagedBlockCount,
                 "Blocks that this node knows to be damaged in its packs."),
             Metric(
-                "unrecoverable_blocks", node.core.unrecoverableBlockCount,
+                "unrecoverable_blocks", node.base.unrecoverableBlockCount,
                 "Damaged blocks of which no member has a good copy."),
         ]
     }

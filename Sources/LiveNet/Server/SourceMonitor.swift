@@ -75,7 +75,7 @@ extension LiveNode {
     func checkSources(_ now: Instant) {
         guard
             let queues = withNode({
-                $0.core.session == nil ? nil : $0.state.services.state(of: Queues.self)
+                $0.base.session == nil ? nil : $0.state.services.state(of: Queues.self)
             })
         else { return }
         sourceMonitor.update(queues, at: now)

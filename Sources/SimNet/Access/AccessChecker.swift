@@ -218,7 +218,7 @@ package struct AccessChecker: Checker {
 
     private mutating func checkRevoked(_ step: Step) throws(Violation) {
         let hadSession = exchange(
-            &view.hasSession, with: step.node.withNode { $0.core.session != nil })
+            &view.hasSession, with: step.node.withNode { $0.base.session != nil })
         guard step.after.count > 0 else { return }
         for (connection, known) in view.connections {
             guard let token = known.token,
@@ -261,7 +261,7 @@ package struct AccessChecker: Checker {
             if case .service(let message, _) = request { !message.isQuery } else { false }
         // A delayed request is judged when its turn comes, and a revocation may be lifted by then.
         let isEarly =
-            isCommand && !isRequestDelayed && step.node.withNode { $0.core.session == nil }
+            isCommand && !isRequestDelayed && step.node.withNode { $0.base.session == nil }
         let isWaiting = request.maxWait > .zero
         view.connections.update(connection) {
             $0.isWaiting = isWaiting

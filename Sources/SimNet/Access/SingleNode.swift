@@ -51,7 +51,7 @@ package struct SingleNode {
         self.init(continuing: node, at: .zero)
         try adjustClock(by: 0)
         while self.node.state.effectiveVersion < NodeConfiguration.newestVersion
-            || self.node.core.session == nil
+            || self.node.base.session == nil
         {
             guard now < .zero + .seconds(10) else {
                 throw Violation("liveness", "a single node does not start")

@@ -162,7 +162,7 @@ extension World {
         for case .persist(let write, _) in effects
         where write.entries.contains(where: { $0.kind == .membership || $0.kind == .clusterVersion }
         ) {
-            return nodes[host].core.raft.role == .leader && isBootstrapped
+            return nodes[host].base.raft.role == .leader && isBootstrapped
         }
         return false
     }

@@ -101,11 +101,11 @@ extension World {
         else { return }
         let peer = hosts[sender].id
         // A node ignores senders that are not members, and does not report them as faulty.
-        guard nodes[host].core.raft.role == .leader, nodes[host].connectedMembers.contains(peer),
-            nodes[host].core.raft.quorum.contains(peer)
+        guard nodes[host].base.raft.role == .leader, nodes[host].connectedMembers.contains(peer),
+            nodes[host].base.raft.quorum.contains(peer)
         else { return }
-        let term = nodes[host].core.raft.term
-        let last = nodes[host].core.raft.log.last
+        let term = nodes[host].base.raft.term
+        let last = nodes[host].base.raft.log.last
         let body: RaftMessage.Body =
             switch environment.pathStreams[environment.network.path(sender, host)].below(6) {
             case 0: .heartbeat(commit: last.index, round: 1)
@@ -124,7 +124,7 @@ extension World {
         let before = statistics.marks[refused]
         let message = RaftMessage(group: .main, term: term, body: body)
         // A node that is short of disk space drops chunks without examining them.
-        var storage = nodes[host].core.storage
+        var storage = nodes[host].base.storage
         let isExamined = storage.hasSpace(for: message, at: .zero)
         isForging = true
         step(host, .peer(peer, .raft(message)))

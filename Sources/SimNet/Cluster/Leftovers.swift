@@ -45,7 +45,7 @@ extension World {
         }
         // Each renewal of a node's session discards the outcome of the previous one. A node outside the
         // healthy majority may never receive that outcome.
-        let state = nodes[host].core.state
+        let state = nodes[host].base.state
         let disturbed = hosts.indices.filter { !environment.hosts[$0].isCore }
             .compactMap { state.nodeSession(of: hosts[$0].id) }
         for (id, session) in state.sessions.table
@@ -95,7 +95,7 @@ extension World {
         var limit = 4 * snapshotBytes + 2 * options.segmentBytes + 256 << 10
         if options.limits.logTailBytes > 0 {
             // The entries before the snapshot that a follower may need are on disk too.
-            let raft = nodes[host].core.raft
+            let raft = nodes[host].base.raft
             let start = raft.snapshot?.point.index ?? .zero
             limit +=
                 2

@@ -47,7 +47,7 @@ extension World {
         // A log with a damaged tail is soon repaired if all other members are available.
         let repairing = hosts.indices.filter {
             hosts[$0].isTailDamaged && environment.hosts[$0].status == .up
-                && nodes[$0].core.raft.isInRepair
+                && nodes[$0].base.raft.isInRepair
         }
         if !repairing.isEmpty, undamaged.count + repairing.count == hosts.count {
             for host in hosts.indices { environment.hosts[host].isCore = true }
@@ -61,12 +61,12 @@ extension World {
         }
         // During a membership change, a majority may need other voters.
         let isChanging = undamaged.contains {
-            nodes[$0].core.raft.role == .leader
-                && (nodes[$0].core.maintenance.membership.voterChange != nil
-                    || !isMajority(core, of: nodes[$0].core.raft.quorum.voters))
+            nodes[$0].base.raft.role == .leader
+                && (nodes[$0].base.maintenance.membership.voterChange != nil
+                    || !isMajority(core, of: nodes[$0].base.raft.quorum.voters))
         }
         if isChanging
-            || !core.allSatisfy({ isMajority(core, of: nodes[$0].core.raft.quorum.voters) })
+            || !core.allSatisfy({ isMajority(core, of: nodes[$0].base.raft.quorum.voters) })
         {
             core = undamaged
         }
@@ -75,7 +75,7 @@ extension World {
         // An upload resumes only from its safe bytes. If a host of the healthy majority has lost its
         // copy, the only other one may be on a host outside it.
         for id in core.flatMap({ hosts[$0].images.lost })
-        where undamaged.contains(where: { nodes[$0].core.state.images[id]?.isComplete == false }) {
+        where undamaged.contains(where: { nodes[$0].base.state.images[id]?.isComplete == false }) {
             core = undamaged
         }
         for host in hosts.indices { environment.hosts[host].isCore = core.contains(host) }
@@ -85,7 +85,7 @@ extension World {
     var hasLostQuorum: Bool {
         let core = coreHosts
         return core.isEmpty
-            || !core.allSatisfy { isMajority(core, of: nodes[$0].core.raft.quorum.voters) }
+            || !core.allSatisfy { isMajority(core, of: nodes[$0].base.raft.quorum.voters) }
     }
 
     /// A change of the voters may rely on a member that is outside the healthy majority ("core") but
@@ -140,7 +140,7 @@ extension World {
         hosts[host].images.capacity = .max
         returnImageVolume(host)
         let waitsForOthers =
-            nodes[host].core.raft.isInRepair && !environment.hosts.allSatisfy(\.isCore)
+            nodes[host].base.raft.isInRepair && !environment.hosts.allSatisfy(\.isCore)
         let isOld = hosts[host].version < NodeConfiguration.newestVersion
         if hosts[host].isUndersized || waitsForOthers || isOld {
             // The operator restarts the node with higher limits, with `--accept-loss`, or with the
@@ -224,14 +224,14 @@ extension World {
         let amounts = work.map { "\($0.subject): \($0.amount)" }
         var lines = ["no progress for \(options.stallPeriod.text)"] + amounts
         for host in hosts.indices {
-            let raft = nodes[host].core.raft
+            let raft = nodes[host].base.raft
             let leader = raft.leader.map(\.description) ?? "nobody"
             lines.append(
                 "\(hosts[host].id)\(environment.hosts[host].isCore ? "" : " (not core)") is"
                     + " \(environment.hosts[host].status) and \(raft.role) in term \(raft.term.rawValue) under"
                     + " \(leader), log to \(raft.log.lastIndex.rawValue), durable to"
                     + " \(raft.durableIndex.rawValue), commit \(raft.commitIndex.rawValue), applied"
-                    + " \(nodes[host].core.state.applied.index.rawValue)")
+                    + " \(nodes[host].base.state.applied.index.rawValue)")
         }
         if options.disks.areSmall { lines += coreHosts.map(describeDisk) }
         let waiting = clients.indices.filter { takesPart($0) && !clients[$0].isSatisfied }

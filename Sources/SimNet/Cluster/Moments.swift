@@ -14,7 +14,7 @@ extension World {
     /// Counts the moments of a step that took a marked path.
     mutating func countMoments(_ host: Int, _ marks: MarkSet) {
         moments.host = host
-        let raft = nodes[host].core.raft
+        let raft = nodes[host].base.raft
         if marks.contains(.electedLeader) {
             // Not counting the leader's own first entry.
             if raft.term > Term(1), raft.log.lastIndex > raft.commitIndex.next {
@@ -22,7 +22,7 @@ extension World {
             }
             let hasOtherLeader = hosts.indices.contains {
                 $0 != host && environment.hosts[$0].status == .up
-                    && nodes[$0].core.raft.role == .leader
+                    && nodes[$0].base.raft.role == .leader
             }
             if hasOtherLeader { moments.concurrentLeaders += 1 }
         }

@@ -92,7 +92,7 @@ extension World {
     private mutating func transfer(_ target: Int?) {
         if let target, !hosts.indices.contains(target) { return }
         for host in hosts.indices
-        where environment.hosts[host].status == .up && nodes[host].core.raft.role == .leader {
+        where environment.hosts[host].status == .up && nodes[host].base.raft.role == .leader {
             arrive(.transfer, host, payload: target.map { UInt32($0) + 1 } ?? 0)
         }
     }
@@ -137,7 +137,7 @@ extension World {
     private mutating func wipe(_ host: Int, _ downtime: Interval?) {
         // An acknowledgement in flight may still commit an entry, so everything on this disk must
         // already be committed.
-        guard mayDamage(host), nodes[host].core.raft.durableIndex <= checkers.lastCommitted else {
+        guard mayDamage(host), nodes[host].base.raft.durableIndex <= checkers.lastCommitted else {
             return
         }
         statistics.count(.wiped)
@@ -169,7 +169,7 @@ extension World {
         var disk = environment.hosts[host].disk
         disk.foreignBytes = 0
         _ = disk.crash(.nothing, from: &environment.hosts[host].faultStream)
-        hosts[host].backup = DiskBackup(disk, nodes[host].core.raft)
+        hosts[host].backup = DiskBackup(disk, nodes[host].base.raft)
     }
 
     /// Replaces data directories by their older copies.
@@ -198,7 +198,7 @@ extension World {
             }
             environment.hosts[host].disk.perform(.syncDirectory)
             hosts[host].backup = nil
-            let last = max(hosts[host].highestWritten, nodes[host].core.raft.log.lastIndex)
+            let last = max(hosts[host].highestWritten, nodes[host].base.raft.log.lastIndex)
             hosts[host].restoredFrom = max(last, hosts[host].restoredFrom ?? last)
             checkers.diskRolledBack(hosts[host].id)
             if let downtime { push(.restart, after: downtime, host: host) }
@@ -212,12 +212,12 @@ extension World {
             !hosts[host].isDamaged,
             !hosts[host].isWiped
         else { return false }
-        let raft = nodes[host].core.raft
+        let raft = nodes[host].base.raft
         let holders = hosts.indices.count { other in
             other != host && !hosts[other].isDamaged && !hosts[other].isWiped
                 && environment.hosts[other].status == .up && !hosts[other].packs.needsOtherCopies
-                && nodes[other].core.raft.durableIndex >= raft.log.lastIndex
-                && nodes[other].core.raft.log.matches(raft.log.last)
+                && nodes[other].base.raft.durableIndex >= raft.log.lastIndex
+                && nodes[other].base.raft.log.matches(raft.log.last)
         }
         return holders > hosts.count / 2 && backup.term == raft.term && backup.vote == raft.vote
     }

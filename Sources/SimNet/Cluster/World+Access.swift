@@ -126,7 +126,7 @@ extension World {
         // Nodes that continue from a recording keep their own access setting.
         guard options.load.tokens, environment.hosts[host].status == .up,
             clientLinks[client].prng.chance(1, in: 12),
-            nodes[host].core.configuration.access == .closed
+            nodes[host].base.configuration.access == .closed
         else { return }
         let clock = environment.hosts[host].clock
         let reading = max(clock.monotonic(at: now), environment.hosts[host].lastNow)

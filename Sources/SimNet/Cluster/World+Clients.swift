@@ -103,7 +103,7 @@ extension World {
         // A library's request names the cluster version that it needs, which the node's routes check.
         // They let a call with a position through, and translate its answer, which the world cannot.
         if case .request(let client, .service(let message, _)) = event,
-            !nodes[host].core.state.effectiveVersion.supports(.calls),
+            !nodes[host].base.state.effectiveVersion.supports(.calls),
             message.operations.contains(where: { $0.call != nil })
         {
             let refusal = ServerMessage.serviceFailed(
@@ -114,7 +114,7 @@ extension World {
             case .request(let client, .watch(let query, WorkloadOptions.currentIndex, let wait)) =
                 event
         else { return stepCheckingQuota(host, event) }
-        let index = nodes[host].core.state.fingerprint(of: query)
+        let index = nodes[host].base.state.fingerprint(of: query)
         step(host, .request(client, .watch(query, known: index, wait: wait)))
     }
 

@@ -137,8 +137,8 @@ extension World {
         }
         // An installed snapshot is compacted before the write that starts the next segment.
         if let closed = hosts[host].storage.closed, closed.highest <= index,
-            nodes[host].core.raft.log.start.index < nodes[host].core.state.applied.index,
-            nodes[host].core.raft.snapshot?.point.index ?? .zero > closed.highest,
+            nodes[host].base.raft.log.start.index < nodes[host].base.state.applied.index,
+            nodes[host].base.raft.snapshot?.point.index ?? .zero > closed.highest,
             case let name = DataFile.logName(closed.segment), names.contains(name)
         {
             fail(World.leftovers, "\(hosts[host].id) purges its log and keeps \(name)")

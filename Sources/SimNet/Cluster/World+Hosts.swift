@@ -51,9 +51,9 @@ extension World: Driver {
         if !startsElsewhere(host, from: recovered.durable) { checkStart(host, recovered.durable) }
         // The node started, so at most the tail of the log was damaged, and recovery has truncated
         // it.
-        hosts[host].isDamaged = hosts[host].isDamaged && nodes[host].core.raft.isInRepair
+        hosts[host].isDamaged = hosts[host].isDamaged && nodes[host].base.raft.isInRepair
         hosts[host].isTailDamaged = hosts[host].isDamaged
-        if nodes[host].core.raft.isInRepair {
+        if nodes[host].base.raft.isInRepair {
             note { "\($0.hosts[host].id)'s log may lack what it acknowledged" }
         }
         push(.wallSecond, host: host, epoch: environment.hosts[host].processEpoch)
@@ -319,7 +319,7 @@ extension World: Driver {
         let chance = UInt64(min(options.load.pace, 4))
         guard stepFailures.prng.chance(chance, in: 8), nodes[host].isReady else { return }
         if stepFailures.prng.chance(1, in: 8) { return step(host, .found) }
-        let used = nodes[host].core.state.services.state(of: Queues.self)?.schedules.all
+        let used = nodes[host].base.state.services.state(of: Queues.self)?.schedules.all
             .map { $0.value.definition.timing.zone?.name }
         for zone in SimTimeZone.all where used?.contains(zone.name) == true {
             // A file that is being replaced may be cut short.

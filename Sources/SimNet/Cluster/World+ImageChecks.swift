@@ -34,8 +34,8 @@ extension World {
     /// The images according to a node that has applied everything that is committed, if one has.
     var latestImages: Images? {
         let committed = checkers.lastCommitted
-        return nodes.indices.first { nodes[$0].core.state.applied.index == committed }
-            .map { nodes[$0].core.state.images }
+        return nodes.indices.first { nodes[$0].base.state.applied.index == committed }
+            .map { nodes[$0].base.state.images }
     }
 
     /// Compares all files with the log, about once a second.
@@ -149,7 +149,7 @@ extension World {
             case .request(_, .service(let message, _)) = event,
             let new = message.command(to: Images.self)?.newImage, new.length <= Images.maxLength
         else { return step(host, event) }
-        let images = nodes[host].core.state.images.table.values
+        let images = nodes[host].base.state.images.table.values
         let total = images.reduce(new.length) { $0 + $1.value.reserved }
         // The caller's own uploads count in full, and any upload with an owner may be one.
         let declared = images.reduce(new.length) {
@@ -163,11 +163,11 @@ extension World {
             failImages("\(hosts[host].id) accepts images of \(total) bytes; the quota is \(quota)")
         }
         // The model judges the reserve of a closed cluster when the command is applied.
-        let room = nodes[host].core.imageQuota
+        let room = nodes[host].base.imageQuota
         let unreserved = options.load.tokens ? room - room / 10 : room
         // A state that is nearly full causes the same error.
         if declared <= unreserved, imageChecks.refusal == .stateFull,
-            nodes[host].core.state.byteCount + 8_192 * hosts.count < nodes[host].core.stateLimit
+            nodes[host].base.state.byteCount + 8_192 * hosts.count < nodes[host].base.stateLimit
                 / 10 * 9
         {
             failImages("\(hosts[host].id) refuses images of \(total) bytes; the quota is \(quota)")
@@ -185,7 +185,7 @@ extension World {
         for host in members where !imageChecks.clients.isEmpty {
             let id = hosts[host].id
             let disk = hosts[host].images
-            let images = nodes[host].core.state.images
+            let images = nodes[host].base.state.images
             for (key, _) in disk.files
             where images[key.text] == nil && (!disk.isShared || isAttended) {
                 work.append("\(id) keeps the file of the removed image \(key.text)")
@@ -216,7 +216,7 @@ extension World {
     /// of its members, the images are on other nodes.
     func checkImages(on core: [Int]) throws(Violation) {
         if let host = core.first, options.keysOutlastRun {
-            let ids = nodes[host].core.state.images.table.values.map(\.key.text).filter(
+            let ids = nodes[host].base.state.images.table.values.map(\.key.text).filter(
                 isSimulatedImage)
             try ImageChecker.require(
                 Set(ids.map(uploadName)).count == ids.count,

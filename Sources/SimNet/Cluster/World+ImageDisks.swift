@@ -9,7 +9,7 @@ extension World {
     /// A disk that has refused a write has a finding until it has taken a new file.
     mutating func checkDiskIsReported(_ host: Int) {
         guard hosts[host].images.hasFailed, probe == nil, environment.hosts[host].status == .up,
-            nodes[host].core.halted == nil, nodes[host].imageDiskReport.trouble == nil
+            nodes[host].base.halted == nil, nodes[host].imageDiskReport.trouble == nil
         else { return }
         failImages("the image disk of \(hosts[host].id) refuses writes, and that is not reported")
     }

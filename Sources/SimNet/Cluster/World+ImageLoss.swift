@@ -31,8 +31,8 @@ extension World {
     /// before the node gets the read's result, which may change what the node believes.
     func damagedImage(revealedBy step: ImageFileStep, _ host: Int) -> String? {
         guard let (id, range) = step.readRange, hosts[host].hasLost(id), isSimulatedImage(id),
-            hosts[host].images.marks.isClaimed, nodes[host].core.session != nil,
-            let image = nodes[host].core.state.images[id],
+            hosts[host].images.marks.isClaimed, nodes[host].base.session != nil,
+            let image = nodes[host].base.state.images[id],
             image.isComplete, image.holders[hosts[host].id] == image.length
         else { return nil }
         let mode: ReadMode = if case .hash = step { .medium } else { .cached }
@@ -46,7 +46,7 @@ extension World {
     /// Fails the run unless the node now counts the image as damaged. Call it with the image from
     /// `damagedImage`, after the node has handled the read's result.
     mutating func checkIsReported(_ id: String, _ host: Int) {
-        guard environment.hosts[host].status == .up, nodes[host].core.state.images[id] != nil,
+        guard environment.hosts[host].status == .up, nodes[host].base.state.images[id] != nil,
             !nodes[host].isDamaged(image: id)
         else { return }
         failImages("\(hosts[host].id) has read a damaged piece of \(id), and does not report it")
@@ -58,7 +58,7 @@ extension World {
     /// The node must refuse that for any image of which a copy is left.
     mutating func attendToImages(_ host: Int) {
         guard phase != .chaos || !options.load.removesMembers else { return }
-        let images = nodes[host].core.state.images
+        let images = nodes[host].base.state.images
         let report = nodes[host].imageReport(limit: 100)
         let members = memberHosts(of: host)
         var accepted: [String] = []
@@ -107,7 +107,7 @@ extension World {
     /// one. The node must list the image in its report, unless it still waits for their answers.
     func isOutOfReach(_ id: String, for host: Int) -> Bool {
         let core = memberHosts(of: host).filter { environment.hosts[$0].isCore }
-        guard let image = nodes[host].core.state.images[id],
+        guard let image = nodes[host].base.state.images[id],
             hosts.contains(where: { $0.hasLost(id) }),
             !isIntact(image, id, on: core)
         else { return false }

@@ -120,7 +120,7 @@ extension World {
         let disk = hosts[host].images
         guard step == .inspect, disk.marks.hasHadStandIn, disk.marks.standIn == nil, !disk.isShared,
             disk.corrupted.isEmpty, disk.lost.isEmpty, environment.hosts[host].status == .up,
-            nodes[host].core.session != nil,
+            nodes[host].base.session != nil,
             !disk.operations.contains(where: { if case .claim = $0.step { true } else { false } })
         else { return }
         failImages("\(hosts[host].id) refuses its own volume")

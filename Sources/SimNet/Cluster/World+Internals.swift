@@ -19,8 +19,8 @@ extension World {
             guard recovery == nil || isInFirstCluster(host) else { continue }
             let clock = environment.hosts[host].clock.monotonic(at: now)
             let reading = max(clock, environment.hosts[host].lastNow)
-            let applied = nodes[host].core.state.applied.index
-            guard applied < committed, nodes[host].core.raft.canReadLocally(at: applied, reading),
+            let applied = nodes[host].base.state.applied.index
+            guard applied < committed, nodes[host].base.raft.canReadLocally(at: applied, reading),
                 !checkers.isMuted(FreshReadChecker.name)
             else { continue }
             return Violation(
@@ -33,11 +33,11 @@ extension World {
 
     /// Pauses a copy of a node that holds a lease, once per run. The lease must be over afterward.
     private mutating func tryPause(_ host: Int) -> Violation? {
-        let applied = nodes[host].core.state.applied.index
+        let applied = nodes[host].base.state.applied.index
         let reading = environment.hosts[host].lastNow
         // The only voter needs nobody to renew its lease.
         guard !hosts[host].hasTriedPause,
-            nodes[host].core.raft.canReadLocally(at: applied, reading),
+            nodes[host].base.raft.canReadLocally(at: applied, reading),
             nodes[host].members.count > 1, !checkers.isMuted(FreshReadChecker.name)
         else { return nil }
         hosts[host].hasTriedPause = true
@@ -45,7 +45,7 @@ extension World {
         var copy = nodes[host]
         var out = Outbox<NodeEffect>()
         copy.step(.paused(pause), at: reading + pause, into: &out)
-        guard copy.core.raft.canReadLocally(at: applied, reading + pause) else { return nil }
+        guard copy.base.raft.canReadLocally(at: applied, reading + pause) else { return nil }
         return Violation(
             FreshReadChecker.name,
             "\(hosts[host].id) would still read under its lease after a pause of \(pause)")
@@ -67,7 +67,7 @@ extension World {
     /// The second node keeps the real sizes, so replicas diverge if a result depends on them.
     mutating func shrinkBlocks(_ host: Int) {
         guard options.blockLength > 0, host != 1 else { return }
-        let applied = nodes[host].core.state.applied.index
+        let applied = nodes[host].base.state.applied.index
         guard exchange(&hosts[host].shrunkAt, with: applied) != applied else { return }
         nodes[host].shrinkBlocks(to: max(2, options.blockLength))
     }

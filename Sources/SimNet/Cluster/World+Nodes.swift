@@ -25,7 +25,7 @@ extension World {
 
         var out = Outbox<NodeEffect>()
         swap(&out, &outbox)
-        let applied = trace == nil ? .zero : nodes[host].core.state.applied.index
+        let applied = trace == nil ? .zero : nodes[host].base.state.applied.index
         let committed = checkers.lastCommitted
         var violation = stepNode(host, event, reading, &out)
         if violation == nil { violation = checkInvariants(host) }
@@ -189,7 +189,7 @@ extension World {
         case .outdatedCopy, .secondCluster:
             fail("halt", "\(hosts[host].id) withdraws without cause: \(note)")
         case .entriesLost(let last, let through):
-            guard through > hosts[host].restoredFrom ?? .zero, !nodes[host].core.raft.isInRepair
+            guard through > hosts[host].restoredFrom ?? .zero, !nodes[host].base.raft.isInRepair
             else {
                 break
             }
@@ -198,13 +198,13 @@ extension World {
                 "\(hosts[host].id) says that its disk lost the entries after \(last.rawValue) to "
                     + "\(through.rawValue)")
         case .membersChanged:
-            if case let index = nodes[host].core.state.applied.index, index > voters.index {
+            if case let index = nodes[host].base.state.applied.index, index > voters.index {
                 recordVotersOfImages()
                 voters = (nodes[host].members, index)
             }
             for other in hosts.indices where hosts[other].isWiped {
                 let member = Member(id: hosts[other].id, incarnation: hosts[other].incarnation)
-                hosts[other].isWiped = !nodes[host].core.state.members.contains(member)
+                hosts[other].isWiped = !nodes[host].base.state.members.contains(member)
             }
         case .repaired:
             if hosts[host].isTailDamaged { hosts[host].isDamaged = false }

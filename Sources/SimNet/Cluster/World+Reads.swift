@@ -46,7 +46,7 @@ extension World {
         case .compact(let index, let kept):
             hosts[host].storage.compactedThrough = max(hosts[host].storage.compactedThrough, index)
             hosts[host].storage.needsPackCheck = true
-            let newest = nodes[host].core.raft.snapshot?.point.index ?? .zero
+            let newest = nodes[host].base.raft.snapshot?.point.index ?? .zero
             hosts[host].storage.oldestKeptSnapshot = kept.reduce(newest, min)
             checkCompaction(through: index, keeping: kept, host)
         case .blocks(.write(let blocks, _, true)):

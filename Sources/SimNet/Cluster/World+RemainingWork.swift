@@ -30,7 +30,7 @@ extension World {
                 return false
             }
             return clients[client].needsCalls
-                && !nodes[host].core.state.clusterVersion.supports(.calls)
+                && !nodes[host].base.state.clusterVersion.supports(.calls)
         case .removals(let leader):
             switch nodes[leader].memberObstacle {
             case .learner(let id)?: return !isLeaving(id, at: leader) && !coreIDs.contains(id)
@@ -42,7 +42,7 @@ extension World {
                     return true
                 }
                 // The image's other pieces may depend on the leaver, if an outsider has this one.
-                let missing = nodes[host].core.state.images.missing(at: member)
+                let missing = nodes[host].base.state.images.missing(at: member)
                 return !hasSpace(host) || missing.contains { isOutOfReach($0, for: host) }
                     || !coreIDs.contains(leaver) && nodes[host].connectedMembers.contains(leaver)
             // Only the operator can end this wait.
@@ -91,18 +91,18 @@ extension World {
         // Until a leader has committed an entry, restarted nodes stay at their snapshots, which may
         // happen to be equal.
         let isCurrent = core.contains {
-            nodes[$0].core.raft.leader != nil
-                && nodes[$0].core.state.applied.term == nodes[$0].core.raft.term
+            nodes[$0].base.raft.leader != nil
+                && nodes[$0].base.state.applied.term == nodes[$0].base.raft.term
         }
-        let committed = core.map { nodes[$0].core.raft.commitIndex }.max() ?? .zero
-        let applied = core.map { nodes[$0].core.state.applied.index }.max() ?? .zero
+        let committed = core.map { nodes[$0].base.raft.commitIndex }.max() ?? .zero
+        let applied = core.map { nodes[$0].base.state.applied.index }.max() ?? .zero
         var found = work("elections", isCurrent && !hasLostQuorum ? 0 : 1)
         for host in core {
             let id = hosts[host].id
             let isUp = environment.hosts[host].status == .up
             let lag = max(
-                applied - nodes[host].core.state.applied.index,
-                committed - nodes[host].core.raft.commitIndex)
+                applied - nodes[host].base.state.applied.index,
+                committed - nodes[host].base.raft.commitIndex)
             found += work("starts of \(id)", isUp ? 0 : 1)
             found += work("entries that \(id) is behind", lag)
             let mayWrite = hasSpace(host) && hosts[host].storage.space.blockedWrite == nil
@@ -111,7 +111,7 @@ extension World {
                 // Until it has a new session, the users of its previous boot stay in their rooms.
                 case .noSession?: true
                 // A leader outside the healthy majority may keep pausing, and still lead.
-                case .behind?: core.contains { nodes[$0].core.raft.role == .leader }
+                case .behind?: core.contains { nodes[$0].base.raft.role == .leader }
                 case .diskStalled?: mayWrite
                 case .diskFull?: mayWrite && !options.disks.areSmall
                 case .fetchingBlocks?:
@@ -120,19 +120,19 @@ extension World {
                 default: false
                 }
             found += work("the readiness of \(id)", isUnready ? 1 : 0)
-            let isInRepair = nodes[host].core.raft.isInRepair && nodes[host].core.session != nil
+            let isInRepair = nodes[host].base.raft.isInRepair && nodes[host].base.session != nil
             found += work("the repair of the log of \(id)", isInRepair && mayWrite ? 1 : 0)
             // In a stalled node, their number rises and falls for as long as clients retry.
             found += work("a backlog of requests at \(id)", min(1, nodes[host].pendingCount))
             found += work(
-                "reads of blocks for members at \(id)", nodes[host].core.storage.blockLookupCount)
+                "reads of blocks for members at \(id)", nodes[host].base.storage.blockLookupCount)
         }
         return found
     }
 
     private func removalWork(_ core: [Int]) -> [RemainingWork] {
         guard !checkers.isMuted(MembershipChecker.name),
-            let leader = core.first(where: { nodes[$0].core.raft.role == .leader }),
+            let leader = core.first(where: { nodes[$0].base.raft.role == .leader }),
             !isExcused(.removals(leader: leader))
         else { return [] }
         let all = nodes[leader].members + nodes[leader].learners
@@ -140,21 +140,21 @@ extension World {
     }
 
     private func isLeaving(_ id: NodeID, at host: Int) -> Bool {
-        nodes[host].core.desiredMembers?[id]?.desiredState == .leaves
+        nodes[host].base.desiredMembers?[id]?.desiredState == .leaves
     }
 
     private func imageWork(_ core: [Int]) -> [RemainingWork] {
         guard !checkers.isMuted(ImageChecker.name) else { return [] }
         let members = core.filter { nodes[$0].members.contains(hosts[$0].id) }
         let missing = members.flatMap { host in
-            nodes[host].core.state.images.missing(at: hosts[host].id)
+            nodes[host].base.state.images.missing(at: hosts[host].id)
                 .filter { !isExcused(.fetching(image: $0, host: host)) }
                 .map { "\(hosts[host].id) lacks image \($0)" }
         }
         // Once all members are healthy, the one with the highest ID must become the coordinator.
         let isElecting =
             members.count == hosts.count
-            && nodes[0].core.state.images.coordinator?.node != nodes[0].members.max()
+            && nodes[0].base.state.images.coordinator?.node != nodes[0].members.max()
         return (unfinishedImageWork(on: members) + missing + imageDiskFindings(on: members))
             .flatMap { work($0, 1) }
             + work("elections of the image coordinator", isElecting ? 1 : 0)

@@ -6,7 +6,7 @@ extension World {
     /// A room that has lost messages still has as many as the only configured limit allows.
     mutating func checkRetention(_ host: Int) {
         guard options.keptHistory > 0 else { return }
-        for (id, room) in nodes[host].core.state.rooms.table
+        for (id, room) in nodes[host].base.state.rooms.table
         where room.host == nil && room.history.firstSequence > 1
             && room.history.count < options.keptHistory
         {

@@ -104,7 +104,7 @@ extension World {
 
     /// Saves a snapshot. Snapshots are written concurrently with the log, one at a time.
     package mutating func save(_ snapshot: Snapshot, _ token: PersistToken, _ host: Int) {
-        let raft = nodes[host].core.raft
+        let raft = nodes[host].base.raft
         if snapshot.point.index > raft.commitIndex, raft.log.lastIndex >= snapshot.point.index {
             moments.snapshotsOverSuffix += 1
             moments.host = host
@@ -254,7 +254,7 @@ extension World {
     private mutating func updateRecoveredHosts() {
         for host in hosts.indices where !hosts[host].images.lost.isEmpty && !hosts[host].isWiped {
             let others = hosts.indices.filter { $0 != host && environment.hosts[$0].status == .up }
-            func applied(_ host: Int) -> LogIndex { nodes[host].core.state.applied.index }
+            func applied(_ host: Int) -> LogIndex { nodes[host].base.state.applied.index }
             let latest = others.max { applied($0) < applied($1) }
             guard let latest, nodes[latest].members.contains(hosts[host].id),
                 nodes[latest].missingImages.isEmpty

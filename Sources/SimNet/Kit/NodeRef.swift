@@ -5,9 +5,9 @@ package struct NodeRef: Replica {
     fileprivate let pointer: UnsafePointer<Node>
 
     package var configuration: NodeConfiguration {
-        _read { yield pointer.pointee.core.configuration }
+        _read { yield pointer.pointee.base.configuration }
     }
-    package var halted: HaltReason? { pointer.pointee.core.halted }
+    package var halted: HaltReason? { pointer.pointee.base.halted }
 
     /// Reads the node in place.
     package func withNode<Answer>(_ body: (Node) -> Answer) -> Answer {

@@ -60,9 +60,9 @@ extension Node {
         }
         var newest: Bulk?
         if isQuery {
-            for (_, read) in core.requests.reads { newest = read.query?.bulk ?? newest }
+            for (_, read) in base.requests.reads { newest = read.query?.bulk ?? newest }
         } else {
-            for (_, command) in core.requests.commands {
+            for (_, command) in base.requests.commands {
                 if case .service(let message) = command.operation {
                     newest = message.bulk ?? newest
                 }

@@ -138,11 +138,11 @@ package struct CalendarChecker: Checker {
     private mutating func settle(_ id: NodeID, _ node: Node, at now: Instant) {
         var clock = clocks[id]
         defer { clocks[id] = clock }
-        guard clock.isPrompt, node.isReady, clock.term == node.core.raft.term,
-            node.core.state.effectiveVersion.supports(.downtime)
+        guard clock.isPrompt, node.isReady, clock.term == node.base.raft.term,
+            node.base.state.effectiveVersion.supports(.downtime)
         else { return clock.calmSince = nil }
         guard !clock.isSettled else { return }
-        let isRecording = node.core.requests.commands.contains {
+        let isRecording = node.base.requests.commands.contains {
             if case .recordClock = $0.value.operation { true } else { false }
         }
         guard !isRecording else { return clock.calmSince = nil }
@@ -164,11 +164,11 @@ package struct CalendarChecker: Checker {
         appends[EntryID(entry.index, entry.term)] = now
         guard entry.term > lastElected else { return }
         lastElected = entry.term
-        let log = node.core.raft.log
+        let log = node.base.raft.log
         var index = entry.index
         while log.term(at: index) == entry.term { index = index.previous }
         let previous = log.term(at: index)
-        let voters = node.core.raft.quorum.voters.map { clocks[$0] }
+        let voters = node.base.raft.quorum.voters.map { clocks[$0] }
         let ballots = votes[id].filter { $0.term == entry.term }
         let isSettled = ([id] + ballots.map(\.voter)).allSatisfy {
             clocks[$0].isSettled && clocks[$0].settledIn == previous
@@ -186,7 +186,7 @@ package struct CalendarChecker: Checker {
 
     /// A node has just applied entries.
     package mutating func applied(_ id: NodeID, _ node: Node, at now: Instant) throws(Violation) {
-        let point = node.core.state.applied
+        let point = node.base.state.applied
         let madeAt = appends[EntryID(point.index, point.term)]
         clocks.update(id) {
             $0.isPrompt = madeAt.map { now - $0 <= Self.promptDelay } ?? false
@@ -197,8 +197,8 @@ package struct CalendarChecker: Checker {
         }
         guard isEnabled, let madeAt, point.index > last?.point.index ?? .zero else { return }
         let sample = Sample(
-            point: point, at: madeAt, time: node.core.state.calendarTime,
-            downtime: node.core.state.services.downtime)
+            point: point, at: madeAt, time: node.base.state.calendarTime,
+            downtime: node.base.state.services.downtime)
         guard let before = exchange(&last, with: sample) else { return }
         guard before.point.term == point.term else { return try compare(before, sample) }
         try Self.require(

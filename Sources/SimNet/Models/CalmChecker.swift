@@ -17,7 +17,7 @@ package struct CalmChecker: Checker {
     package mutating func stepped(_ host: Int, of nodes: inout [Node]) throws(Violation) {
         func view(of host: Int) -> (id: NodeID, term: Term, hasLeader: Bool, isBehind: Bool) {
             lend(&nodes[host]) {
-                ($0.configuration.id, $0.raft.term, $0.raft.leader != nil, $0.core.lag.isBehind)
+                ($0.configuration.id, $0.raft.term, $0.raft.leader != nil, $0.base.lag.isBehind)
             }
         }
         let count = nodes.count

@@ -23,14 +23,14 @@ package struct ExpiryChecker: Checker {
     private mutating func check(
         _ id: NodeID, _ node: Node, _ now: Instant
     ) throws(Violation) {
-        guard node.core.session != nil, let deadline = node.deadline,
+        guard node.base.session != nil, let deadline = node.deadline,
             let expiry = node.state.nextExpiry, let time = node.raft.clusterTime(at: now)
         else { return }
         let delay = deadline - (now + max(.zero, expiry - time))
         exercised += 1
         try Self.require(
             delay <= .zero
-                || node.core.requests.commands.contains {
+                || node.base.requests.commands.contains {
                     if case .expireSessions = $0.value.operation { true } else { false }
                 },
             "\(id) leads and would propose the expiry at \(expiry) of cluster time \(delay) late")

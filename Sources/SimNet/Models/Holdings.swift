@@ -6,8 +6,8 @@
 package enum Holdings {
     /// The fields that do not depend on clients, or that other checkers bound.
     private static let permanent: [String] = [
-        "configuration", "core.state", "core.peering", "core.validatedMembers",
-        "core.failureDetector", "admission.ledger", "admission.sourceLedger", "core.maintenance",
+        "configuration", "base.state", "base.peering", "base.validatedMembers",
+        "base.failureDetector", "admission.ledger", "admission.sourceLedger", "base.maintenance",
         "raft.quorum", "raft.others", "raft.latestMembers",
         "raft.memberships", "raft.log", "raft.snapshot", "raft.progress", "raft.repair",
         "federation.peerStatuses", "lists.foreign", "lists.reach", "bully", "zones",

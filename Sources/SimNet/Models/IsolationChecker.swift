@@ -80,7 +80,7 @@ package struct IsolationChecker: Checker {
                 mayHaveTakenReserve = true
             }
         }
-        let isFull = node.core.reachedLimits.contains {
+        let isFull = node.base.reachedLimits.contains {
             $0.info.error == .stateFull
         }
         if isFull, isExhausted(node) { exhaustedSteps[id] += 1 }
@@ -109,7 +109,7 @@ package struct IsolationChecker: Checker {
 
     /// True if the state is so full that even the modest caller may be refused.
     private func isExhausted(_ node: Node) -> Bool {
-        let limit = node.core.stateLimit
+        let limit = node.base.stateLimit
         // A disk's limit may also fall below what is already used.
         let mayLackReserve =
             mayHaveTakenReserve || limit < node.configuration.limits.stateBytes

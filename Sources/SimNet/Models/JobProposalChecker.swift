@@ -66,7 +66,7 @@ package struct JobProposalChecker: Checker {
             message = message.withFormerJobDefaults.withDowngradedJobRenewal
         }
         guard let sent = message.command(to: Queues.self),
-            let (number, pending) = node.core.requests.commands.last,
+            let (number, pending) = node.base.requests.commands.last,
             pending.deadline == now + node.configuration.limits.requestTimeout,
             case .service(let proposal) = pending.operation, proposal.key == message.key,
             let logged = proposal.command(to: Queues.self), logged.plain == sent.plain
@@ -127,7 +127,7 @@ package struct JobProposalChecker: Checker {
     /// Whether the state has room for more. Nil if that depends on the caller's share or the size.
     private static func room(_ node: Node) -> Bool? {
         let used = node.state.byteCount
-        let limit = node.core.stateLimit
+        let limit = node.base.stateLimit
         if used >= limit { return false }
         let margin = node.configuration.access == .closed ? 1 << 20 : 4_096
         return used + margin >= limit ? nil : true
@@ -157,7 +157,7 @@ package struct JobProposalChecker: Checker {
         leader.hasSchedules = true
         let deadline = now + node.configuration.limits.requestTimeout
         var proposed: [ScheduleKey] = []
-        for (number, pending) in node.core.requests.commands
+        for (number, pending) in node.base.requests.commands
         where pending.client == nil {
             guard case .service(let message) = pending.operation,
                 case .runSchedule(let name, let run)? = message.command(to: Queues.self)
@@ -196,9 +196,9 @@ package struct JobProposalChecker: Checker {
 
     private static func canPropose(_ node: Node) -> Bool {
         room(node) == true
-            && node.state.applied.term == node.raft.term && node.core.session != nil
+            && node.state.applied.term == node.raft.term && node.base.session != nil
             && node.halted == nil
-            && !node.core.maintenance.isDraining
+            && !node.base.maintenance.isDraining
     }
 
     /// `isStateKnown` is false if the state may have changed since the decision.

@@ -44,7 +44,7 @@ package struct LoadBalancerChecker: Checker {
         defer { records[id] = record }
         let isPaused = record.commits.last.map { now - $0.at > Self.maxGap } == true
         // A learner that votes again has caught up, as the leader has checked.
-        if term != record.term || node.core.session == nil || !node.raft.isVoter {
+        if term != record.term || node.base.session == nil || !node.raft.isVoter {
             record = Record(term: term)
         } else if isPaused {
             record = Record(term: term, outSince: record.outSince, wasBehind: record.wasBehind)

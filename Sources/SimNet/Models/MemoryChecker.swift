@@ -27,7 +27,7 @@ package struct MemoryChecker: Checker {
 
     package mutating func willStep(_ event: NodeEvent) {
         guard case .request(_, .service(let message, _)) = event else { return }
-        let overhead = (message.bulk?.items.count ?? 0) * NodeCore.commandOverhead
+        let overhead = (message.bulk?.items.count ?? 0) * NodeBase.commandOverhead
         maxRequestBytes = max(maxRequestBytes, message.body.count + overhead)
     }
 

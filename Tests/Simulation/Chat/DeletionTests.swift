@@ -150,7 +150,7 @@ struct DeletionTests {
                     id: tea, name: "tea", creator: "", description: "", admin: NodeID(1),
                     at: WallTime(milliseconds: 0)), creationIndex: .zero)
         }
-        net.nets[1].nodes[0].core.state = state
+        net.nets[1].nodes[0].base.state = state
         let answers = net.send(0, ann, .deleteRoom(room: tea, user: "ann"), for: 300)
         guard case .chat(.deletionFailed(tea, _?, .deletionFailed, let reason?))? = answers.last
         else {

@@ -148,7 +148,7 @@ struct HistoryLimitTests {
         net.deliver()
         net.step(old, .transfer(NodeID(new)))
         net.deliver()
-        try #require(net.leader == new && net[new].core.session == nil)
+        try #require(net.leader == new && net[new].base.session == nil)
         Self.publish(in: room, at: old, &net)
         #expect(net[old].state.room(room)?.history.last(9).map(\.content) == ["kept", "new"])
     }

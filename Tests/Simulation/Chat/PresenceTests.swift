@@ -48,7 +48,7 @@ struct PresenceTests {
             annReceived.filter(isRemoval).count == 1 && bobReceived.filter(isRemoval).count == 1)
         #expect(annReceived.last.map(isRemoval) == true, "nothing may follow the removal")
         #expect(net[a].state.members(of: tea) == ["bob"])
-        #expect(net[a].core.clients.isOpen(ann) && net[a].agents.chat.fanOut.subscribedRooms == [])
+        #expect(net[a].base.clients.isOpen(ann) && net[a].agents.chat.fanOut.subscribedRooms == [])
         #expect(net.marks.contains(.idleMemberRemoved))
         #expect(
             net.send(a, ann, sendMessage(tea, "ann", "hello?", key: "k")) == [

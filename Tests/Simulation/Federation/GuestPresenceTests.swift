@@ -13,9 +13,9 @@ struct GuestPresenceTests {
         of node: Node, at now: Instant, _ body: (inout Node) -> Void
     ) -> [NodeEffect] {
         var (node, out) = (node, Outbox<NodeEffect>())
-        node.core.begin(now, &out)
+        node.base.begin(now, &out)
         body(&node)
-        node.core.end(&out)
+        node.base.end(&out)
         return out.effects.filter {
             switch $0 {
             case .reply, .deliver, .close: true
@@ -39,9 +39,9 @@ struct GuestPresenceTests {
     func missingFromSnapshot() {
         let (node, after, _, bob, now) = bobLeaves()
         let told = effects(of: node, at: now) { node in
-            let before = exchange(&node.core.state, with: after)
-            node.core.withContext { node.agents.chat.onStateReplaced(from: before, &$0) }
-            node.core.withContext { node.agents.chat.afterStateReplaced(&$0) }
+            let before = exchange(&node.base.state, with: after)
+            node.base.withContext { node.agents.chat.onStateReplaced(from: before, &$0) }
+            node.base.withContext { node.agents.chat.afterStateReplaced(&$0) }
         }
         #expect(told == [.close(bob, .serviceRestart)])
     }
@@ -49,11 +49,11 @@ struct GuestPresenceTests {
     @Test("an idle guest whose removal is applied late is disconnected along with the mirror")
     func lateRemoval() throws {
         let (node, after, tea, bob, now) = bobLeaves()
-        let seats = node.state.rooms.memberships(of: try #require(node.core.session))
+        let seats = node.state.rooms.memberships(of: try #require(node.base.session))
         let told = effects(of: node, at: now) { node in
             node.agents.chat.fanOut.beginExpiring(seats, of: bob)
-            node.core.state = after
-            node.core.withContext {
+            node.base.state = after
+            node.base.withContext {
                 node.agents.chat.onRoomEvent(
                     .guestLeft(room: tea, host: ClusterName("a"), user: "bob", reason: .inactive),
                     &$0)

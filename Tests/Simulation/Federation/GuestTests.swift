@@ -251,9 +251,9 @@ struct GuestTests {
             deadline: net.now + .seconds(5))
         node.agents.chat.federation.joins = [waiting, waiting]
         var out = Outbox<NodeEffect>()
-        node.core.begin(net.now, &out)
-        node.core.withContext { node.agents.chat.answerJoinsInState(&$0) }
-        node.core.end(&out)
+        node.base.begin(net.now, &out)
+        node.base.withContext { node.agents.chat.answerJoinsInState(&$0) }
+        node.base.end(&out)
         let answers = out.effects.count {
             if case .reply(bob, .chat(.joined)) = $0 { true } else { false }
         }

@@ -32,9 +32,9 @@ struct LendingTests {
         #expect(Wrapper.read(value) { $0.large } == value)
     }
 
-    @Test("an agent's context has the layout of the core")
+    @Test("an agent's context has the layout of the base")
     func contextLayout() {
-        #expect(MemoryLayout<AgentContext>.size == MemoryLayout<NodeCore>.size)
-        #expect(MemoryLayout<AgentContext>.alignment == MemoryLayout<NodeCore>.alignment)
+        #expect(MemoryLayout<AgentContext>.size == MemoryLayout<NodeBase>.size)
+        #expect(MemoryLayout<AgentContext>.alignment == MemoryLayout<NodeBase>.alignment)
     }
 }

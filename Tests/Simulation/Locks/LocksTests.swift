@@ -453,7 +453,7 @@ struct LocksTests {
         #expect(!net.hasSpun)
         let before = net[leader].state.services.state(of: Locks.self)!.table
         #expect(before[TextKey("a")]?.waiters.count == 1)
-        let isCanceling = net[id].core.requests.commands.contains {
+        let isCanceling = net[id].base.requests.commands.contains {
             if case .cancel = $0.value.operation { true } else { false }
         }
         #expect(isCanceling)

@@ -56,7 +56,7 @@ struct FoundingTests {
             clusters.append(net[1].cluster)
             epochs.append(net[1].state.epoch)
         }
-        #expect(net[1].core.hello.restored == nil)
+        #expect(net[1].base.hello.restored == nil)
     }
 
     @Test("founders wait for each other, and no request changes that")
@@ -94,8 +94,8 @@ struct FoundingTests {
         restoreAll(backup, &net)
         net.restore(other, on: 3, founders: isSameBackup ? [3] : all)
         reconnect(&net)
-        let own = try #require(net[1].core.peering.restored)
-        let theirs = try #require(net[3].core.peering.restored)
+        let own = try #require(net[1].base.peering.restored)
+        let theirs = try #require(net[3].base.peering.restored)
         #expect(obstacle(at: 1, net) == .otherState(node(3), theirs: theirs, own: own))
         #expect(all.allSatisfy { net[$0].cluster == nil })
     }

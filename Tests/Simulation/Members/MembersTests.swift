@@ -75,7 +75,7 @@ struct MembersTests {
         net.cuts = [(1, 2), (2, 1), (3, 2), (2, 3)]
         net.restart(1)
         #expect(net[1].state.members.map(\.id) == [node(1), node(2), node(3)])
-        #expect(!net[1].core.peering.accepts(second))
+        #expect(!net[1].base.peering.accepts(second))
         #expect(net[3].halted == .renamed(second.nextDirectory))
     }
 
@@ -96,10 +96,10 @@ struct MembersTests {
         let with4: [(UInt32, UInt32)] = [(1, 4), (4, 1), (3, 4), (4, 3)]
         net.cuts = with4 + [(1, 2), (2, 1), (3, 2), (2, 3)]
         net.restart(4, incarnation: 999, isBlank: true)
-        #expect(net[2].core.peering.accepts(node(4)))
+        #expect(net[2].base.peering.accepts(node(4)))
         net.cuts = with4
         net.run(3_000)
-        #expect(net[2].members.count == 4 && !net[2].core.peering.accepts(node(4)))
+        #expect(net[2].members.count == 4 && !net[2].base.peering.accepts(node(4)))
         #expect(net[4].halted == .renamed(node(4).nextDirectory))
     }
 
@@ -135,7 +135,7 @@ struct MembersTests {
         let (leader, leaver, other) = (net.leader, net.followers[0], net.followers[1])
         net.cuts = [(other, leader)]
         net.run(3_000)
-        #expect(net.leader == leader && net[leader].core.peering.accepts(node(other)))
+        #expect(net.leader == leader && net[leader].base.peering.accepts(node(other)))
         let name = "node\(leaver)"
         // Another node may accept the removal, unaware of the cut link. The leader holds it back.
         _ = submit(&net, leaver, name, .remove)

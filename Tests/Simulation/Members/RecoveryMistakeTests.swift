@@ -20,7 +20,7 @@ struct RecoveryMistakeTests {
     @Test("a restored node presumes that a peer's cluster is live if that peer is too old to say")
     func restoredBesideOlderCluster() {
         var net = NodeNet.ready()
-        var hello = net[2].core.peering.hello
+        var hello = net[2].base.peering.hello
         (hello.oldestVersion, hello.newestVersion) = (2, NodeConfiguration.oldestVersion - 1)
         net.isolate(1)
         net.restore(net[1].state)

@@ -71,7 +71,7 @@ struct ClusterVersionTests {
         var sawRetirement = false
         for _ in 0..<1_000 {
             net.run(5)
-            guard net[1].core.isRetiring(node(3)) else { continue }
+            guard net[1].base.isRetiring(node(3)) else { continue }
             sawRetirement = true
             #expect(net[1].state.clusterVersion == old)
         }

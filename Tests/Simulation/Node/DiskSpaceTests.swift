@@ -54,15 +54,15 @@ struct DiskSpaceTests {
             }
         }
         measure([leader, small, restarted], seconds: 2)
-        let limit = net[restarted].core.stateLimit
+        let limit = net[restarted].base.stateLimit
         #expect(limit < 3 << 20 && net.marks.contains(.diskRecorded))
         net.isolate(small)
         net.restart(restarted)
         measure([leader, restarted], seconds: 2)
-        #expect(net[restarted].core.stateLimit == limit)
+        #expect(net[restarted].base.stateLimit == limit)
         measure([leader, restarted], seconds: 62)
         #expect(
-            net[restarted].core.stateLimit > 100 << 20 && net[leader].core.stateLimit > 100 << 20)
+            net[restarted].base.stateLimit > 100 << 20 && net[leader].base.stateLimit > 100 << 20)
     }
 
     /// Lets all nodes measure their disks ten times a second, and returns the successive leaders.
@@ -100,15 +100,15 @@ struct DiskSpaceTests {
     @Test("one full disk limits no healthy node, even before the third member has reported")
     func unreportedMember() {
         var net = NodeNet.ready(3)
-        let unlimited = net[1].core.stateLimit
+        let unlimited = net[1].base.stateLimit
         let full = DiskUsage(capacity: 1 << 30, free: 0)
         net.step(1, .diskUsage(DiskUsage(capacity: 1 << 40, free: 1 << 40)))
         net.step(3, .diskUsage(full))
         net.deliver()
-        #expect(net[1].core.stateLimit == unlimited)
+        #expect(net[1].base.stateLimit == unlimited)
         net.step(2, .diskUsage(full))
         net.deliver()
-        #expect(net[1].core.stateLimit == 0)
+        #expect(net[1].base.stateLimit == 0)
     }
 
     @Test("the smallest disk limits a node that is new or restarted, before any other measurement")
@@ -119,11 +119,11 @@ struct DiskSpaceTests {
         net.step(2, .diskUsage(DiskUsage(capacity: small, free: small)))
         net.connectAll()
         net.run(4_000)
-        #expect(net[1].isReady && net[1].core.stateLimit < small)
+        #expect(net[1].isReady && net[1].base.stateLimit < small)
         net.restart(1)
         net.step(1, .diskUsage(DiskUsage(capacity: large, free: large)))
         net.connectAll()
-        #expect(net[1].core.stateLimit < small)
+        #expect(net[1].base.stateLimit < small)
     }
 
     @Test("measurements survive a recording, and impossible sizes are malformed")

@@ -195,7 +195,7 @@ struct IsolationTests {
         try cluster.run(ServiceMessage(Batch([.queue("hoard", .purge)], key: "1")), as: "ann")
         try cluster.run(job("hoard", size: 100_000), as: "ann")
         #expect(
-            !cluster.state.isNearlyExhausted && cluster.net[2].core.admission.largestHolder == nil)
+            !cluster.state.isNearlyExhausted && cluster.net[2].base.admission.largestHolder == nil)
     }
 
     @Test(
@@ -245,7 +245,7 @@ struct IsolationTests {
         for wait in waits { cluster.net.step(1, .disconnected(wait.connection)) }
         #expect(cluster.net[1].pendingCount >= 20)
         try cluster.run(acquire("l"), as: "ben")
-        #expect(cluster.net[1].core.requests.endingWaits == 0)
+        #expect(cluster.net[1].base.requests.endingWaits == 0)
     }
 
     @Test("room list requests count toward their caller's share")
@@ -263,7 +263,7 @@ struct IsolationTests {
         #expect((4...8).contains(cluster.net[1].pendingCount))
         try cluster.run(acquire("l"), as: "ben")
         cluster.net.run(100)
-        #expect(cluster.net[1].core.clients.listLoads == CallerLoads())
+        #expect(cluster.net[1].base.clients.listLoads == CallerLoads())
     }
 
     @Test("the stored answers to waits stay small, however many there are", .long)

@@ -30,7 +30,7 @@ struct NodeRequestTests {
                 .reply(.registerFailed(key: "k", .unavailable)),
                 .chat(.globalRoomsList([], known)),
             ])
-        #expect(!net[id].core.requests.isWaiting(client) && !net.hasSpun)
+        #expect(!net[id].base.requests.isWaiting(client) && !net.hasSpun)
         #expect(net.marks.contains(.requestTimedOut))
     }
 
@@ -311,7 +311,7 @@ struct NodeRequestTests {
         let id = net.followers[0]
         let client = net.connectClient(id)
         for owner in UInt32(1)...3 {
-            let session = try #require(net[owner].core.session)
+            let session = try #require(net[owner].base.session)
             let request = RequestNumbering(
                 session: session, sequence: 1_000, acknowledgedBelow: .max)
             #expect(
@@ -363,7 +363,7 @@ struct NodeRequestTests {
         let id = net.followers[0]
         let client = net.connectClient(id)
         let session = net.openSession(id, client)
-        let own = net[id].core.session
+        let own = net[id].base.session
         for sequence in UInt64(1)...25 {
             let request = RequestNumbering(
                 session: session, sequence: sequence, acknowledgedBelow: sequence)
@@ -372,7 +372,7 @@ struct NodeRequestTests {
                     .reply(.registerWritten(key: "k", version: sequence))
                 ])
         }
-        #expect(net[id].core.session == own)
+        #expect(net[id].base.session == own)
     }
 
     @Test("an idle node keeps its session; a partitioned node loses it and its clients")
@@ -383,9 +383,9 @@ struct NodeRequestTests {
         let room = net.createRoom(leader, bob, "tea")
         _ = net.send(id, ann, .joinRoom(room: room, user: "ann", since: nil))
         _ = net.send(leader, bob, .joinRoom(room: room, user: "bob", since: nil))
-        let session = net[id].core.session
+        let session = net[id].base.session
         net.run(20_000)
-        #expect(net[id].core.session == session)
+        #expect(net[id].base.session == session)
         net.isolate(id)
         net.run(20_000)
         guard
@@ -396,7 +396,7 @@ struct NodeRequestTests {
         net.heal()
         net.run(3_000)
         #expect(net.received(id, ann).last == .closed(.serviceRestart))
-        #expect(net[id].core.session != session && net[id].isReady)
+        #expect(net[id].base.session != session && net[id].isReady)
     }
 
     @Test("a client that disconnects while there is no leader is removed from its rooms")

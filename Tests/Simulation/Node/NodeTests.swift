@@ -59,7 +59,7 @@ struct NodeStartTests {
         let net = NodeNet.ready()
         for id in UInt32(1)...3 {
             #expect(net[id].isReady)
-            #expect(net[id].core.session == net[1].state.nodeSession(of: node(id)))
+            #expect(net[id].base.session == net[1].state.nodeSession(of: node(id)))
         }
     }
 
@@ -102,13 +102,13 @@ struct NodeStartTests {
         let (client, room) = net.connectToNewRoom(id)
         _ = net.send(id, client, sendMessage(room, "ann", "hello"))
         let before = net.received(id, client).count
-        let session = net[id].core.session
+        let session = net[id].base.session
         net.restart(id)
         net.run(3_000)
         #expect(net.received(id, client).count == before)
         #expect(net[id].state.rollingDigest == net[net.leader].state.rollingDigest)
         // The session of the new boot ended the old session and its memberships.
-        #expect(net[id].core.session != session && net[id].isReady)
+        #expect(net[id].base.session != session && net[id].isReady)
         #expect(net[id].state.members(of: room) == [])
     }
 
@@ -136,7 +136,7 @@ struct NodeStartTests {
         let net = NodeNet.ready()
         let start = Instant.zero + .seconds(86_400)
         let node = try Node(net[1].configuration, durable: net.disks[0], now: start)
-        let time = node.core.clusterTime(at: start + .seconds(1))
+        let time = node.base.clusterTime(at: start + .seconds(1))
         #expect(time == node.state.stamp + .seconds(1))
     }
 
@@ -168,7 +168,7 @@ struct NodeStartTests {
         var net = NodeNet.ready { $0.limits.checkpointEntries = 4 }
         let id = net.followers[0]
         let client = net.connectClient(id)
-        net.nodes[Int(id) - 1].core.state.rollingDigest ^= 1
+        net.nodes[Int(id) - 1].base.state.rollingDigest ^= 1
         for value in UInt8(0)..<8 {
             net.step(id, .request(client, .readRegister(key: "k")))
             _ = net.send(id, client, write("k", [value], as: nil), for: 200)
@@ -451,8 +451,8 @@ struct NodeChatTests {
             if number == 150 { net.heal() }
             let answers = net.send(leader, bob, write("k\(number % 40)", [1], as: nil), for: 10)
             #expect(answers.count == 1)
-            if net[leader].core.storage.encoder != nil { taking += 1 }
-            if net[away].core.restoration.isSome { restoring += 1 }
+            if net[leader].base.storage.encoder != nil { taking += 1 }
+            if net[away].base.restoration.isSome { restoring += 1 }
             guard let taken = net[leader].raft.snapshot else { continue }
             let state = try ReplicatedState(snapshotChunks: taken.chunks, checkpointEntries: 1)
             #expect(state.applied == taken.point)
@@ -474,10 +474,10 @@ struct NodeChatTests {
         }
         let (away, leader) = (net.followers[0], net.leader)
         let bob = net.connectClient(leader)
-        for number in 0..<40 where net[away].core.storage.encoder == nil {
+        for number in 0..<40 where net[away].base.storage.encoder == nil {
             _ = net.createRoom(leader, bob, "room \(number)")
         }
-        let taking = net[away].core.storage.encoder?.point
+        let taking = net[away].base.storage.encoder?.point
         #expect(taking != nil)
         net.isolate(away)
         _ = net.send(leader, bob, write("k", [1], as: nil), for: 10)
@@ -490,7 +490,7 @@ struct NodeChatTests {
                 group: .main, term: net[leader].raft.term, body: .snapshotChunk(part))
             net.step(away, .peer(node(leader), .raft(message)))
         }
-        #expect(net[away].core.storage.encoder == nil)
+        #expect(net[away].base.storage.encoder == nil)
         net.run(1_000)
         #expect(net[away].state.applied == state.applied)
         #expect(net[away].raft.snapshot?.point == state.applied)

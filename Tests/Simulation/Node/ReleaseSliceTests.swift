@@ -116,7 +116,7 @@ struct ReleaseSliceTests {
         }
         #expect(host.node.state.rooms.membershipCount > StateLimits().itemsPerSlice)
         try host.step(.disconnected(client))
-        #expect(host.node.core.requests.waiting.count == 50)
+        #expect(host.node.base.requests.waiting.count == 50)
         while try host.advance() {}
         #expect(host.node.state.rooms.membershipCount == 0)
         #expect(host.node.state.waiting.isEmpty)

@@ -26,12 +26,12 @@ struct SnapshotSpaceTests {
         }
         #expect(net.error(of: ServiceMessage(Batch(sends)), net.connectClient(1)) == nil)
         let size = net[1].state.snapshotChunks().joined().count
-        #expect(net[1].core.storage.nextSnapshotBytes > 50_000 && size < 10_000)
+        #expect(net[1].base.storage.nextSnapshotBytes > 50_000 && size < 10_000)
         for free in [size - 1, size + 40_000] {
             net.run(5_000, by: 100)
             net.step(1, .diskUsage(DiskUsage(capacity: 1 << 30, free: free)))
             net.run(200)
-            #expect(net[1].core.storage.hasSpaceForSnapshot == (free > size))
+            #expect(net[1].base.storage.hasSpaceForSnapshot == (free > size))
         }
     }
 

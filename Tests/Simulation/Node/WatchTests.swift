@@ -45,7 +45,7 @@ struct WatchTests {
         #expect(net.received(2, watcher).count == 2)
         net.run(3_000)
         #expect(owners(net.received(2, watcher)) == [[], ["ann"], []])
-        #expect(!net.hasSpun && net[2].core.watches.count == 0)
+        #expect(!net.hasSpun && net[2].base.watches.count == 0)
     }
 
     @Test("the remaining time of a lease decreases even when nobody writes")
@@ -72,7 +72,7 @@ struct WatchTests {
         let known = net[1].state.fingerprint(of: lock)
         let watch = ClientRequest.watch(lock, known: known, wait: .seconds(60))
         for _ in 0..<WaitingCommands.limit { net.step(1, .request(net.connectClient(1), watch)) }
-        #expect(net[1].core.watches.count == WaitingCommands.limit)
+        #expect(net[1].base.watches.count == WaitingCommands.limit)
         let client = net.connectClient(1)
         let refused = ServerMessage.serviceFailed(
             service: lock.service, key: lock.key, .overloaded)
@@ -122,7 +122,7 @@ struct WatchTests {
         #expect(owners(net.received(1, patient)) == [[]])
         _ = net.send(1, gone, .watch(lock, known: known, wait: .seconds(60)))
         net.step(1, .disconnected(gone))
-        #expect(net[1].core.watches.count == 0)
+        #expect(net[1].base.watches.count == 0)
         _ = net.send(1, last, .watch(lock, known: known, wait: .seconds(60)))
         net.step(1, .drain)
         net.run(5_000)

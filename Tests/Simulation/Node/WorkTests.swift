@@ -134,7 +134,7 @@ struct WorkTests {
         for _ in 0..<8 { net.start(batch(job, times: 64), client) }
         net.run(6_000)
         let size = net[1].state.snapshotChunks().reduce(0) { $0 + $1.count }
-        #expect(size > 2 * net[1].state.byteCount && size <= net[1].core.storage.nextSnapshotBytes)
+        #expect(size > 2 * net[1].state.byteCount && size <= net[1].base.storage.nextSnapshotBytes)
     }
 
     @Test("repeated purges keep the groups of running jobs blocked until their leases end")

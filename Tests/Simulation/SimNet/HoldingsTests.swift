@@ -13,8 +13,8 @@ struct HoldingsTests {
         let client = net.connectClient(leader)
         net.step(leader, .request(client, write("k", [0x31], as: nil)))
         let names = Holdings.of(net[leader]).map(\.name)
-        #expect(names.contains("node.core.requests.commands"))
-        #expect(names.contains("node.core.requests.bytes"))
+        #expect(names.contains("node.base.requests.commands"))
+        #expect(names.contains("node.base.requests.bytes"))
         let new = try Node(net[leader].configuration, durable: DurableState(), now: .zero)
         #expect(Holdings.of(new).isEmpty)
     }

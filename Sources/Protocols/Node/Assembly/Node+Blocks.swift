@@ -7,38 +7,38 @@ extension Node {
 
     /// Nil unless a stale read of this query needs jobs that are evicted.
     package func deferredAnswer(to query: ServiceMessage, at now: Instant) -> DeferredAnswer? {
-        let missing = core.state.evictedPayloads(readBy: query)
+        let missing = base.state.evictedPayloads(readBy: query)
         guard !missing.isEmpty else { return nil }
         return DeferredAnswer(
-            missing: missing, query: query, services: core.state.services,
-            time: core.clusterTime(at: now))
+            missing: missing, query: query, services: base.state.services,
+            time: base.clusterTime(at: now))
     }
 
     mutating func onStorage(_ result: StorageResult) {
         func reportDamage(to client: ConnectionID?) {
-            if let client, core.clients.isOpen(client) {
-                _ = core.reject(.limit(.damagedData), client)
+            if let client, base.clients.isOpen(client) {
+                _ = base.reject(.limit(.damagedData), client)
             }
         }
-        for (waiter, isLoaded) in core.stepStorage(.disk(result)) {
+        for (waiter, isLoaded) in base.stepStorage(.disk(result)) {
             switch waiter {
             case .delivery(let room, let connection):
-                core.withContext {
+                base.withContext {
                     agents.chat.resumeDelivery(of: room, to: connection, isLoaded: isLoaded, &$0)
                 }
             case .inbox(let room, let user):
-                core.withContext {
+                base.withContext {
                     agents.chat.resumeNotice(of: room, to: user, isLoaded: isLoaded, &$0)
                 }
             case .read(let number):
                 guard !isLoaded else { continue }
-                reportDamage(to: core.requests.reads[number]?.client)
+                reportDamage(to: base.requests.reads[number]?.client)
                 abandonRead(number)
             case .command(let number):
                 guard !isLoaded else { continue }
-                reportDamage(to: core.requests.commands[number]?.client)
+                reportDamage(to: base.requests.commands[number]?.client)
                 abandon(number)
-            case .repack: core.withContext { agents.repacking.onBlockRead(isLoaded: isLoaded, &$0) }
+            case .repack: base.withContext { agents.repacking.onBlockRead(isLoaded: isLoaded, &$0) }
             // These look again by themselves.
             case .entry, .outbox, .call, .sweep: break
             }
@@ -51,9 +51,9 @@ extension Node {
         private var bytes = 0
 
         /// Adds an operation, and returns false if the bulk has become too large.
-        mutating func add(_ operation: ServiceMessage, _ core: inout NodeCore) -> Bool {
-            guard core.state.services.blockSizes.stored > 0 else { return true }
-            let needed = core.state.blocks(readBy: operation)
+        mutating func add(_ operation: ServiceMessage, _ base: inout NodeBase) -> Bool {
+            guard base.state.services.blockSizes.stored > 0 else { return true }
+            let needed = base.state.blocks(readBy: operation)
             for block in needed where names.insert(block.name).inserted {
                 bytes += block.name.length
             }

@@ -1,92 +1,92 @@
 /// The work that a node does at its deadline: timeouts, delayed requests and periodic maintenance.
 extension Node {
     mutating func onTick() {
-        core.maintenance.didResume(core.now)
-        core.answeredBytes = 0
-        core.workSinceTick = TickWork()
-        core.runStorage(.purge)
-        core.catchUpAfterPause()
-        core.stepRaft(.tick)
-        core.checkDisk()
-        core.runStorage(.snapshotPart)
-        guard core.halted == nil else { return }
+        base.maintenance.didResume(base.now)
+        base.answeredBytes = 0
+        base.workSinceTick = TickWork()
+        base.runStorage(.purge)
+        base.catchUpAfterPause()
+        base.stepRaft(.tick)
+        base.checkDisk()
+        base.runStorage(.snapshotPart)
+        guard base.halted == nil else { return }
         handleReplacedState()
-        if core.updateLeaderContact() { endWaits() }
+        if base.updateLeaderContact() { endWaits() }
         expireRequests()
-        while !core.isReplyBudgetSpent, let client = core.watches.overdue(core.now) {
-            core.endWatch(of: client)
+        while !base.isReplyBudgetSpent, let client = base.watches.overdue(base.now) {
+            base.endWatch(of: client)
         }
         // Entries and reads have a budget of their own, so that watches cannot starve them.
-        core.answeredBytes = 0
-        core.workSinceTick.requests = 0
+        base.answeredBytes = 0
+        base.workSinceTick.requests = 0
         endExpiredAccess()
-        core.withContext { agents.resume(&$0) }
+        base.withContext { agents.resume(&$0) }
         continueDraining()
-        guard core.halted == nil else { return }
-        core.expireState()
-        guard core.maintenance.isDue(core.now) else { return }
-        core.admission.removeIdleCallers(core.now)
-        core.recordRaftDemand()
-        core.splitBrain.endCheckIfDue(core.now)
-        core.reportFounding()
-        core.sendClusterStatus()
+        guard base.halted == nil else { return }
+        base.expireState()
+        guard base.maintenance.isDue(base.now) else { return }
+        base.admission.removeIdleCallers(base.now)
+        base.recordRaftDemand()
+        base.splitBrain.endCheckIfDue(base.now)
+        base.reportFounding()
+        base.sendClusterStatus()
         if notReady?.lasts == true { releaseClients() }
         // Entries that were committed before the cut can still make a request wait.
-        if core.isCutOff { endWaits() }
-        core.maintainSession()
-        core.maintainClockOrigin()
-        core.monitorLag()
-        core.announceMembers()
-        core.reportAccess()
-        core.withContext { agents.runPeriodicWork(&$0) }
-        core.proposePending(before: core.now - core.configuration.limits.proposalRetry)
-        core.detectFailures()
-        core.checkForRollback()
+        if base.isCutOff { endWaits() }
+        base.maintainSession()
+        base.maintainClockOrigin()
+        base.monitorLag()
+        base.announceMembers()
+        base.reportAccess()
+        base.withContext { agents.runPeriodicWork(&$0) }
+        base.proposePending(before: base.now - base.configuration.limits.proposalRetry)
+        base.detectFailures()
+        base.checkForRollback()
         continueRetirements()
-        if core.raft.role == .leader { core.maintainCluster(lastHolders: findLastHolders()) }
+        if base.raft.role == .leader { base.maintainCluster(lastHolders: findLastHolders()) }
     }
 
     /// Handles the requests that have waited for rewrites, or for their caller's budget, with the
     /// callers taking turns. This follows the applying of entries, which must not be starved.
     mutating func releaseDelayed() {
-        while let next = core.releaseRewrite() {
+        while let next = base.releaseRewrite() {
             onRequest(next.request, from: next.connection, mayDelay: false)
-            if core.isReplyBudgetSpent { break }
+            if base.isReplyBudgetSpent { break }
         }
-        while let next = core.releaseDelayed() {
+        while let next = base.releaseDelayed() {
             onRequest(next.request, from: next.connection)
-            if core.isReplyBudgetSpent { break }
+            if base.isReplyBudgetSpent { break }
         }
     }
 
     /// Abandons the requests that have timed out, and tells their clients what is known.
     private mutating func expireRequests() {
-        while let number = core.requests.overdueCommand(core.now) {
-            core.mark(.requestTimedOut)
+        while let number = base.requests.overdueCommand(base.now) {
+            base.mark(.requestTimedOut)
             timeOut(number)
         }
-        while let first = core.requests.reads.first, first.value.deadline <= core.now {
-            core.mark(.requestTimedOut)
+        while let first = base.requests.reads.first, first.value.deadline <= base.now {
+            base.mark(.requestTimedOut)
             abandonRead(first.key)
         }
-        for _ in 0..<core.configuration.state.itemsPerSlice {
-            guard let ticket = core.requests.waiting.overdue(core.now) else { break }
-            core.mark(.requestTimedOut)
-            if let pending = core.requests.waiting[ticket] { core.fail(pending, .outcomeUnknown) }
-            core.stopWaiting(ticket)
+        for _ in 0..<base.configuration.state.itemsPerSlice {
+            guard let ticket = base.requests.waiting.overdue(base.now) else { break }
+            base.mark(.requestTimedOut)
+            if let pending = base.requests.waiting[ticket] { base.fail(pending, .outcomeUnknown) }
+            base.stopWaiting(ticket)
         }
     }
 
     /// Abandons a command, unless it must succeed however long that takes.
     mutating func timeOut(_ number: UInt64) {
-        guard let pending = core.requests.commands[number] else { return }
+        guard let pending = base.requests.commands[number] else { return }
         // A cancellation is retried until it succeeds.
         let isCancel = if case .cancel = pending.operation { true } else { false }
-        let isKept = core.withContext {
+        let isKept = base.withContext {
             isCancel || agents.chat.shouldKeepRetrying(number, pending.mayHaveHappened, &$0)
         }
         if isKept {
-            core.requests.disableTimeout(number)
+            base.requests.disableTimeout(number)
         } else {
             abandonAndRevoke(number)
         }
@@ -94,37 +94,37 @@ extension Node {
 
     /// Abandons a command. If it is applied after all, its grants are revoked.
     mutating func abandonAndRevoke(_ number: UInt64) {
-        guard let pending = core.requests.commands[number] else { return }
+        guard let pending = base.requests.commands[number] else { return }
         abandon(number)
-        if pending.mayHaveHappened, let session = core.session {
-            core.revokeGrants(Ticket(session: session, sequence: number), pending)
+        if pending.mayHaveHappened, let session = base.session {
+            base.revokeGrants(Ticket(session: session, sequence: number), pending)
         }
     }
 
     /// Fails a read that no leader has confirmed.
     mutating func abandonRead(_ number: UInt64) {
-        guard let read = core.requests.removeRead(number) else { return }
+        guard let read = base.requests.removeRead(number) else { return }
         switch read.purpose {
         case .deliver(let late):
-            core.fail(late.command, .outcomeUnknown)
-            core.revokeUndelivered(late)
+            base.fail(late.command, .outcomeUnknown)
+            base.revokeUndelivered(late)
         case .answer(let query, let client):
-            if core.clients.isOpen(client) { core.refuse(query, .unavailable, to: client) }
+            if base.clients.isOpen(client) { base.refuse(query, .unavailable, to: client) }
         case .retry(let request, let client):
-            if core.clients.isOpen(client) {
-                core.emit(.reply(client, request.failure(.unavailable)))
+            if base.clients.isOpen(client) {
+                base.emit(.reply(client, request.failure(.unavailable)))
             }
-        case .notifyAgent: core.withContext { agents.chat.onReadFailed(number, &$0) }
+        case .notifyAgent: base.withContext { agents.chat.onReadFailed(number, &$0) }
         case .probe: break
         }
     }
 
     /// Abandons a command, and tells its client whether it may have been applied.
     mutating func abandon(_ number: UInt64) {
-        guard core.requests.commands.contains(number) else { return }
-        let pending = core.requests.removeCommand(number)
-        core.fail(pending, pending.mayHaveHappened ? .outcomeUnknown : .unavailable)
-        core.withContext {
+        guard base.requests.commands.contains(number) else { return }
+        let pending = base.requests.removeCommand(number)
+        base.fail(pending, pending.mayHaveHappened ? .outcomeUnknown : .unavailable)
+        base.withContext {
             agents.onAbandoned(number, mayHaveHappened: pending.mayHaveHappened, &$0)
         }
     }

@@ -11,7 +11,7 @@
 /// Nothing is answered before it is committed on a majority. A restarted node replays its log
 /// without replies, since it has no connections. See `NodeEffect` for the ordering rules.
 public struct Node: Machine {
-    public internal(set) var core: NodeCore
+    public internal(set) var base: NodeBase
     var agents: Agents
     /// When the node next needs a tick; updated after each step.
     public private(set) var deadline: Instant?
@@ -32,7 +32,7 @@ public struct Node: Machine {
         _ configuration: NodeConfiguration, taking durable: inout DurableState, now: Instant
     ) throws(StartRefusal) {
         defer { durable = DurableState() }
-        core = try NodeCore(configuration, services: Services.empty, durable: &durable, now: now)
+        base = try NodeBase(configuration, services: Services.empty, durable: &durable, now: now)
         agents = Agents(configuration, now)
         updateDeadline()
     }
@@ -40,139 +40,139 @@ public struct Node: Machine {
     public mutating func step(
         _ event: NodeEvent, at now: Instant, into out: inout Outbox<NodeEffect>
     ) {
-        if !core.explanations.isEmpty { core.explanations = [] }
-        guard core.halted == nil else { return }
+        if !base.explanations.isEmpty { base.explanations = [] }
+        guard base.halted == nil else { return }
         if case .paused(let pause) = event {
             // Any other work would prolong the pause.
-            core.onPaused(for: pause, at: now)
+            base.onPaused(for: pause, at: now)
             return updateDeadline()
         }
-        core.begin(now, &out)
-        let before = core.raft.status
+        base.begin(now, &out)
+        let before = base.raft.status
         handle(event)
         afterEvent(since: before)
         let isTick = if case .tick = event { true } else { false }
-        if isTick, core.halted == nil { releaseDelayed() }
-        if core.halted == nil { core.withContext { agents.afterStep(&$0) } }
-        if isTick, core.halted == nil { core.flushProposals() }
-        if isTick, core.halted == nil { core.runStorage(.retries) }
+        if isTick, base.halted == nil { releaseDelayed() }
+        if base.halted == nil { base.withContext { agents.afterStep(&$0) } }
+        if isTick, base.halted == nil { base.flushProposals() }
+        if isTick, base.halted == nil { base.runStorage(.retries) }
         // Most requests only read the state or join the next entry, which is no news for storage.
-        let isSettled = if case .request = event { core.isStorageSettled } else { false }
-        if !isSettled, core.halted == nil { core.runStorage(.blocks(isTick: isTick)) }
-        core.end(&out)
+        let isSettled = if case .request = event { base.isStorageSettled } else { false }
+        if !isSettled, base.halted == nil { base.runStorage(.blocks(isTick: isTick)) }
+        base.end(&out)
         updateDeadline()
     }
 
     /// The deadline is stored because drivers read it several times after each step.
     private mutating func updateDeadline() {
-        guard core.halted == nil else { return deadline = nil }
-        deadline = earliest(core.deadline, core.withContext { agents.deadline($0) })
+        guard base.halted == nil else { return deadline = nil }
+        deadline = earliest(base.deadline, base.withContext { agents.deadline($0) })
     }
 
     private mutating func handle(_ event: NodeEvent) {
         switch event {
         case .tick: onTick()
         case .peerUp(let peer):
-            core.emit(.send(peer, .hello(core.hello)))
+            base.emit(.send(peer, .hello(base.hello)))
             agents.images.onLinkChanged(peer)
         case .peerDown(let peer):
-            core.peering.forget(peer)
-            core.stepStorage(.peerDown(peer))
+            base.peering.forget(peer)
+            base.stepStorage(.peerDown(peer))
             agents.images.onLinkChanged(peer)
-        case .peer(let peer, .hello(let hello)): core.onHello(hello, from: peer)
+        case .peer(let peer, .hello(let hello)): base.onHello(hello, from: peer)
         case .peer(let peer, .raft(let message)):
-            core.failureDetector.recordContact(from: peer, at: core.now)
-            guard core.peering.accepts(peer), core.storage.hasSpace(for: message, at: core.now)
+            base.failureDetector.recordContact(from: peer, at: base.now)
+            guard base.peering.accepts(peer), base.storage.hasSpace(for: message, at: base.now)
             else { return }
             // A command's blocks are known to be readable only at the node that proposes it, which must
             // therefore stay until the others have applied it. After its removal, it would not.
-            if case .forward = message.body, !core.raft.others.contains(peer) { return }
-            if case .forward(_, let payload) = message.body, core.overtakesHistoryLimits(payload) {
+            if case .forward = message.body, !base.raft.others.contains(peer) { return }
+            if case .forward(_, let payload) = message.body, base.overtakesHistoryLimits(payload) {
                 return
             }
             guard case .snapshotChunk = message.body else {
-                return core.stepRaft(.message(peer, message))
+                return base.stepRaft(.message(peer, message))
             }
-            core.stepStorage(.snapshotChunk(peer, message))
+            base.stepStorage(.snapshotChunk(peer, message))
         case .peer(let peer, .assignID(let id)):
             // The node may have adopted the peer's cluster before the new ID arrived.
-            let isBlank = core.peering.founders.isEmpty && core.peering.restored == nil
-            if !core.raft.isMember, isBlank || core.peering.accepts(peer) {
-                core.halt(.renamed(id))
+            let isBlank = base.peering.founders.isEmpty && base.peering.restored == nil
+            if !base.raft.isMember, isBlank || base.peering.accepts(peer) {
+                base.halt(.renamed(id))
             }
-        case .peer(_, .removed): core.halt(.removed)
+        case .peer(_, .removed): base.halt(.removed)
         case .peer(let peer, .clusterStatus(let isLive)):
-            core.onClusterStatus(isLive: isLive, from: peer)
-        case .peer(let peer, .clock(let time, let term)): core.onClock(time, in: term, from: peer)
+            base.onClusterStatus(isLive: isLive, from: peer)
+        case .peer(let peer, .clock(let time, let term)): base.onClock(time, in: term, from: peer)
         case .peer(let peer, .deliveries(let caller, let work)):
-            if core.peering.accepts(peer) { core.charge(deliveries: Int(work), to: caller) }
+            if base.peering.accepts(peer) { base.charge(deliveries: Int(work), to: caller) }
         case .peer(let peer, .retirementReport(let report)):
-            if core.peering.accepts(peer) {
-                core.maintenance.retirements.record(report, from: peer)
+            if base.peering.accepts(peer) {
+                base.maintenance.retirements.record(report, from: peer)
             }
         case .peer(let peer, .storage(let message)):
-            if core.peering.accepts(peer) { core.stepStorage(.message(peer, message)) }
+            if base.peering.accepts(peer) { base.stepStorage(.message(peer, message)) }
         case .peer(let peer, _):
-            if core.peering.accepts(peer) { core.withContext { agents.onEvent(event, &$0) } }
-        case .persisted(let token): core.stepRaft(.persisted(token))
-        case .snapshotSaved(let token): core.stepRaft(.snapshotSaved(token))
-        case .storage(.bootClaimed): core.onBootClaimed()
+            if base.peering.accepts(peer) { base.withContext { agents.onEvent(event, &$0) } }
+        case .persisted(let token): base.stepRaft(.persisted(token))
+        case .snapshotSaved(let token): base.stepRaft(.snapshotSaved(token))
+        case .storage(.bootClaimed): base.onBootClaimed()
         case .storage(let result): onStorage(result)
-        case .diskUsage(let usage): core.onDiskUsage(usage)
+        case .diskUsage(let usage): base.onDiskUsage(usage)
         case .connected(let connection): onConnected(connection)
         case .access(let connection, let access, let lasts):
             onAccess(access, of: connection, lasts: lasts)
-        case .job(let connection, let lease): core.clients.setJob(lease, of: connection)
+        case .job(let connection, let lease): base.clients.setJob(lease, of: connection)
         case .request(let connection, let request):
-            if !core.delay(request, from: connection) { onRequest(request, from: connection) }
+            if !base.delay(request, from: connection) { onRequest(request, from: connection) }
         case .disconnected(let connection): onDisconnected(connection)
         case .backlog(let connection, let bytes): onBacklog(bytes, of: connection)
         case .wallClock(let reading): onWallClock(reading)
         case .drain: onDrain()
-        case .transfer(let target): core.stepRaft(.transfer(target))
-        case .found: core.maintenance.mustBootstrap = core.peering.mayFoundOnRequest
-        case .verifyBlocks: core.stepStorage(.verifyBlocks)
-        case .giveUpBlocks(let names): core.stepStorage(.giveUpBlocks(names))
+        case .transfer(let target): base.stepRaft(.transfer(target))
+        case .found: base.maintenance.mustBootstrap = base.peering.mayFoundOnRequest
+        case .verifyBlocks: base.stepStorage(.verifyBlocks)
+        case .giveUpBlocks(let names): base.stepStorage(.giveUpBlocks(names))
         // Agents handle all other events.
-        default: core.withContext { agents.onEvent(event, &$0) }
+        default: base.withContext { agents.onEvent(event, &$0) }
         }
     }
 
     /// Applies committed entries, then does the work that this has unblocked.
     private mutating func afterEvent(since before: RaftStatus) {
-        guard core.halted == nil else { return }
-        if core.maintenance.mustBootstrap { core.bootstrap(core.peering.presentFounders) }
+        guard base.halted == nil else { return }
+        if base.maintenance.mustBootstrap { base.bootstrap(base.peering.presentFounders) }
         handleReplacedState()
         applyCommitted()
-        guard core.halted == nil else { return }
-        core.updateFreshness()
-        core.continueClaim()
+        guard base.halted == nil else { return }
+        base.updateFreshness()
+        base.continueClaim()
         // Check even without new entries: the applied ones may only now be durable here.
-        core.runStorage(.snapshot)
-        if core.maintenance.mustPropose {
-            core.maintenance.mustPropose = false
-            core.proposePending(before: core.now)
+        base.runStorage(.snapshot)
+        if base.maintenance.mustPropose {
+            base.maintenance.mustPropose = false
+            base.proposePending(before: base.now)
         }
         // The session was opened by an entry proposed after this boot, so the log is complete up to
         // it.
-        if core.session != nil, core.raft.isInRepair {
-            core.stepRaft(.rejoined(at: core.state.applied.index))
+        if base.session != nil, base.raft.isInRepair {
+            base.stepRaft(.rejoined(at: base.state.applied.index))
         }
-        let status = core.raft.status
+        let status = base.raft.status
         if status != before {
-            core.emit(
+            base.emit(
                 .note(.roleChanged(status.role, status.term, leader: status.leader)))
-            if status.role == .leader { core.lag.reset() }
-            core.forgetClocksAfterCampaign()
-            if status.leader != nil { core.proposePending(before: core.now) }
+            if status.role == .leader { base.lag.reset() }
+            base.forgetClocksAfterCampaign()
+            if status.leader != nil { base.proposePending(before: base.now) }
         }
-        while core.raft.leader != nil, core.session != nil,
-            let number = core.requests.releaseHeldBack(
-                limit: core.configuration.state.outcomesPerSession)
+        while base.raft.leader != nil, base.session != nil,
+            let number = base.requests.releaseHeldBack(
+                limit: base.configuration.state.outcomesPerSession)
         {
-            core.propose(number)
+            base.propose(number)
         }
-        core.releasePreloaded()
+        base.releasePreloaded()
         answerReads()
     }
 
@@ -181,64 +181,64 @@ public struct Node: Machine {
     /// Applies a bounded number of committed entries.
     private mutating func applyCommitted() {
         // Entries after a snapshot wait until it is restored.
-        guard !core.restoration.isSome, core.state.applied.index < core.raft.commitIndex else {
+        guard !base.restoration.isSome, base.state.applied.index < base.raft.commitIndex else {
             return
         }
-        var budget = core.configuration.limits.applyBatch
-        while core.state.applied.index < core.raft.commitIndex {
-            guard budget > 0, !core.isReplyBudgetSpent,
-                core.workSinceTick.entries <= core.workPerTick
+        var budget = base.configuration.limits.applyBatch
+        while base.state.applied.index < base.raft.commitIndex {
+            guard budget > 0, !base.isReplyBudgetSpent,
+                base.workSinceTick.entries <= base.workPerTick
             else {
-                return core.maintenance.scheduleResume(core.now)
+                return base.maintenance.scheduleResume(base.now)
             }
-            let index = core.state.applied.index.next
-            guard let entry = core.raft.log.entry(at: index) else {
-                preconditionFailure("\(core.configuration.id) holds no entry \(index) to apply")
+            let index = base.state.applied.index.next
+            guard let entry = base.raft.log.entry(at: index) else {
+                preconditionFailure("\(base.configuration.id) holds no entry \(index) to apply")
             }
-            core.stepStorage(.prepare(entry))
-            guard core.storage.mayApply else { break }
+            base.stepStorage(.prepare(entry))
+            guard base.storage.mayApply else { break }
             ApplyProbe.observer?(index)
             defer { ApplyProbe.observer?(.zero) }
-            core.appliedAt = core.now
+            base.appliedAt = base.now
             // Large entries, such as batches, use more of the budget.
             budget -= 1 + entry.payload.count >> 9
-            let version = core.state.clusterVersion
-            let isMetered = core.needsLedger(adding: entry.payload.count)
-            var report = core.state.apply(entry, into: &effects, isMetered: isMetered)
+            let version = base.state.clusterVersion
+            let isMetered = base.needsLedger(adding: entry.payload.count)
+            var report = base.state.apply(entry, into: &effects, isMetered: isMetered)
             updateHeadroom(report.stateChanges)
-            core.admission.updateLedger(report.stateChanges, isMetered: isMetered)
-            if version == FirstVersion.number, core.state.clusterVersion != version {
+            base.admission.updateLedger(report.stateChanges, isMetered: isMetered)
+            if version == FirstVersion.number, base.state.clusterVersion != version {
                 // Version 1 refuses a current snapshot, whereas it would silently skip newer
                 // entries.
-                core.storage.forceSnapshot()
+                base.storage.forceSnapshot()
             }
-            core.storage.recordApplied(bytes: entry.size, changedKeys: report.changed.count)
-            core.merge(report.marks)
-            if let index = report.mismatch { return core.halt(.diverged(at: index)) }
+            base.storage.recordApplied(bytes: entry.size, changedKeys: report.changed.count)
+            base.merge(report.marks)
+            if let index = report.mismatch { return base.halt(.diverged(at: index)) }
             if entry.kind == .clusterVersion {
-                let version = core.state.clusterVersion
-                guard version <= core.configuration.versions.upperBound else {
-                    return core.halt(.outdated(version))
+                let version = base.state.clusterVersion
+                guard version <= base.configuration.versions.upperBound else {
+                    return base.halt(.outdated(version))
                 }
-                core.emit(.note(.clusterVersion(version)))
-                if core.session == nil { core.maintainSession() }
-                core.maintainClockOrigin()
+                base.emit(.note(.clusterVersion(version)))
+                if base.session == nil { base.maintainSession() }
+                base.maintainClockOrigin()
             }
             if entry.kind == .membership { onMembersChanged() }
             performEffects(charging: &report.charges)
-            core.finishWork(report)
+            base.finishWork(report)
             if report.changed.contains(where: { $0.service == Members.number }) {
-                core.revalidatePeers()
+                base.revalidatePeers()
                 followAccessRecord()
             }
-            core.wakeWatchers(of: report.changed)
-            core.withContext { agents.onKeysChanged(report.changed, &$0) }
+            base.wakeWatchers(of: report.changed)
+            base.withContext { agents.onKeysChanged(report.changed, &$0) }
             if report.changed.contains(where: { $0.service == Images.number }) {
-                core.stepStorage(.imagesChanged)
+                base.stepStorage(.imagesChanged)
             }
             if ReplicatedState.mayRevoke(report.changed) { endRevokedAccess() }
         }
-        core.expireState()
+        base.expireState()
     }
 
     private mutating func performEffects(charging charges: inout [Work.Charge]) {
@@ -246,7 +246,7 @@ public struct Node: Machine {
         effects.swapEvents(with: &events)
         for position in effects.list.indices {
             onStateEffect(effects.list[position], &events)
-            let work = exchange(&core.workSinceTick.deliveries, with: 0)
+            let work = exchange(&base.workSinceTick.deliveries, with: 0)
             if work > 0, let index = charges.firstIndex(where: { $0.effects.contains(position) }) {
                 charges[index].deliveries += work
             }
@@ -256,39 +256,39 @@ public struct Node: Machine {
     }
 
     private mutating func onMembersChanged() {
-        core.membersChanged()
-        core.inspect { agents.images.onMembersChanged($0) }
+        base.membersChanged()
+        base.inspect { agents.images.onMembersChanged($0) }
     }
 
     private mutating func onStateEffect(_ effect: EntryEffects.Effect, _ events: inout [RoomEvent])
     {
         switch effect {
         case .outcome(let ticket, let outcome):
-            guard core.mayAwait(ticket) else { return }
+            guard base.mayAwait(ticket) else { return }
             onOutcome(outcome.unpacked(from: effects.answers.bytes), ticket)
         case .nodeSessionOpened(let node, let boot, let opened):
-            let configuration = core.configuration
-            if node == configuration.id, !core.withdrawIfOutdatedCopy(), boot == configuration.boot
+            let configuration = base.configuration
+            if node == configuration.id, !base.withdrawIfOutdatedCopy(), boot == configuration.boot
             {
-                core.session = opened
-                core.calibrateClock()
-                core.stepStorage(.memberCaughtUp)
+                base.session = opened
+                base.calibrateClock()
+                base.stepStorage(.memberCaughtUp)
                 reviewEarlyCommands()
-                core.reportAccess()
-                core.proposePending(before: core.now)
-                core.maintainClockOrigin()
+                base.reportAccess()
+                base.proposePending(before: base.now)
+                base.maintainClockOrigin()
             } else {
-                core.stepStorage(.memberCaughtUp)
+                base.stepStorage(.memberCaughtUp)
             }
         case .nodeSessionEnded(_, let ended):
-            if ended == core.session {
+            if ended == base.session {
                 loseSession()
             } else {
-                core.withContext { agents.chat.onPeerSessionEnded(&$0) }
+                base.withContext { agents.chat.onPeerSessionEnded(&$0) }
             }
         case .event(let index):
             events.withElement(at: index) { event in
-                core.withContext { agents.chat.onStateEvent(event, &$0) }
+                base.withContext { agents.chat.onStateEvent(event, &$0) }
             }
         }
     }
@@ -296,73 +296,73 @@ public struct Node: Machine {
     private mutating func onOutcome(_ reported: Outcome, _ ticket: Ticket) {
         // A node that has just started cannot tell how old this outcome is. Client-numbered
         // requests are proposed again once the node has a session.
-        guard core.clock != nil || core.session != nil else { return }
+        guard base.clock != nil || base.session != nil else { return }
         // The log may contain a command several times. For one that waits or has waited, the ticket
         // has the real outcome, not the later copy.
-        let outcome = core.state.sessions.tickets.outcome(of: ticket) ?? reported
-        let number = core.requests.number(of: ticket, nodeSession: core.session)
-        let isPending = number.map { core.requests.commands.contains($0) } ?? false
-        let isWaiting = core.requests.waiting.contains(ticket)
+        let outcome = base.state.sessions.tickets.outcome(of: ticket) ?? reported
+        let number = base.requests.number(of: ticket, nodeSession: base.session)
+        let isPending = number.map { base.requests.commands.contains($0) } ?? false
+        let isWaiting = base.requests.waiting.contains(ticket)
         if isWaiting, !isPending {
-            guard outcome != .waiting, let pending = core.requests.removeWaiting(ticket) else {
+            guard outcome != .waiting, let pending = base.requests.removeWaiting(ticket) else {
                 return
             }
             if retryIfUnread(pending, outcome) { return }
             // The node may have been partitioned for long, and another client may hold the lock by now.
-            core.submitRead(
+            base.submitRead(
                 .deliver(LateAnswer(ticket: ticket, command: pending, outcome: outcome)))
             return
         }
         // The client may have retried over another connection. The newest request gets the answer.
-        if isWaiting { _ = core.requests.removeWaiting(ticket) }
-        if let number, core.continueBulk(number, after: outcome) { return }
+        if isWaiting { _ = base.requests.removeWaiting(ticket) }
+        if let number, base.continueBulk(number, after: outcome) { return }
         guard let number, isPending else {
-            if ticket.session == core.session {
-                core.withContext { agents.chat.onLateOutcome(of: ticket.sequence, outcome, &$0) }
+            if ticket.session == base.session {
+                base.withContext { agents.chat.onLateOutcome(of: ticket.sequence, outcome, &$0) }
             }
             return
         }
-        let pending = core.requests.removeCommand(number)
-        core.calibrateClock(by: pending)
-        if outcome == .waiting { return core.wait(ticket, pending) }
+        let pending = base.requests.removeCommand(number)
+        base.calibrateClock(by: pending)
+        if outcome == .waiting { return base.wait(ticket, pending) }
         guard let client = pending.client else {
-            return core.withContext { agents.onOutcome(outcome, of: number, &$0) }
+            return base.withContext { agents.onOutcome(outcome, of: number, &$0) }
         }
-        if core.mayAnswer(pending, client) {
+        if base.mayAnswer(pending, client) {
             if retryIfUnread(pending, outcome) { return }
-            let isDeferred = core.awaitsBlocks(
+            let isDeferred = base.awaitsBlocks(
                 for: LateAnswer(ticket: ticket, command: pending, outcome: outcome))
-            if !isDeferred { core.answer(pending, outcome, to: client) }
+            if !isDeferred { base.answer(pending, outcome, to: client) }
         } else {
-            core.fail(pending, .unauthenticated)
-            core.revokeGrants(ticket, pending)
+            base.fail(pending, .unauthenticated)
+            base.revokeGrants(ticket, pending)
         }
     }
 
     /// Answers the reads whose index is applied.
     private mutating func answerReads() {
-        while !core.isReplyBudgetSpent {
-            guard !core.requests.reads.isEmpty else { return }
-            guard let (number, read) = core.requests.nextRead(at: core.state.applied.index) else {
+        while !base.isReplyBudgetSpent {
+            guard !base.requests.reads.isEmpty else { return }
+            guard let (number, read) = base.requests.nextRead(at: base.state.applied.index) else {
                 return
             }
-            if core.awaitsBlocks(for: read, number: number) { continue }
+            if base.awaitsBlocks(for: read, number: number) { continue }
             switch read.purpose {
             case .deliver(let late):
-                core.workSinceTick.requests += Work.lateAnswer
-                core.deliver(late)
+                base.workSinceTick.requests += Work.lateAnswer
+                base.deliver(late)
             case .answer(let query, let client):
-                if core.hasLostAccess(client) {
-                    core.refuse(query, .unauthenticated, to: client)
+                if base.hasLostAccess(client) {
+                    base.refuse(query, .unauthenticated, to: client)
                 } else {
-                    core.answer(query, to: client)
+                    base.answer(query, to: client)
                 }
             case .retry(let request, let client): onRequest(request, from: client, isCaughtUp: true)
-            case .notifyAgent: core.withContext { agents.chat.onReadReady(number, &$0) }
-            case .probe: core.onProbeAnswered(number)
+            case .notifyAgent: base.withContext { agents.chat.onReadReady(number, &$0) }
+            case .probe: base.onProbeAnswered(number)
             }
         }
-        core.maintenance.scheduleResume(core.now)
+        base.maintenance.scheduleResume(base.now)
     }
 
     // MARK: Installed snapshots
@@ -370,50 +370,50 @@ public struct Node: Machine {
     /// Reconciles the session, requests and agents after a snapshot has replaced the state, so that
     /// no client sees a gap.
     mutating func handleReplacedState() {
-        guard let replaced = core.replacedState.take() else { return }
+        guard let replaced = base.replacedState.take() else { return }
         // First, because the snapshot may have news that only tokens may read.
         followAccessRecord()
-        core.withContext { agents.chat.onStateReplaced(from: replaced.value, &$0) }
+        base.withContext { agents.chat.onStateReplaced(from: replaced.value, &$0) }
         let restored =
-            core.withdrawIfOutdatedCopy()
+            base.withdrawIfOutdatedCopy()
             ? nil
-            : core.state.openSession(
-                of: core.configuration.id, boot: core.configuration.boot)
-        if core.session != nil, core.session != restored { loseSession() }
-        if exchange(&core.session, with: restored) == nil, restored != nil {
-            core.stepStorage(.memberCaughtUp)
+            : base.state.openSession(
+                of: base.configuration.id, boot: base.configuration.boot)
+        if base.session != nil, base.session != restored { loseSession() }
+        if exchange(&base.session, with: restored) == nil, restored != nil {
+            base.stepStorage(.memberCaughtUp)
             reviewEarlyCommands()
         }
-        if restored != nil { core.calibrateClock() }
+        if restored != nil { base.calibrateClock() }
         // The state has the outcomes of requests decided within the snapshot. Propose the rest
         // again.
-        core.requests.resetProposals()
+        base.requests.resetProposals()
         answerFromSnapshot()
-        core.withContext { agents.afterStateReplaced(&$0) }
+        base.withContext { agents.afterStateReplaced(&$0) }
         endRevokedAccess()
         onMembersChanged()
         // Anything may have changed.
-        for connection in core.watches.connections { core.endWatch(of: connection) }
-        core.maintenance.mustPropose = true
+        for connection in base.watches.connections { base.endWatch(of: connection) }
+        base.maintenance.mustPropose = true
     }
 
     /// Answers the requests that were decided within a snapshot. Proposing all of them again would
     /// grow the leader's log, which could trigger another snapshot, and so on forever.
     private mutating func answerFromSnapshot() {
-        for number in core.requests.proposedCommands {
-            guard let pending = core.requests.commands[number],
-                let session = pending.numbering?.session ?? core.session
+        for number in base.requests.proposedCommands {
+            guard let pending = base.requests.commands[number],
+                let session = pending.numbering?.session ?? base.session
             else { continue }
             let ticket = Ticket(session: session, sequence: pending.numbering?.sequence ?? number)
-            guard let outcome = core.state.sessions.outcome(of: ticket) else { continue }
+            guard let outcome = base.state.sessions.outcome(of: ticket) else { continue }
             onOutcome(outcome, ticket)
         }
-        for ticket in core.requests.waiting.tickets {
-            if let outcome = core.state.sessions.outcome(of: ticket) {
+        for ticket in base.requests.waiting.tickets {
+            if let outcome = base.state.sessions.outcome(of: ticket) {
                 onOutcome(outcome, ticket)
-            } else if let pending = core.requests.waiting[ticket] {
-                core.fail(pending, .outcomeUnknown)
-                core.stopWaiting(ticket)
+            } else if let pending = base.requests.waiting[ticket] {
+                base.fail(pending, .outcomeUnknown)
+                base.stopWaiting(ticket)
             }
         }
     }
@@ -421,12 +421,12 @@ public struct Node: Machine {
     /// The node's session has ended, along with everything its clients held through it. They must
     /// reconnect.
     private mutating func loseSession() {
-        core.mark(.nodeSessionSuperseded)
-        core.session = nil
-        for number in core.requests.proposedCommands { abandon(number) }
-        for ticket in core.requests.waiting.tickets {
-            if let pending = core.requests.removeWaiting(ticket) {
-                core.fail(pending, .outcomeUnknown)
+        base.mark(.nodeSessionSuperseded)
+        base.session = nil
+        for number in base.requests.proposedCommands { abandon(number) }
+        for ticket in base.requests.waiting.tickets {
+            if let pending = base.requests.removeWaiting(ticket) {
+                base.fail(pending, .outcomeUnknown)
             }
         }
         closeAll()

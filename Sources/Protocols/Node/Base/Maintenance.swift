@@ -76,7 +76,7 @@ package struct Maintenance: Equatable, Sendable {
     }
 }
 
-extension NodeCore {
+extension NodeBase {
     // MARK: The node's own session
 
     /// Opens the node's session, or renews it after a third of its lifetime without a command.

@@ -18,7 +18,7 @@ struct ClockWitness: Equatable, Sendable {
 /// ```
 ///
 /// So an election takes no further round trip or entry, and the leader need not have applied its log.
-extension NodeCore {
+extension NodeBase {
     /// An origin is recorded this much too late, so that jitter does not require a new one.
     private static let originMargin: Int64 = 50
     /// An origin that is more than this too late is recorded again. Both are in milliseconds.

@@ -2,7 +2,7 @@
 ///
 /// These are replicated and part of the digest, so they have only a code. The cause is looked up in
 /// the state just before the reply. It reveals nothing that the caller may not read.
-extension NodeCore {
+extension NodeBase {
     /// Call it before the reply that reports the error.
     package mutating func explain(
         _ error: RequestError, of use: @autoclosure () -> RoomUse?, to connection: ConnectionID,

@@ -1,7 +1,7 @@
 // What is true of a node's requests, clients and peers between two steps. `wakeAt` is the time of
 // the node's next tick.
 
-extension NodeCore {
+extension NodeBase {
     /// The invariants that take constant time.
     package func checkInvariants(_ check: inout Invariants, wakeAt: Instant) {
         raft.checkInvariants(&check)

@@ -1,6 +1,6 @@
 /// Lets the simulator shrink the blocks of in-memory collections, so that short runs split and merge
 /// them. See `Node.shrinkBlocks(to:)`.
-extension NodeCore {
+extension NodeBase {
     package mutating func shrinkBlocks(to length: Int) {
         raft.shrinkBlocks(to: length)
         state.sessions.shrinkBlocks(to: length)

@@ -2,7 +2,7 @@
 ///
 /// During a step it holds the current time and collects the effects. Agents see only its
 /// `AgentContext`.
-public struct NodeCore: Equatable, Sendable {
+public struct NodeBase: Equatable, Sendable {
     /// Only its `access` ever changes.
     public private(set) var configuration: NodeConfiguration
     public internal(set) var raft: Raft
@@ -148,7 +148,7 @@ public struct NodeCore: Equatable, Sendable {
         emit(.halt(reason))
     }
 
-    /// When the core next needs a tick.
+    /// When the base next needs a tick.
     package var deadline: Instant {
         var earliest = maintenance.deadline
         if let time = raft.deadline { earliest = min(earliest, time) }

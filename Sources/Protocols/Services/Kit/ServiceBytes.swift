@@ -16,7 +16,7 @@ public protocol ServiceBytes: Equatable, Sendable {
     var summary: ServiceSummary { get }
 }
 
-/// The properties of a `Service` that the core reads after each change.
+/// The properties of a `Service` that the base reads after each change.
 public struct ServiceSummary: Sendable {
     package var byteCount = 0, nominalByteCount = 0, snapshotExcess = 0
     package var payloadSizes = BlockSizes()

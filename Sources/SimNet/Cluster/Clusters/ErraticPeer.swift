@@ -145,7 +145,7 @@ package struct ErraticPeer: Sendable {
         if lastCall == nil || !prng.chance(1, in: 8) {
             let cluster = prng.int(in: 0..<clusters)
             let (call, context) = drawCall(
-                worlds[cluster].nodes[0].core.state.rooms.table.map(\.key))
+                worlds[cluster].nodes[0].base.state.rooms.table.map(\.key))
             lastCall = (cluster, call, context)
         }
         guard let (cluster, call, context) = lastCall else { return nil }

@@ -23,7 +23,7 @@ extension World {
     package mutating func beginRecordingPairs() { pairs = PairRecorder() }
 
     mutating func recordPairs(before event: NodeEvent, _ host: Int) {
-        let applied = Int(nodes[host].core.state.applied.index.rawValue)
+        let applied = Int(nodes[host].base.state.applied.index.rawValue)
         pairs?.applied = applied
         guard case .request(let connection, let request) = event, var recorder = pairs.take()
         else { return }
@@ -42,7 +42,7 @@ extension World {
                 .withWatcher: others.count > waiters,
                 .inBurst: recent.flatMap(\.operations).contains { $0.object == operation.object },
             ])
-            let modes = nodes[host].core.state.modes(for: operation)
+            let modes = nodes[host].base.state.modes(for: operation)
             recorder.coverage.record(
                 operation, atNode.union(operation.packaging).union(company).union(modes))
         }
@@ -58,16 +58,16 @@ extension World {
 
     mutating func recordPairs(after effects: [NodeEffect], _ host: Int) {
         guard var recorder = pairs.take() else { return }
-        while recorder.log.count < nodes[host].core.state.applied.index.rawValue {
+        while recorder.log.count < nodes[host].base.state.applied.index.rawValue {
             let index = LogIndex(UInt64(recorder.log.count + 1))
             let entry =
-                nodes[host].core.raft.log.entry(at: index)
+                nodes[host].base.raft.log.entry(at: index)
                 ?? checkers.writtenLog(of: hosts[host].id).entry(at: index)
             recorder.log.append(entry?.kind == .command ? entry?.payload ?? [] : [])
         }
         for effect in effects {
             switch effect {
-            case .note(.snapshotInstalled(let point, _)) where nodes[host].core.clients.count > 0:
+            case .note(.snapshotInstalled(let point, _)) where nodes[host].base.clients.count > 0:
                 recorder.interests.removeAll { !isConnected($0) }
                 recorder.onSnapshot(through: point.index, host)
             case .reply(let connection, let message): recorder.onReply(message, connection, host)

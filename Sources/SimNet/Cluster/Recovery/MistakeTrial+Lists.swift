@@ -15,7 +15,7 @@ extension MistakeTrial {
         restart(emptied, withList: true)
         try wait { world in
             world.hosts[emptied].id != oldID
-                && world.nodes[others[0]].core.desiredMembers?[world.hosts[emptied].id] != nil
+                && world.nodes[others[0]].base.desiredMembers?[world.hosts[emptied].id] != nil
         }
         let newID = world.hosts[emptied].id
         let lone = others[0]

@@ -37,11 +37,11 @@ extension Recorder {
         var span = Timeline.Span(host: host, status: current.status)
         span.boot = current.boot
         if current.status == 0 {
-            span.band = world.nodes[host].core.raft.role.rawValue
-            span.color = world.nodes[host].core.raft.term.rawValue
-            span.leader = world.nodes[host].core.raft.leader?.rawValue ?? 0
-            current.commit = world.nodes[host].core.raft.commitIndex.rawValue
-            current.applied = world.nodes[host].core.state.applied.index.rawValue
+            span.band = world.nodes[host].base.raft.role.rawValue
+            span.color = world.nodes[host].base.raft.term.rawValue
+            span.leader = world.nodes[host].base.raft.leader?.rawValue ?? 0
+            current.commit = world.nodes[host].base.raft.commitIndex.rawValue
+            current.applied = world.nodes[host].base.state.applied.index.rawValue
         }
         timeline.observe(span, at: now)
         let before = lastObserved.nodeStates[host]

@@ -156,9 +156,9 @@ public struct ScenarioRun: Sendable {
             }
         }
         guard status == .up else { return }
-        let role = world.nodes[host].core.raft.role
-        let term = world.nodes[host].core.raft.term
-        let commitIndex = world.nodes[host].core.raft.commitIndex
+        let role = world.nodes[host].base.raft.role
+        let term = world.nodes[host].base.raft.term
+        let commitIndex = world.nodes[host].base.raft.commitIndex
         if role != nodeStates[host].role || (role == .leader && term != nodeStates[host].term) {
             let previousRole = nodeStates[host].role
             nodeStates[host].role = role
@@ -234,7 +234,7 @@ public struct ScenarioRun: Sendable {
     }
 
     private func leads(_ host: Int) -> Bool {
-        world.environment.hosts[host].status == .up && world.nodes[host].core.raft.role == .leader
+        world.environment.hosts[host].status == .up && world.nodes[host].base.raft.role == .leader
     }
 }
 

@@ -110,7 +110,7 @@ extension World {
             return DataFile.packNumber(file) != nil
         case .watchOverdue:
             let localTime = environment.hosts[host].clock.monotonic(at: now)
-            return nodes[host].core.watches.overdue(localTime) != nil
+            return nodes[host].base.watches.overdue(localTime) != nil
         }
     }
 }

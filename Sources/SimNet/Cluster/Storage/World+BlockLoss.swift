@@ -4,7 +4,7 @@ extension World {
     mutating func destroyBlock(_ host: Int) {
         let isIdle = hosts.indices.allSatisfy {
             isHealthy($0) && hosts[$0].storage.backgroundJobs.isEmpty && nodes[$0].pendingCount == 0
-                && nodes[$0].core.raft.log.lastIndex == checkers.lastCommitted
+                && nodes[$0].base.raft.log.lastIndex == checkers.lastCommitted
         }
         guard isIdle else { return }
         let candidates = expendableBlocks(host)
@@ -24,8 +24,8 @@ extension World {
     /// The blocks that every node has only in its packs, and whose clients expect losses.
     private func expendableBlocks(_ host: Int) -> [BlockReference] {
         let names = Self.archiveRooms + (0..<options.load.scripted).flatMap(plan.rooms(of:))
-        let rooms = names.compactMap(nodes[host].core.state.rooms.room(named:))
-        return nodes[host].core.state.storedBlocks.filter { block in
+        let rooms = names.compactMap(nodes[host].base.state.rooms.room(named:))
+        return nodes[host].base.state.storedBlocks.filter { block in
             if case .history(let room) = block.owner, !rooms.contains(room) { return false }
             return nodes.allSatisfy { $0.state.isEvicted(block) }
         }
@@ -49,7 +49,7 @@ extension World {
             }
             return
         }
-        let candidates = nodes[host].core.state.storedBlocks.filter { block in
+        let candidates = nodes[host].base.state.storedBlocks.filter { block in
             nodes.allSatisfy { $0.state.isEvicted(block) }
         }
         guard !candidates.isEmpty else { return }
@@ -80,7 +80,7 @@ extension World {
                     && backupStream.chance(UInt64(min(options.load.pace, 4)), in: 4)
         else { return }
         let lost = destroyed.blocks + removals.lostBlocks
-        let reported = nodes[host].core.damagedBlocks(limit: 100)
+        let reported = nodes[host].base.damagedBlocks(limit: 100)
         for block in reported
         where block.possibleHolders.isEmpty && !lost.contains(block.name) {
             // The node with the last copy frees it once its own state no longer needs it.
@@ -92,8 +92,8 @@ extension World {
                 World.blocks,
                 "\(hosts[host].id) would give up \(block.name), of which a copy is left")
         }
-        if let entry = nodes[host].core.stalledEntry, !destroyed.blocks.isEmpty,
-            entry > destroyed.index, nodes.allSatisfy({ $0.core.stalledEntry == entry })
+        if let entry = nodes[host].base.stalledEntry, !destroyed.blocks.isEmpty,
+            entry > destroyed.index, nodes.allSatisfy({ $0.base.stalledEntry == entry })
         {
             fail(World.blocks, "entry \(entry.rawValue) was proposed although its block was lost")
         }
@@ -102,7 +102,7 @@ extension World {
         let isAnyoneGone =
             !environment.hosts.allSatisfy(\.isCore)
             || !reported.flatMap(\.possibleHolders).allSatisfy(hosts.map(\.id).contains)
-        if isAnyoneGone || nodes[host].core.stalledEntry != nil {
+        if isAnyoneGone || nodes[host].base.stalledEntry != nil {
             for name in lost + strandedBlocks { overwriteCopies(of: name, host) { _ in } }
         }
         hosts[host].packs.noticed = hosts[host].packs.unreadable
@@ -111,7 +111,7 @@ extension World {
     }
 
     private mutating func giveUp(blocks names: [BlockName], _ host: Int) {
-        let unrecoverable = nodes[host].core.damagedBlocks(limit: .max / 2)
+        let unrecoverable = nodes[host].base.damagedBlocks(limit: .max / 2)
             .filter(\.possibleHolders.isEmpty).map(\.loss)
         for case .giveUp(let loss) in operations(after: .giveUpBlocks(names), host)
         where !unrecoverable.contains(loss) {
@@ -121,9 +121,9 @@ extension World {
 
     /// Steps a node, and returns what it has submitted for itself.
     mutating func operations(after event: NodeEvent, _ host: Int) -> [Operation] {
-        let last = nodes[host].core.requests.commands.last?.key ?? 0
+        let last = nodes[host].base.requests.commands.last?.key ?? 0
         step(host, event)
-        return nodes[host].core.requests.commands
+        return nodes[host].base.requests.commands
             .filter { $0.key > last && $0.value.client == nil }.map(\.value.operation)
     }
 
@@ -133,7 +133,7 @@ extension World {
         guard options.lastCopyPeriod > .zero, options.load.changesMembers else { return false }
         let absent = hosts.indices.filter { !environment.hosts[$0].isCore }.map { hosts[$0].id }
         return !absent.isEmpty
-            && coreHosts.flatMap { nodes[$0].core.damagedBlocks(limit: 100) }.contains { block in
+            && coreHosts.flatMap { nodes[$0].base.damagedBlocks(limit: 100) }.contains { block in
                 block.possibleHolders.contains(where: absent.contains)
                     && !hosts.indices.contains { hasGoodCopy(of: block.name, $0) }
             }

@@ -36,7 +36,7 @@ extension World {
         if options.disks.areSmall,
             hosts.indices.allSatisfy({ mustServe($0) && !isExcused(.writing(host: $0)) })
         {
-            let excess = nodes[host].core.state.byteCount - nodes[host].core.stateLimit + 1
+            let excess = nodes[host].base.state.byteCount - nodes[host].base.stateLimit + 1
             add("bytes over the limit for writes, although the data fits,", excess, World.diskSpace)
         }
         // Freeing pieces smaller than a page takes space for a second copy of the blocks.
@@ -50,7 +50,7 @@ extension World {
         if options.usesPacks, remoteClusters == nil {
             let bound =
                 2 * options.limits.blockCacheBytes + 8 * max(checkers.blocks.maxLength, 4_096)
-            let excess = nodes[host].core.state.services.blockSizes.resident - bound
+            let excess = nodes[host].base.state.services.blockSizes.resident - bound
             add("bytes of blocks beyond the cache", excess, MemoryChecker.name)
         }
         return found
@@ -103,7 +103,7 @@ extension World {
         // less than an election timeout (Raft 5.6).
         let delaysElection =
             path.earliestArrival - now > options.raft.electionLower.nanoseconds
-            && nodes[to].core.raft.leader == nil
+            && nodes[to].base.raft.leader == nil
         return !path.isCut && path.cloggedUntil <= now && path.knownEpoch != 0 && !delaysElection
     }
 

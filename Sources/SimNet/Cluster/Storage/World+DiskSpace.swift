@@ -185,7 +185,7 @@ extension World {
     private mutating func checkFullIsTrue(_ usage: DiskUsage, _ host: Int) {
         if usage.free >= usage.capacity / 8 { hosts[host].storage.space.hasBeenRoomy = true }
         if mayBeOutgrown(host), percentNeeded(host) > 100 { hosts[host].wasOutgrown = true }
-        guard hosts[host].storage.space.hasBeenRoomy, nodes[host].core.storage.disk.isFull,
+        guard hosts[host].storage.space.hasBeenRoomy, nodes[host].base.storage.disk.isFull,
             !hosts[host].hasLostSpace, !hosts[host].wasOutgrown,
             !options.disks.endFull || phase == .chaos, percentNeeded(host) <= 100
         else { return }
@@ -219,8 +219,8 @@ extension World {
     mutating func fillAllDisks() {
         let isIdle = hosts.indices.allSatisfy {
             environment.hosts[$0].isCore && isHealthy($0) && hosts[$0].filler == nil
-                && nodes[$0].core.state.applied.index == checkers.lastCommitted
-                && nodes[$0].core.raft.canTakeSnapshot && hosts[$0].storage.backgroundJobs.isEmpty
+                && nodes[$0].base.state.applied.index == checkers.lastCommitted
+                && nodes[$0].base.raft.canTakeSnapshot && hosts[$0].storage.backgroundJobs.isEmpty
         }
         guard isIdle else { return }
         note { _ in "another program fills all disks" }
@@ -252,9 +252,9 @@ extension World {
     func percentNeeded(_ host: Int) -> Int {
         guard options.disks.areSmall else { return 0 }
         let newest = nodes.indices.max {
-            nodes[$0].core.state.applied.index < nodes[$1].core.state.applied.index
+            nodes[$0].base.state.applied.index < nodes[$1].base.state.applied.index
         }
-        let state = nodes[newest ?? host].core.state
+        let state = nodes[newest ?? host].base.state
         let blocks = options.usesPacks ? state.services.blockSizes : BlockSizes()
         let cached = min(blocks.resident, options.limits.blockCacheBytes)
         let hasQueues = state.services.state(of: Queues.self)?.count ?? 0 > 0
@@ -285,7 +285,7 @@ extension World {
         return "the data needs \(percentNeeded(host)) % of \(disk.capacity) bytes, of which "
             + "\(disk.freeBytes) are free, \(disk.ballastBytes) ballast, \(disk.foreignBytes) foreign, "
             + sizes.joined(separator: ", ")
-            + "; the state has \(nodes[host].core.state.byteCount) bytes and "
-            + "\(nodes[host].core.state.services.blockSizes)"
+            + "; the state has \(nodes[host].base.state.byteCount) bytes and "
+            + "\(nodes[host].base.state.services.blockSizes)"
     }
 }

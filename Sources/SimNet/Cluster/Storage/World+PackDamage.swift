@@ -144,7 +144,7 @@ extension World {
     mutating func updatePackDamage(_ host: Int) {
         guard !hosts[host].packs.struck.isEmpty, let packs = hosts[host].storage.writer?.files.packs
         else { return }
-        let needed = Set(packs.names + nodes[host].core.state.storedBlocks.map(\.name))
+        let needed = Set(packs.names + nodes[host].base.state.storedBlocks.map(\.name))
         let struck = hosts[host].packs.struck.map(\.key).filter(needed.contains)
         let files = DiskFiles(disk: environment.hosts[host].disk)
         let readable = Set(packs.read(struck).perform(on: files).blocks.map(\.name))

@@ -3,13 +3,13 @@ extension World {
     mutating func onFetchingBlocks(_ host: Int) {
         hosts[host].packs.isIncomplete = true
         hosts[host].packs.lastBallot = (
-            nodes[host].core.raft.term, nodes[host].core.raft.vote != nil
+            nodes[host].base.raft.term, nodes[host].base.raft.vote != nil
         )
     }
 
     /// The blocks that no peer could send must be repaired like damaged ones.
     mutating func onBlocksFetched(unavailable: Int, _ host: Int) {
-        let lacking = absent(nodes[host].core.state.storedBlocks.map(\.name), host)
+        let lacking = absent(nodes[host].base.state.storedBlocks.map(\.name), host)
         if lacking.count > unavailable {
             fail(World.blocks, "\(hosts[host].id) has finished fetching, but lacks \(lacking)")
         }
@@ -29,7 +29,7 @@ extension World {
         // It cast this vote while it was complete, and the answer has waited for the disk.
         case .voteResponse where message.term < term || message.term == term && hasVoted: break
         case .preVoteRequest, .voteResponse(granted: true):
-            let lacking = absent(nodes[host].core.state.storedBlocks.map(\.name), host)
+            let lacking = absent(nodes[host].base.state.storedBlocks.map(\.name), host)
             guard let name = lacking.first else { return }
             fail(World.blocks, "\(hosts[host].id) votes before it has fetched the block \(name)")
         default: break

@@ -21,9 +21,9 @@ struct RemovalHistory: Sendable {
 extension World {
     /// Judges the memberships that a leader appends.
     mutating func checkRemovals(in entries: [Entry], _ host: Int) {
-        guard nodes[host].core.raft.role == .leader else { return }
+        guard nodes[host].base.raft.role == .leader else { return }
         for entry in entries
-        where entry.kind == .membership && entry.term == nodes[host].core.raft.term {
+        where entry.kind == .membership && entry.term == nodes[host].base.raft.term {
             guard let next = try? MembershipPayload(decoding: entry.payload) else { continue }
             let staying = (next.members + next.learners).map(\.id)
             for id in next.learners.map(\.id)
@@ -43,11 +43,11 @@ extension World {
     /// No command of a member follows its removal. Only that member has read the command's blocks, and
     /// it may be gone with their last copies before the others need them.
     mutating func checkProposers(of entries: [Entry], _ host: Int) {
-        guard let removal = removals.last, nodes[host].core.raft.role == .leader else { return }
+        guard let removal = removals.last, nodes[host].base.raft.role == .leader else { return }
         for entry in entries
         where entry.kind == .command && entry.term == removal.term && entry.index > removal.index {
             for command in Command.all(in: entry.payload) {
-                guard let proposer = nodes[host].core.state.session(command.session)?.node,
+                guard let proposer = nodes[host].base.state.session(command.session)?.node,
                     removal.leavers.contains(proposer)
                 else { continue }
                 fail(
@@ -79,14 +79,14 @@ extension World {
         guard let mayAcceptLoss = asked else {
             return fail(MembershipChecker.name, "\(id) is removed, although no operator has asked")
         }
-        guard !mayAcceptLoss || node.core.desiredMembers?[id]?.acceptsLoss != true
+        guard !mayAcceptLoss || node.base.desiredMembers?[id]?.acceptsLoss != true
         else { return }
         // The entry of an earlier leader may never have been committed.
         let demotedAt = node.members.contains(id) ? nil : removals.demotedAt[id]
         let mustVerify = demotedAt != nil || node.connectedMembers.contains(id)
         let since = demotedAt ?? .max
         guard removals.diskLostAt < since else { return }
-        let knownBlocks = node.core.damagedBlocks(limit: 100).filter { $0.possibleHolders == [id] }
+        let knownBlocks = node.base.damagedBlocks(limit: 100).filter { $0.possibleHolders == [id] }
         for name in blocks
         where mustVerify ? removals.packsDamagedAt < since : knownBlocks.map(\.name).contains(name)
         {
@@ -120,10 +120,10 @@ extension World {
     private mutating func lastBlocks(at leaver: Int, remaining: [Int]) -> [BlockName] {
         guard let first = remaining.first, !hosts[first].packs.struck.isEmpty else { return [] }
         for host in remaining + [leaver] { updatePackDamage(host) }
-        return nodes[first].core.state.storedBlocks.flatMap { place -> [BlockName] in
+        return nodes[first].base.state.storedBlocks.flatMap { place -> [BlockName] in
             let unreadable = remaining.compactMap { host -> BlockName? in
-                guard let own = nodes[host].core.state.storedBlock(at: place),
-                    nodes[host].core.state.isEvicted(own),
+                guard let own = nodes[host].base.state.storedBlock(at: place),
+                    nodes[host].base.state.isEvicted(own),
                     hosts[host].packs.unreadable.contains(own.name)
                 else { return nil }
                 return own.name
@@ -136,10 +136,10 @@ extension World {
     /// A leaver whose disk has failed a read may have said that it has no copy.
     private func images(atRiskWith leaver: Int) -> [(key: TextKey, value: Image)] {
         let newest = nodes.indices.max {
-            nodes[$0].core.state.applied.index < nodes[$1].core.state.applied.index
+            nodes[$0].base.state.applied.index < nodes[$1].base.state.applied.index
         }
         guard !imageChecks.clients.isEmpty, let newest else { return [] }
-        let images = nodes[newest].core.state.images
+        let images = nodes[newest].base.state.images
         return images.table.values.filter { key, _ in
             isSimulatedImage(key.text) && images[key.text] != nil
                 && !hosts[leaver].images.misread.contains(key.text)

@@ -17,7 +17,7 @@ extension World {
 
     mutating func inspectTexts(_ host: Int, isHealthy: Bool) {
         guard options.load.archiveBytes + options.load.streamBytes > 0 else { return }
-        let rooms = nodes[host].core.state.rooms
+        let rooms = nodes[host].base.state.rooms
         var samples = hosts[host].storage.inspection.samples
         let new = drawSample(host, rooms)
         let delay = options.limits.erasureDelay
@@ -27,7 +27,7 @@ extension World {
         // renewal of a session.
         let awaitsEntry = hosts[host].storage.closed?.highest ?? .zero >= checkers.lastCommitted
         let isSaving =
-            nodes[host].core.storage.isTakingSnapshot || hosts[host].storage.isSavingSnapshot
+            nodes[host].base.storage.isTakingSnapshot || hosts[host].storage.isSavingSnapshot
         hosts[host].storage.inspection.samples = samples.compactMap { sample in
             var sample = sample
             if sample.erasedAt == nil {

@@ -20,7 +20,7 @@ extension World {
     mutating func checkVerification(_ host: Int) {
         guard environment.hosts[host].status == .up else { return }
         let claims = hosts[host].storage.claims
-        if (nodes[host].core.storage.scrub.verifiedCount == nil) != (claims.blocks == nil) {
+        if (nodes[host].base.storage.scrub.verifiedCount == nil) != (claims.blocks == nil) {
             hosts[host].storage.claims.blocks = claims.blocks == nil ? damagedCopies(host) : nil
             checkBlocksAreKnown(claims.blocks ?? [], host)
         }
@@ -28,11 +28,11 @@ extension World {
             hosts[host].storage.claims.images = claims.images == nil ? damagedImages(host) : nil
             checkImagesAreKnown(claims.images ?? [], host)
         }
-        if (nodes[host].core.storage.verifiedFileCount == nil) != (claims.files == nil) {
+        if (nodes[host].base.storage.verifiedFileCount == nil) != (claims.files == nil) {
             let errors = obstaclesToStart(host)
             hosts[host].storage.claims.files = claims.files == nil ? errors : nil
             guard let error = claims.files?.first(where: errors.contains),
-                nodes[host].core.storage.damagedFiles.isEmpty
+                nodes[host].base.storage.damagedFiles.isEmpty
             else { return }
             fail(World.verification, "\(hosts[host].id) has verified its files, but \(error)")
         }
@@ -47,7 +47,7 @@ extension World {
             let packs = hosts[host].storage.writer?.files.packs,
             hosts[host].storage.backgroundJobs.allSatisfy({ Array($0).isEmpty })
         else { return [] }
-        let used = Set(nodes[host].core.state.storedBlocks.map(\.name))
+        let used = Set(nodes[host].base.state.storedBlocks.map(\.name))
         let struck = hosts[host].packs.struck.map(\.key).filter(used.contains)
         let files = DiskFiles(disk: environment.hosts[host].disk)
         let failed = packs.read(struck).perform(on: files).failed
@@ -55,9 +55,9 @@ extension World {
     }
 
     private mutating func checkBlocksAreKnown(_ before: [StorageClaims.Copy], _ host: Int) {
-        guard !before.isEmpty, nodes[host].core.storage.scrub.isExhaustive else { return }
+        guard !before.isEmpty, nodes[host].base.storage.scrub.isExhaustive else { return }
         let after = damagedCopies(host)
-        for name in before.map(\.name) where !nodes[host].core.storage.isDamaged(name) {
+        for name in before.map(\.name) where !nodes[host].base.storage.isDamaged(name) {
             // A new copy may have been damaged after the verification has passed it.
             guard
                 before.filter({ $0.name == name }).elementsEqual(
@@ -73,7 +73,7 @@ extension World {
 
     /// The complete images of which the medium has no good copy, for whatever reason.
     private func damagedImages(_ host: Int) -> [(id: String, lease: UInt64, file: [UInt8]?)] {
-        let images = nodes[host].core.state.images
+        let images = nodes[host].base.state.images
         return images.table.values.compactMap { key, image in
             // In a shared directory, a node that is ahead may have deleted the file, or be writing it.
             guard isSimulatedImage(key.text), images[key.text] != nil, image.isComplete,
@@ -105,7 +105,7 @@ extension World {
     mutating func checkImageIsRepaired(_ id: String, _ host: Int) {
         let pieces = hosts[host].storage.claims.pieces.filter { $0.id == id }
         hosts[host].storage.claims.pieces.removeAll { $0.id == id }
-        guard let image = nodes[host].core.state.images[id], image.isComplete else { return }
+        guard let image = nodes[host].base.state.images[id], image.isComplete else { return }
         for piece in pieces
         where removals.imageDamagedAt[TextKey(id)] ?? .min < piece.at
             && piece.range.upperBound <= image.length

@@ -16,7 +16,7 @@ struct EntryTrace: Sendable {
     mutating func recordRequests(of node: Node, after event: NodeEvent, _ names: ConnectionIDMap) {
         let id = node.configuration.id
         var current: [UInt64: String] = [:]
-        for (number, pending) in node.core.requests.commands {
+        for (number, pending) in node.base.requests.commands {
             var client = pending.client.map { names.toWorld($0, id) }
             // The agents for chat and images submit a client's command as their own.
             if case .request(let sender, _) = event, case .service(let command) = pending.operation,
@@ -26,7 +26,7 @@ struct EntryTrace: Sendable {
             }
             let name = requesters[id][number] ?? client.map(Trace.name) ?? "\(id)"
             current[number] = name
-            if let session = pending.numbering?.session ?? node.core.session {
+            if let session = pending.numbering?.session ?? node.base.session {
                 let sequence = pending.numbering?.sequence ?? number
                 senders[Ticket(session: session, sequence: sequence)] = name
             }

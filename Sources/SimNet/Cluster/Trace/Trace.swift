@@ -220,7 +220,7 @@ extension World {
         var index = applied
         for case .note(.snapshotInstalled(let point, _)) in effects { index = point.index }
         var lines: [String] = []
-        while index < nodes[host].core.state.applied.index {
+        while index < nodes[host].base.state.applied.index {
             index = index.next
             lines += entryTrace.lines(for: index, of: nodes[host])
         }

@@ -283,8 +283,8 @@ package struct AccessFuzzer {
         host.notes = []
         let count = clients.count { $0.request != nil }
         try require(
-            host.node.core.waitCount == count,
-            "a node has \(host.node.core.waitCount) waits for the clients \(clients)")
+            host.node.base.waitCount == count,
+            "a node has \(host.node.base.waitCount) waits for the clients \(clients)")
         guard !abandonedOwners.isEmpty else { return }
         let lock = host.node.answer(.locks(.state, "a"), at: host.now)?.answer(of: Locks.self)
         if case .held(let view)? = lock {

@@ -69,9 +69,9 @@ struct NodeFuzzer {
     private mutating func event(theme: Int, _ node: inout Node, at now: Instant) -> NodeEvent {
         if prng.chance(1, in: 5) { return .tick }
         if prng.chance(1, in: 5), !completions.isEmpty { return completions.removeFirst() }
-        if node.cluster == nil { return linkEvent(node.core.peering.hello, node.configuration) }
+        if node.cluster == nil { return linkEvent(node.base.peering.hello, node.configuration) }
         switch theme == 0 ? prng.int(in: 1..<8) : theme {
-        case 1: return linkEvent(node.core.peering.hello, node.configuration)
+        case 1: return linkEvent(node.base.peering.hello, node.configuration)
         case 2, 3: return clientEvent(&node)
         default:
             let leader = prng.chance(1, in: 2) ? node.raft.leader : nil
@@ -118,7 +118,7 @@ struct NodeFuzzer {
 
     private mutating func clientEvent(_ node: inout Node) -> NodeEvent {
         let client = Self.client
-        guard node.core.clients.isOpen(client) else { return .connected(client) }
+        guard node.base.clients.isOpen(client) else { return .connected(client) }
         let target = anyNode(node.configuration)
         func request(_ command: MemberCommand) -> NodeEvent {
             .request(client, .service(.member(target, command), request: nil))

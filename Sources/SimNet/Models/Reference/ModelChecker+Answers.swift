@@ -83,8 +83,8 @@ extension ModelChecker {
     ) -> Bool {
         var limits = node.configuration.limits
         // Small disks lower these.
-        limits.stateBytes = node.core.stateLimit
-        limits.imageQuota = node.core.imageQuota
+        limits.stateBytes = node.base.stateLimit
+        limits.imageQuota = node.base.imageQuota
         switch (error, pending.request) {
         // A token may expire just before its connection closes. No client exceeds its token's
         // permissions.
@@ -156,7 +156,7 @@ extension ModelChecker {
         guard case .service(let message, _) = request, let key = message.batch?.key,
             step.entries.lowerBound == step.entries.upperBound
         else { return false }
-        let caller = node.core.caller(of: connectionIDs.toNode(connection, step.id))
+        let caller = node.base.caller(of: connectionIDs.toNode(connection, step.id))
         let scoped = caller.map { IdempotencyKeys.scope(key, to: $0.text) } ?? key
         let keys = node.state.services.state(of: IdempotencyKeys.self)
         return keys?.table[TextKey(scoped)] != nil

@@ -12,9 +12,9 @@ extension ModelChecker {
     /// Before a block is given up, a `receive` leaves out its jobs if no member can supply them.
     mutating func noteUnavailableJobs(at node: Node) {
         guard node.state.services.payloadSizes.evicted > 0 else { return }
-        for block in node.core.damagedBlocks(limit: 100) {
+        for block in node.base.damagedBlocks(limit: 100) {
             guard case .payloads(let number) = block.loss,
-                node.core.storage.isUnavailable(block.name, node.state)
+                node.base.storage.isUnavailable(block.name, node.state)
             else { continue }
             model.lose(node.state.services.jobs(inBlock: number))
         }

@@ -16,7 +16,7 @@ extension ModelChecker {
             }
         }
         guard requested > 0 else { return }
-        let held = node.pendingCount + node.core.requests.waiting.count + node.core.watches.count
+        let held = node.pendingCount + node.base.requests.waiting.count + node.base.watches.count
         try step.require(
             held >= requested,
             "has \(held) requests in flight, but \(requested) clients wait for an answer")
@@ -42,11 +42,11 @@ extension ModelChecker {
                 }
             }
         }
-        let held = (waits: node.core.requests.waiting.count, watches: node.core.watches.count)
+        let held = (waits: node.base.requests.waiting.count, watches: node.base.watches.count)
         // A step that has used up its work leaves the answers to a tick that follows at once.
         let now = step.timing.now
         let isContinued =
-            node.core.watches.overdue(now) != nil && node.deadline ?? .distantFuture <= now
+            node.base.watches.overdue(now) != nil && node.deadline ?? .distantFuture <= now
         try step.require(
             held.watches <= watches || isContinued,
             "keeps \(held.watches) watches, but only \(watches) clients have to wait for a change: "

@@ -161,7 +161,7 @@ package struct ModelChecker: Checker {
         _ id: NodeID, _ node: Node, _ event: NodeEvent, _ effects: [NodeEffect],
         localTime now: Instant
     ) throws(Violation) {
-        if node.core.reachedLimits.contains(where: {
+        if node.base.reachedLimits.contains(where: {
             $0.info.error == .rateLimited
         }) {
             clientViews.update(id) { $0.hasHitRateLimit = true }
@@ -182,7 +182,7 @@ package struct ModelChecker: Checker {
         var step = Step(
             id: id, entries: before...applied, didInstallSnapshot: didInstallSnapshot,
             timing: clients.beginStep(now, node, didApply: applied != before))
-        let session = node.core.session
+        let session = node.base.session
         step.hasHitRateLimit = clients.hasHitRateLimit
         step.hasLostSession =
             exchange(&clients.session, with: session).map { $0 != session } == true

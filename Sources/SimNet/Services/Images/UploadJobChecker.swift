@@ -26,8 +26,8 @@ struct UploadJobChecker: QueueHistoryChecker {
     static func covers(_ queue: String) -> Bool { queue == UploadJobWorkload.queue }
 
     mutating func stepped(_ id: NodeID, _ node: Node) {
-        guard node.core.state.services.followsRooms,
-            node.core.state.applied.index > index,
+        guard node.base.state.services.followsRooms,
+            node.base.state.applied.index > index,
             Self.source(in: node.state) != nil
         else { return }
         index = node.state.applied.index

@@ -37,7 +37,7 @@ struct SourceChecker: QueueHistoryChecker {
     static func covers(_ queue: String) -> Bool { queue == SourceWorkload.queue }
 
     mutating func stepped(_ id: NodeID, _ node: Node) {
-        guard start == nil, node.core.state.services.followsRooms,
+        guard start == nil, node.base.state.services.followsRooms,
             Self.source(in: node.state) != nil
         else { return }
         var rooms = OrderedMap<UniqueID, Position>()

@@ -186,7 +186,7 @@ public struct Clusters: Sendable {
         do throws(Violation) {
             for host in output.steppedHosts
             where !checkers.hasApplied(
-                worlds[index].nodes[host].core.state.applied.index, of: index)
+                worlds[index].nodes[host].base.state.applied.index, of: index)
             {
                 try checkers.applied(index, worlds[index].loadedNode(host).state)
             }

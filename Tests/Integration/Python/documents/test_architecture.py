@@ -58,6 +58,6 @@ def test_a_page_names_only_what_exists(page: str) -> None:
 
 
 def test_a_name_that_is_gone_or_belongs_to_another_type_is_found() -> None:
-    gone = ["NodeCore.loadBlocks", "finishBlockWork", "NodeCore+BlockRepair.swift", "NodeBlocks"]
+    gone = ["NodeBase.loadBlocks", "finishBlockWork", "NodeBase+BlockRepair.swift", "NodeBlocks"]
     names = ["NodeStorage.loadBlocks", "BlockRepair.swift", *gone]
     assert missing(" ".join(f"`{name}`" for name in names)) == gone

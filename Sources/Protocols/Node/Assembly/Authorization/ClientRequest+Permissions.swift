@@ -1,4 +1,4 @@
-// Determines which permissions a request needs. `NodeCore.refusal(of:by:)` checks a token against them.
+// Determines which permissions a request needs. `NodeBase.refusal(of:by:)` checks a token against them.
 extension ClientRequest {
     /// The permissions that a request requires, and whether this node has the data to determine
     /// them.

@@ -17,12 +17,12 @@ extension Node {
             return .explained(.forbidden, .noCreate)
         }
         guard access.forbidsSending || access.mayActForOthers else { return nil }
-        let isLimited = core.configuration.limits.userRate > 0
-        guard access.forbidsSending || isLimited || core.state.revocations.count > 0 else {
+        let isLimited = base.configuration.limits.userRate > 0
+        guard access.forbidsSending || isLimited || base.state.revocations.count > 0 else {
             return nil
         }
         let writes = candidate.info.userWrites
-        if isLimited, core.configuration.access == .closed {
+        if isLimited, base.configuration.access == .closed {
             candidate.users = writes.compactMap { access.otherUser($0.user) }
                 .map { access.callerKey(of: $0) }
         }
@@ -35,7 +35,7 @@ extension Node {
         }
         for write in writes {
             guard let user = access.otherUser(write.user) else { continue }
-            if core.state.revocations.isWhollyRevoked(user, for: access) {
+            if base.state.revocations.isWhollyRevoked(user, for: access) {
                 return .error(.userRevoked)
             }
         }

@@ -59,18 +59,18 @@ extension Node {
         if state.accessRecord.isClosed, configuration.access != .closed {
             vitals.deviantAccess = configuration.access
         }
-        vitals.pools = pools + servicePools + [core.diskPool].compactMap(\.self)
+        vitals.pools = pools + servicePools + [base.diskPool].compactMap(\.self)
         vitals.fullAt = exhaustedStorage
-        vitals.isDiskFull = core.storage.disk.isFull
+        vitals.isDiskFull = base.storage.disk.isFull
         vitals.deadLetters = state.services.state(of: Queues.self)?.deadCount ?? 0
-        vitals.blocks = (core.storage.damagedBlockCount, core.unrecoverableBlockCount)
-        vitals.stalledEntry = core.stalledEntry
+        vitals.blocks = (base.storage.damagedBlockCount, base.unrecoverableBlockCount)
+        vitals.stalledEntry = base.stalledEntry
         let images = imageReport(limit: 0)
         vitals.images = (images.damagedCount, images.unavailableCount, images.unrecoverableCount)
         vitals.imageDirectory = images.directory
         vitals.missingImages = missingImages.first { $0.id == configuration.id }?.count ?? 0
         vitals.imageDisk = imageDiskReport
-        if case let room = core.storage.imageQuota(configured: 0), room > 0 {
+        if case let room = base.storage.imageQuota(configured: 0), room > 0 {
             vitals.isImageRoomUsedUp = state.images.space.reserved + max(room / 100, 1 << 20) > room
         }
         return vitals
@@ -79,9 +79,9 @@ extension Node {
     /// See `Vitals.fullAt`.
     package var exhaustedStorage: Limit? {
         let write = RequestInfo(
-            caller: TextKey(""), growth: .full, size: NodeCore.commandOverhead + 128)
-        let load = core.load(of: write.caller)
-        return core.admission.checkSpace(write, load).flatMap {
+            caller: TextKey(""), growth: .full, size: NodeBase.commandOverhead + 128)
+        let load = base.load(of: write.caller)
+        return base.admission.checkSpace(write, load).flatMap {
             $0.info.error == .stateFull ? $0 : nil
         }
     }

@@ -21,29 +21,29 @@ public struct ClusterView: Sendable {
 
     /// Returns true if the view may have changed.
     public mutating func update(from node: Node) -> Bool {
-        var isChanged = leader != node.core.raft.leader
-        leader = node.core.raft.leader
-        if !isAccessKnown, node.core.session != nil {
+        var isChanged = leader != node.base.raft.leader
+        leader = node.base.raft.leader
+        if !isAccessKnown, node.base.session != nil {
             isAccessKnown = true
             isChanged = true
         }
-        if applied == nil || voters != node.core.state.members
-            || connected != node.core.peering.accepted
+        if applied == nil || voters != node.base.state.members
+            || connected != node.base.peering.accepted
         {
-            voters = node.core.state.members
-            connected = node.core.peering.accepted
+            voters = node.base.state.members
+            connected = node.base.peering.accepted
             members = node.members
             live = node.liveMembers
             isChanged = true
         }
-        guard applied != node.core.state.applied.index else { return isChanged }
-        applied = node.core.state.applied.index
-        if version != node.core.state.effectiveVersion {
-            version = node.core.state.effectiveVersion
+        guard applied != node.base.state.applied.index else { return isChanged }
+        applied = node.base.state.applied.index
+        if version != node.base.state.effectiveVersion {
+            version = node.base.state.effectiveVersion
             isChanged = true
         }
-        let coordinator = node.core.state.services.state(of: Images.self)?.coordinator
-        let revocations = node.core.state.services.state(of: Revocations.self) ?? Revocations()
+        let coordinator = node.base.state.services.state(of: Images.self)?.coordinator
+        let revocations = node.base.state.services.state(of: Revocations.self) ?? Revocations()
         if coordinator != self.coordinator || revocations != self.revocations {
             self.coordinator = coordinator
             self.revocations = revocations

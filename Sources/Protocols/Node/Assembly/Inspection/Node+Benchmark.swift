@@ -1,10 +1,10 @@
 extension Node {
     /// Lets a benchmark submit the commands that only nodes may send.
-    package mutating func withCore(
-        at now: Instant, into out: inout Outbox<NodeEffect>, _ body: (inout NodeCore) -> Void
+    package mutating func withBase(
+        at now: Instant, into out: inout Outbox<NodeEffect>, _ body: (inout NodeBase) -> Void
     ) {
-        core.begin(now, &out)
-        body(&core)
-        core.end(&out)
+        base.begin(now, &out)
+        body(&base)
+        base.end(&out)
     }
 }

@@ -2,10 +2,10 @@
 extension Node {
     /// The state of this node's image files.
     package func imageReport(limit: Int) -> ImageReport {
-        core.inspect { agents.images.report(limit: limit, $0) }
+        base.inspect { agents.images.report(limit: limit, $0) }
     }
 
-    package var imageDiskReport: ImageDiskReport { core.inspect { agents.images.diskReport($0) } }
+    package var imageDiskReport: ImageDiskReport { base.inspect { agents.images.diskReport($0) } }
 
     package var imageDirectory: ImageDirectoryStatus { agents.images.volume.status }
 
@@ -45,7 +45,7 @@ extension Node {
         let data = data(dependingOn: absent)
         let limit = 5
         guard !data.isEmpty else { return nil }
-        let blocks = data.blocks.prefix(limit).compactMap { core.storage.damagedBlock($0, state) }
+        let blocks = data.blocks.prefix(limit).compactMap { base.storage.damagedBlock($0, state) }
         let named =
             blocks.map { "\(contents(of: $0.loss, for: access))" }
             + data.images.prefix(limit).map { "\(contents(ofImage: $0, for: access))" }

@@ -4,12 +4,12 @@ extension Node {
     public var pools: [PoolUsage] {
         [
             PoolUsage(
-                "state", used: core.state.byteCount, limit: core.configuration.limits.stateBytes,
-                caller: core.admission.largestHolder),
-            core.state.idempotencyKeyUsage(hasOwners: core.configuration.access != .open),
+                "state", used: base.state.byteCount, limit: base.configuration.limits.stateBytes,
+                caller: base.admission.largestHolder),
+            base.state.idempotencyKeyUsage(hasOwners: base.configuration.access != .open),
             PoolUsage(
-                "waiting_requests", used: core.waitCount, limit: WaitingCommands.limit,
-                caller: core.callerWithMostWaits),
+                "waiting_requests", used: base.waitCount, limit: WaitingCommands.limit,
+                caller: base.callerWithMostWaits),
         ]
     }
 }
@@ -17,9 +17,9 @@ extension Node {
 extension Node {
     /// How full the pools of services are: `image_quota` in bytes, and `rooms`.
     public var servicePools: [PoolUsage] {
-        let limits = core.configuration.limits
-        let images = core.state.images
-        let rooms = core.state.rooms
+        let limits = base.configuration.limits
+        let images = base.state.images
+        let rooms = base.state.rooms
         return [
             PoolUsage(
                 "image_quota", used: Int(clamping: images.space.reserved),

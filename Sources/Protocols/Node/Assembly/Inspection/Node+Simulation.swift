@@ -1,23 +1,23 @@
 // What only the simulator and tests call, between two steps.
 extension Node {
     /// For a copy of the node that only checkers see.
-    package mutating func replaceState(with state: ReplicatedState) { core.state = state }
+    package mutating func replaceState(with state: ReplicatedState) { base.state = state }
 
     /// The invariants that are cheap enough to check often. A halted node need not satisfy them.
     package func checkInvariants(_ check: inout Invariants) {
-        core.checkInvariants(&check, wakeAt: deadline ?? .distantFuture)
+        base.checkInvariants(&check, wakeAt: deadline ?? .distantFuture)
     }
 
     /// The invariants of the log, the replicated state and the node's own tables. Takes time in
     /// proportion to their size.
     package func checkDataInvariants(_ check: inout Invariants) {
-        core.raft.checkLogInvariants(&check)
-        core.state.checkInvariants(&check, log: core.raft.log)
-        core.state.services.state(of: Locks.self)?.checkInvariants(&check)
-        core.state.services.state(of: Queues.self)?.checkInvariants(&check)
-        core.state.services.state(of: Cache.self)?.checkInvariants(&check)
-        core.checkTableInvariants(&check, wakeAt: deadline ?? .distantFuture)
-        core.inspect { node in
+        base.raft.checkLogInvariants(&check)
+        base.state.checkInvariants(&check, log: base.raft.log)
+        base.state.services.state(of: Locks.self)?.checkInvariants(&check)
+        base.state.services.state(of: Queues.self)?.checkInvariants(&check)
+        base.state.services.state(of: Cache.self)?.checkInvariants(&check)
+        base.checkTableInvariants(&check, wakeAt: deadline ?? .distantFuture)
+        base.inspect { node in
             agents.images.checkInvariants(&check, node)
             agents.chat.checkInvariants(&check, node)
             agents.schedules.checkInvariants(&check, node)
@@ -31,8 +31,8 @@ extension Node {
     /// Whatever is created or restored later has the default sizes until the next call. That way,
     /// real nodes need not pass a size to each of their tables.
     package mutating func shrinkBlocks(to length: Int) {
-        core.shrinkBlocks(to: length)
-        core.state.services.change(Queues.self) { $0.shrinkBlocks(to: length) }
-        core.state.services.change(Cache.self) { $0.shrinkBlocks(to: length) }
+        base.shrinkBlocks(to: length)
+        base.state.services.change(Queues.self) { $0.shrinkBlocks(to: length) }
+        base.state.services.change(Cache.self) { $0.shrinkBlocks(to: length) }
     }
 }

@@ -5,7 +5,7 @@ extension QueueCopyInput {
         self.init(
             node.state.services.state(of: Queues.self) ?? Queues(), live: live,
             // Without a session, it may still be replaying the entries of older cluster versions.
-            hasLeader: node.raft.leader != nil && node.core.session != nil,
+            hasLeader: node.raft.leader != nil && node.base.session != nil,
             hasOlderWriters: !node.state.clusterVersion.supports(.redisFingerprints))
     }
 }

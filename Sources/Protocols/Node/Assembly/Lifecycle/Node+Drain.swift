@@ -13,40 +13,40 @@ extension Node {
     static let drainRetry = Interval.milliseconds(20)
 
     mutating func onDrain() {
-        guard !core.maintenance.isDraining else { return }
-        let open = core.clients.connections
-        let span = min(core.configuration.limits.drainSpan, Node.drainPause * Int64(open.count))
-        var drain = Drain(until: core.now + span + Node.drainGracePeriod)
+        guard !base.maintenance.isDraining else { return }
+        let open = base.clients.connections
+        let span = min(base.configuration.limits.drainSpan, Node.drainPause * Int64(open.count))
+        var drain = Drain(until: base.now + span + Node.drainGracePeriod)
         for connection in open {
-            let pause = core.prng.interval(from: .zero, to: span)
-            drain.closing.schedule(connection, at: core.now + pause)
+            let pause = base.prng.interval(from: .zero, to: span)
+            drain.closing.schedule(connection, at: base.now + pause)
         }
-        core.maintenance.drain = drain
-        core.stepRaft(.transfer(nil))
+        base.maintenance.drain = drain
+        base.stepRaft(.transfer(nil))
         continueDraining()
     }
 
     mutating func continueDraining() {
-        guard core.maintenance.isDraining else { return }
-        let now = core.now
-        while let (connection, _) = core.maintenance.drain?.closing.popFirst(through: now) {
-            core.clients.refuseRequests(of: connection)
-            core.endWatch(of: connection)
-            if core.requests.isWaiting(connection) || agents.chat.isWaiting(connection)
-                || core.isDelayed(connection)
+        guard base.maintenance.isDraining else { return }
+        let now = base.now
+        while let (connection, _) = base.maintenance.drain?.closing.popFirst(through: now) {
+            base.clients.refuseRequests(of: connection)
+            base.endWatch(of: connection)
+            if base.requests.isWaiting(connection) || agents.chat.isWaiting(connection)
+                || base.isDelayed(connection)
             {
-                core.maintenance.drain?.closing.schedule(connection, at: now + Node.drainRetry)
-            } else if core.clients.isOpen(connection) {
+                base.maintenance.drain?.closing.schedule(connection, at: now + Node.drainRetry)
+            } else if base.clients.isOpen(connection) {
                 drop(connection, .serviceRestart)
             }
         }
         let isIdle =
-            core.clients.count == 0 && pendingCount == 0 && core.requests.waiting.count == 0
-            && (core.raft.role != .leader || core.raft.quorum.voters.count == 1)
-        guard isIdle || core.maintenance.drain.map({ core.now >= $0.until }) ?? false else {
+            base.clients.count == 0 && pendingCount == 0 && base.requests.waiting.count == 0
+            && (base.raft.role != .leader || base.raft.quorum.voters.count == 1)
+        guard isIdle || base.maintenance.drain.map({ base.now >= $0.until }) ?? false else {
             return
         }
         closeAll()
-        core.halt(.drained)
+        base.halt(.drained)
     }
 }

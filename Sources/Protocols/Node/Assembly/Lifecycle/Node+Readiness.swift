@@ -2,25 +2,25 @@
 extension Node {
     /// Why the node cannot serve; `nil` when it can.
     public var notReady: NotReady? {
-        if core.maintenance.drain.isSome { return .draining }
-        if let obstacle = core.obstacle { return obstacle }
-        if let obstacle = core.foundingObstacle { return .founding(obstacle) }
+        if base.maintenance.drain.isSome { return .draining }
+        if let obstacle = base.obstacle { return obstacle }
+        if let obstacle = base.foundingObstacle { return .founding(obstacle) }
         if !missingMembers.isEmpty { return .waitingForMembers(missingMembers) }
-        if core.maintenance.isDiskStalled { return .diskStalled }
+        if base.maintenance.isDiskStalled { return .diskStalled }
         if raft.isContradicted { return .contradicted }
         if raft.leader == nil, case let missing = raft.unheardForRepair, !missing.isEmpty {
             return .waitingForRepair(missing)
         }
-        if core.storage.isFetchingBlocks || core.storage.awaitsSnapshot { return .fetchingBlocks }
-        if core.storage.isEntryStalled { return .entryStalled }
+        if base.storage.isFetchingBlocks || base.storage.awaitsSnapshot { return .fetchingBlocks }
+        if base.storage.isEntryStalled { return .entryStalled }
         if !raft.quorum.voters.isEmpty, !raft.isVoter {
-            return core.isRetiring(configuration.id) ? .retiring : .notAdded
+            return base.isRetiring(configuration.id) ? .retiring : .notAdded
         }
         if raft.leader == nil { return .noLeader }
-        if core.session == nil { return .noSession }
-        if core.lag.isBehind, core.lag.term == raft.term { return .behind }
+        if base.session == nil { return .noSession }
+        if base.lag.isBehind, base.lag.term == raft.term { return .behind }
         // If most disks are full, clients need these nodes to read and to delete.
-        let isAvoidable = core.storage.disk.isFull && core.storage.disk.limits.hasHealthyMajority
+        let isAvoidable = base.storage.disk.isFull && base.storage.disk.limits.hasHealthyMajority
         return isAvoidable ? .diskFull : nil
     }
 
@@ -29,9 +29,9 @@ extension Node {
     /// Fails pending requests and disconnects waiting clients. This node would learn their outcomes
     /// much later, while other nodes can serve them now.
     mutating func releaseClients() {
-        for number in core.requests.clientCommands { abandonAndRevoke(number) }
-        for number in core.requests.clientReads { abandonRead(number) }
-        for client in core.requests.waiting.connections + core.watches.connections {
+        for number in base.requests.clientCommands { abandonAndRevoke(number) }
+        for number in base.requests.clientReads { abandonRead(number) }
+        for client in base.requests.waiting.connections + base.watches.connections {
             drop(client, .serviceRestart)
         }
     }
@@ -40,16 +40,16 @@ extension Node {
     /// learns of no changes and no grants, so their clients must fail over. Other requests keep
     /// their timeout, within which a leader may still appear.
     mutating func endWaits() {
-        for number in core.requests.clientCommands
-        where core.requests.commands[number]?.maxWait != .zero {
+        for number in base.requests.clientCommands
+        where base.requests.commands[number]?.maxWait != .zero {
             abandonAndRevoke(number)
         }
-        for number in core.requests.clientReads where core.requests.reads[number]?.isWait == true {
+        for number in base.requests.clientReads where base.requests.reads[number]?.isWait == true {
             abandonRead(number)
         }
         // There may be very many of these, so ticks answer them in slices.
-        core.requests.expireWaiting(at: core.now)
-        for client in core.watches.connections { core.watches.expire(client, at: core.now) }
+        base.requests.expireWaiting(at: base.now)
+        for client in base.watches.connections { base.watches.expire(client, at: base.now) }
     }
 }
 

@@ -2,61 +2,61 @@
 extension Node {
     /// Called periodically: verifies this node's copies, and tells the leader how far that is.
     mutating func continueRetirements() {
-        guard !core.state.learners.isEmpty || !core.maintenance.retirements.leavers.isEmpty else {
+        guard !base.state.learners.isEmpty || !base.maintenance.retirements.leavers.isEmpty else {
             return
         }
-        let own = core.configuration.id
+        let own = base.configuration.id
         let leavers = retiringMembers
-        if leavers.contains(own), !core.maintenance.retirements.leavers.contains(own) {
-            core.emit(.note(.retiring))
+        if leavers.contains(own), !base.maintenance.retirements.leavers.contains(own) {
+            base.emit(.note(.retiring))
             // A drain closes them too, but only after it has answered their requests.
-            if !core.maintenance.isDraining {
-                for connection in core.clients.connections { drop(connection, .serviceRestart) }
+            if !base.maintenance.isDraining {
+                for connection in base.clients.connections { drop(connection, .serviceRestart) }
             }
         }
-        core.maintenance.retirements.update(leavers: leavers)
-        guard !leavers.isEmpty, core.raft.isVoter, core.session != nil,
-            !core.storage.condition.isIncomplete
+        base.maintenance.retirements.update(leavers: leavers)
+        guard !leavers.isEmpty, base.raft.isVoter, base.session != nil,
+            !base.storage.condition.isIncomplete
         else { return }
         if verifiedCount == nil,
-            core.maintenance.retirements.beginVerification(
-                wasExhaustive: core.storage.scrub.isExhaustive)
+            base.maintenance.retirements.beginVerification(
+                wasExhaustive: base.storage.scrub.isExhaustive)
         {
-            core.stepStorage(.verifyBlocks)
-            core.withContext { agents.images.verify(&$0) }
+            base.stepStorage(.verifyBlocks)
+            base.withContext { agents.images.verify(&$0) }
         }
-        if core.maintenance.retirements.isVerified { core.stepStorage(.saveRepairs) }
+        if base.maintenance.retirements.isVerified { base.stepStorage(.saveRepairs) }
         for leaver in leavers { sendReport(on: leaver) }
     }
 
     /// Nil unless blocks, images or other files are being verified.
     private var verifiedCount: Int? {
         let counts = [
-            core.storage.scrub.verifiedCount, core.storage.verifiedFileCount,
+            base.storage.scrub.verifiedCount, base.storage.verifiedFileCount,
             agents.images.scrub.verifiedCount,
         ].compactMap { $0 }
         return counts.isEmpty ? nil : counts.reduce(0, +)
     }
 
     private mutating func sendReport(on leaver: NodeID) {
-        guard let leader = core.raft.leader else { return }
+        guard let leader = base.raft.leader else { return }
         let awaited =
-            core.storage.blockCount(awaitedFrom: leaver) + core.storage.damagedFiles.count
-            + core.withContext { agents.images.pieceCount(awaitedFrom: leaver, $0) }
-        let isVerified = core.maintenance.retirements.isVerified
+            base.storage.blockCount(awaitedFrom: leaver) + base.storage.damagedFiles.count
+            + base.withContext { agents.images.pieceCount(awaitedFrom: leaver, $0) }
+        let isVerified = base.maintenance.retirements.isVerified
         let report = RetirementReport(
             leaver: leaver, verifiedCount: isVerified ? nil : UInt64(verifiedCount ?? 0),
             awaitedCount: UInt64(awaited))
-        if leader == core.configuration.id {
-            core.maintenance.retirements.record(report, from: leader)
-        } else if core.peering.accepts(leader) {
-            core.emit(.send(leader, .retirementReport(report)))
+        if leader == base.configuration.id {
+            base.maintenance.retirements.record(report, from: leader)
+        } else if base.peering.accepts(leader) {
+            base.emit(.send(leader, .retirementReport(report)))
         }
     }
 
     /// See `MembershipView.lastHolders`.
     mutating func findLastHolders() -> [NodeID] {
-        let rows = core.desiredMembers?.rows.filter { $0.desiredState == .leaves } ?? []
+        let rows = base.desiredMembers?.rows.filter { $0.desiredState == .leaves } ?? []
         // A demoted member may stay for long, and the voters' reports cover all images.
         return rows.filter {
             !data(dependingOn: $0.id, searchesLog: !$0.isDemoted, limit: 1).isEmpty
@@ -66,7 +66,7 @@ extension Node {
     /// A replacement is never refused: the old member retires instead, if data depends on it.
     func refusal(ofRemoval info: RequestInfo, from connection: ConnectionID) -> Rejection? {
         for message in info.messages where message.service == Members.number {
-            let access = core.clients.access(of: connection)
+            let access = base.clients.access(of: connection)
             guard let leaver = message.removedMember,
                 let data = summary(ofDataDependingOn: leaver, for: access)
             else { continue }
@@ -87,11 +87,11 @@ extension Node {
         -> DependentData
     {
         guard state.incarnation(of: absent) != nil,
-            absent != configuration.id, !core.peering.accepts(absent)
+            absent != configuration.id, !base.peering.accepts(absent)
         else { return DependentData() }
         return DependentData(
-            blocks: core.storage.blocks(dependingOn: absent, limit: limit, state),
-            images: core.inspect {
+            blocks: base.storage.blocks(dependingOn: absent, limit: limit, state),
+            images: base.inspect {
                 agents.images.images(
                     dependingOn: absent, searchesLog: searchesLog, limit: limit, $0)
             })

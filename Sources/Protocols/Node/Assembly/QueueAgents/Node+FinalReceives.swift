@@ -1,6 +1,6 @@
 // Chooses the blocks that a receive with `ack=auto` may take jobs from.
 extension ReceiveOptions {
-    /// Sets `readBlocks`. The core reads them before it proposes the command.
+    /// Sets `readBlocks`. The base reads them before it proposes the command.
     func addingBlocks(
         of queue: String, precedingJobs: Int = 0, retries: UInt8 = 0, _ node: inout AgentContext
     ) -> ReceiveOptions {
@@ -40,11 +40,11 @@ extension Node {
             answer == Self.unread
                 || message.answered(answer).batchAnswer
                     == .stopped(at: 0, commands[0].answered(Self.unread)),
-            let client = pending.client, core.mayAnswer(pending, client)
+            let client = pending.client, base.mayAnswer(pending, client)
         else { return false }
-        let submittedAt = pending.deadline - core.configuration.limits.requestTimeout
-        options.wait = max(options.wait - (core.now - submittedAt), .zero)
-        options = core.withContext {
+        let submittedAt = pending.deadline - base.configuration.limits.requestTimeout
+        options.wait = max(options.wait - (base.now - submittedAt), .zero)
+        options = base.withContext {
             options.addingBlocks(of: commands[0].key, retries: pending.retries + 1, &$0)
         }
         let next = message.mapCommands { .queue($0.key, .receive(options)) }
@@ -54,8 +54,8 @@ extension Node {
         // Even if its wait is used up, it has waited, and so gets jobs only with a valid token.
         if pending.maxWait > .zero { info.maxWait = max(info.maxWait, Interval(nanoseconds: 1)) }
         info.payloadBlocks = options.readBlocks ?? []
-        core.mark(.answerAwaitedBlocks)
-        core.submit(.service(next), for: client, info)
+        base.mark(.answerAwaitedBlocks)
+        base.submit(.service(next), for: client, info)
         return true
     }
 }

@@ -6,18 +6,18 @@ extension Node {
         from connection: ConnectionID
     ) -> Limit? {
         guard let first = info.messages.first,
-            let queues = core.state.services.state(of: Queues.self)
+            let queues = base.state.services.state(of: Queues.self)
         else { return limit }
         if info.growth == .transient, info.maxWait > .zero,
             case .receive? = first.command(to: Queues.self)
         {
             let jobs = queues.deliverableCount(in: first.key)
-            return core.admission.checkSpace(forWaitingReceive: info, load, deliverable: jobs)
+            return base.admission.checkSpace(forWaitingReceive: info, load, deliverable: jobs)
         }
         guard info.growth == .full else { return limit }
-        let job = core.clients.jobs[connection]
-        let access = core.clients.access(of: connection)
-        let isHandler = job?.isPlausible(in: queues, for: access, mode: core.configuration.access)
+        let job = base.clients.jobs[connection]
+        let access = base.clients.access(of: connection)
+        let isHandler = job?.isPlausible(in: queues, for: access, mode: base.configuration.access)
         var queue = isHandler == true ? job?.queue : nil
         var work = JobWork()
         var willFail = false
@@ -30,7 +30,7 @@ extension Node {
                 if statuses.contains(.lost) || statuses.contains(.finished) { willFail = true }
             }
             let growth = command.flatMap { queues.growth(of: $0, in: message.key) }
-            let size = message.body.count + message.key.utf8.count + NodeCore.commandOverhead
+            let size = message.body.count + message.key.utf8.count + NodeBase.commandOverhead
             guard growth != nil || Services.traits(of: message).growsState else { continue }
             work.memory += growth?.memory ?? size
             work.total += growth?.total ?? size
@@ -44,28 +44,28 @@ extension Node {
         }
         guard let queue else { return limit }
         // A worker must learn that it has lost its job, rather than wait for room.
-        let result = core.admission.checkSpace(for: willFail ? JobWork() : work, info, load)
+        let result = base.admission.checkSpace(for: willFail ? JobWork() : work, info, load)
         if let result, result == .jobMemory || result == .jobDisk {
-            core.emit(.note(.workerBlocked(queue: queue, result)))
+            base.emit(.note(.workerBlocked(queue: queue, result)))
         }
         info.isJobWork = result == nil
         return result
     }
 
     mutating func updateHeadroom(_ changes: [StateChange]) {
-        core.admission.updateHeadroom(
-            changes, stateBytes: core.state.byteCount, destination: \.headroomDestination)
+        base.admission.updateHeadroom(
+            changes, stateBytes: base.state.byteCount, destination: \.headroomDestination)
     }
 
     /// Tells a worker that waits for room what holds the shares to which its request adds.
     func rejection(ofBlockedWork commands: [ServiceMessage], at limit: Limit) -> Rejection {
-        guard let queues = core.state.services.state(of: Queues.self) else { return .limit(limit) }
+        guard let queues = base.state.services.state(of: Queues.self) else { return .limit(limit) }
         var holders: [String] = []
         for command in commands {
             let holder: String
             switch command.command(to: Queues.self) {
             case .send?, .complete?:
-                holder = queues.contents(of: command.key, at: core.state.stamp)
+                holder = queues.contents(of: command.key, at: base.state.stamp)
             case nil where Services.traits(of: command).growsState:
                 let service = Services.scope(of: command.service)
                 holder = "Data of the kind \(service) holds its room until it expires or is deleted"

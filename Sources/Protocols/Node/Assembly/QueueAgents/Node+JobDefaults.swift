@@ -2,7 +2,7 @@ extension Node {
     /// During an update from cluster version 28, jobs get the defaults of the members that are not
     /// updated yet.
     mutating func downgradeJobDefaults(in request: inout ClientRequest) {
-        guard !core.state.effectiveVersion.supports(.retryPauses),
+        guard !base.state.effectiveVersion.supports(.retryPauses),
             case .service(let message, let numbering) = request
         else { return }
         request = .service(message.mapCommands { $0.withFormerJobDefaults }, request: numbering)
@@ -11,7 +11,7 @@ extension Node {
     /// A node that has restarted may know only a snapshot from before the raise. It would give a
     /// job the former defaults, and leave out a large result, which now makes a dead letter.
     func mayHaveOutdatedJobRules(for info: RequestInfo) -> Bool {
-        core.session == nil && !core.state.effectiveVersion.supports(.retryPauses)
+        base.session == nil && !base.state.effectiveVersion.supports(.retryPauses)
             && info.messages.contains { $0.service == Queues.number && !$0.isQuery }
     }
 }

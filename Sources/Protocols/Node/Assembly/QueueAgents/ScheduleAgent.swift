@@ -216,7 +216,7 @@ extension ScheduleAgent: ServiceAgent {
 extension JobSchedule {
     fileprivate var caller: TextKey? { creator.map { TextKey($0.caller) } }
     /// About what one job adds to the state.
-    fileprivate var jobSize: Int { definition.body.count + NodeCore.commandOverhead }
+    fileprivate var jobSize: Int { definition.body.count + NodeBase.commandOverhead }
 }
 
 extension ScheduleAgent {

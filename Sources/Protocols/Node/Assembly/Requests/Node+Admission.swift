@@ -29,16 +29,16 @@ extension Node {
     ) {
         downgradeCall(of: &candidate.request, from: connection)
         downgradeRenewals(in: &candidate.request)
-        core.inspect { candidate.request.addImageQuota(of: $0) }
+        base.inspect { candidate.request.addImageQuota(of: $0) }
         downgradeJobDefaults(in: &candidate.request)
         describe(candidate.request, in: &candidate.info)
-        candidate.info.changedBlocks = core.state.changedBlocks(of: candidate.request)
-        guard core.configuration.access != .open else { return }
-        let access = core.clients.access(of: connection)
+        candidate.info.changedBlocks = base.state.changedBlocks(of: candidate.request)
+        guard base.configuration.access != .open else { return }
+        let access = base.clients.access(of: connection)
         if let access { attribute(&candidate.info, to: access.callerKey, connection) }
         guard !candidate.request.isContinuation else { return }
         var requirements = candidate.request.requirements(
-            candidate.info, core.state, for: access, isCaughtUp: isCaughtUp)
+            candidate.info, base.state, for: access, isCaughtUp: isCaughtUp)
         if let access, let rejection = checkUserWrites(of: &candidate, by: access) {
             requirements.refusal = rejection
         }
@@ -51,7 +51,7 @@ extension Node {
     ) {
         info.caller = caller
         // This is spent even if the request is refused.
-        core.charge(
+        base.charge(
             info.messages.count * Work.operation + (info.cost - 1) * Work.page, to: connection)
         info.idempotencyKey = info.idempotencyKey.map { IdempotencyKeys.scope($0, to: caller.text) }
     }
@@ -59,7 +59,7 @@ extension Node {
     /// Checks the caller's token and limits, and then the node's.
     mutating func admit(_ candidate: inout Candidate, from connection: ConnectionID) -> Verdict {
         if candidate.mustCatchUp { return .wait }
-        let load = core.load(of: candidate.info.caller, agentRequests: agents.chat.waitingCount)
+        let load = base.load(of: candidate.info.caller, agentRequests: agents.chat.waitingCount)
         if let requirements = candidate.requirements,
             let rejection = authorize(candidate, requirements, from: connection)
         {
@@ -70,25 +70,25 @@ extension Node {
         if candidate.requirements.isSome {
             // First, so that one user's flood does not use up the rate of the backend.
             if !candidate.users.isEmpty,
-                !core.admission.admitsWrites(for: candidate.users, core.now)
+                !base.admission.admitsWrites(for: candidate.users, base.now)
             {
                 return .refuse(.limit(.userRate))
             }
-            let isLimited = core.configuration.limits.callerRate > 0
-            let runs = isLimited ? core.state.services.hourlyRuns(of: candidate.info.caller) : 0
-            if let limit = core.admission.checkCaller(
-                candidate.info, load, hourlyRuns: runs, core.now)
+            let isLimited = base.configuration.limits.callerRate > 0
+            let runs = isLimited ? base.state.services.hourlyRuns(of: candidate.info.caller) : 0
+            if let limit = base.admission.checkCaller(
+                candidate.info, load, hourlyRuns: runs, base.now)
             {
                 return .refuse(.limit(limit))
             }
         }
         // Only after authorization, because it may take time.
-        core.withContext {
+        base.withContext {
             agents.resolve(&candidate.request, &candidate.info, from: connection, &$0)
         }
         let result = verdict(on: candidate.request, &candidate.info, load, from: connection)
         if !candidate.users.isEmpty, case .admit = result {
-            core.admission.chargeWrites(to: candidate.users, core.now)
+            base.admission.chargeWrites(to: candidate.users, base.now)
         }
         return result
     }
@@ -98,7 +98,7 @@ extension Node {
         on request: ClientRequest, _ info: inout RequestInfo, _ load: NodeLoad,
         from connection: ConnectionID
     ) -> Verdict {
-        if core.withContext({ agents.handleIfExempt(request, from: connection, &$0) }) {
+        if base.withContext({ agents.handleIfExempt(request, from: connection, &$0) }) {
             return .handled
         }
         return rejection(of: request, &info, load, from: connection).map(Verdict.refuse) ?? .admit
@@ -109,47 +109,47 @@ extension Node {
         of request: ClientRequest, _ info: inout RequestInfo, _ load: NodeLoad,
         from connection: ConnectionID
     ) -> Rejection? {
-        if let limit = core.admission.checkConnection(connection, cost: info.cost, core.now) {
+        if let limit = base.admission.checkConnection(connection, cost: info.cost, base.now) {
             return .limit(limit)
         }
         if let error = info.validationError {
-            return Rejection(error, because: request.fault(info, at: core.wallTime))
+            return Rejection(error, because: request.fault(info, at: base.wallTime))
         }
         // A pending request with the owner's number would take the owner's answer.
         if case .service(_, let numbering?) = request,
-            !core.mayUse(numbering.session, as: info.caller)
+            !base.mayUse(numbering.session, as: info.caller)
         {
             return .error(.sessionExpired)
         }
-        if core.clients.refusesRequests(of: connection) || notReady?.lasts == true {
+        if base.clients.refusesRequests(of: connection) || notReady?.lasts == true {
             return .error(.unavailable)
         }
-        if info.maxWait > .zero, core.isCutOff { return .error(.unavailable) }
+        if info.maxWait > .zero, base.isCutOff { return .error(.unavailable) }
         // Without a leader, other requests wait for the election.
-        if core.lag.isOverdue, notReady == .behind { return .error(.unavailable) }
+        if base.lag.isOverdue, notReady == .behind { return .error(.unavailable) }
         // Such a state may be empty, because the log is not replayed yet. It knows no revocation and no
         // added member, and would answer a signal or a stale read without waiting for the session.
-        if core.state.needsRaise, info.chat?.mayPrecedeReplay != true {
+        if base.state.needsRaise, info.chat?.mayPrecedeReplay != true {
             return .error(.unavailable)
         }
         // Members of the previous release could not apply it.
-        if max(info.since, info.call == nil ? 0 : Calls.since) > core.state.effectiveVersion {
+        if max(info.since, info.call == nil ? 0 : Calls.since) > base.state.effectiveVersion {
             return .error(.unavailable)
         }
         if mayHaveOutdatedJobRules(for: info) { return .error(.unavailable) }
-        if let limit = core.admission.checkRequests(info, load) { return .limit(limit) }
-        if let limit = core.admission.checkSpace(info, load),
-            !core.state.services.hasAnswered(info),
+        if let limit = base.admission.checkRequests(info, load) { return .limit(limit) }
+        if let limit = base.admission.checkSpace(info, load),
+            !base.state.services.hasAnswered(info),
             let limit = checkHeadroom(after: limit, &info, load, from: connection)
         {
             let isWorker = limit == .jobMemory || limit == .jobDisk
             return isWorker ? rejection(ofBlockedWork: info.messages, at: limit) : .limit(limit)
         }
-        if core.needsDamagedBlock(info) { return .limit(.damagedData) }
+        if base.needsDamagedBlock(info) { return .limit(.damagedData) }
         if !info.changedBlocks.isEmpty,
-            !core.storage.admitsRewrite(
+            !base.storage.admitsRewrite(
                 info.changedBlocks.totalLength, after: info.precedingRewriteBytes,
-                inFlight: core.requests.rewriteBytes), !core.state.services.hasAnswered(info)
+                inFlight: base.requests.rewriteBytes), !base.state.services.hasAnswered(info)
         {
             return .limit(.rewrites)
         }
@@ -157,14 +157,14 @@ extension Node {
             return refusal(ofRemoval: info, from: connection)
         }
         // The image of a repeated request is part of the quota already.
-        return rejection == .limit(.imageQuota) && core.state.services.hasAnswered(info)
+        return rejection == .limit(.imageQuota) && base.state.services.hasAnswered(info)
             ? nil : rejection
     }
 
     private func refusal(
         byAgentsOf request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID
     ) -> Rejection? {
-        core.inspect { agents.refusal(of: request, info, from: connection, $0) }
+        base.inspect { agents.refusal(of: request, info, from: connection, $0) }
     }
 
     /// Handles a request again once this node has caught up.
@@ -173,12 +173,12 @@ extension Node {
     ) {
         var info = info
         // A deferred request counts against the limits like any other.
-        let load = core.load(of: info.caller, agentRequests: agents.chat.waitingCount)
+        let load = base.load(of: info.caller, agentRequests: agents.chat.waitingCount)
         if let rejection = rejection(of: request, &info, load, from: connection) {
-            return core.refuse(request, rejection, to: connection)
+            return base.refuse(request, rejection, to: connection)
         }
-        core.mark(.accessJudgedAgain)
-        core.submitRead(.retry(request, from: connection), by: info.caller)
+        base.mark(.accessJudgedAgain)
+        base.submitRead(.retry(request, from: connection), by: info.caller)
     }
 
     private func describe(_ request: ClientRequest, in info: inout RequestInfo) {
@@ -191,7 +191,7 @@ extension Node {
             if !query.isQuery || wait > Watches.maxWait { info.validationError = .invalidRequest }
         case .chat(let chat):
             info.chat = chat
-            core.inspect { agents.describe(request, in: &info, $0) }
+            base.inspect { agents.describe(request, in: &info, $0) }
         case .images: break
         }
     }

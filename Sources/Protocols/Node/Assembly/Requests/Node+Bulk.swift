@@ -5,7 +5,7 @@ extension Node {
     mutating func onBulk(
         _ bulk: Bulk, in message: ServiceMessage, from connection: ConnectionID, isCaughtUp: Bool
     ) {
-        var total = RequestInfo(caller: core.caller(of: connection), size: 0)
+        var total = RequestInfo(caller: base.caller(of: connection), size: 0)
         var candidates: [Candidate] = []
         candidates.reserveCapacity(bulk.items.count)
         for case .message(let operation) in bulk.items {
@@ -25,11 +25,11 @@ extension Node {
         for index in admitted.items.indices where admitted.items[index].error == nil {
             guard var item = admit(&candidates[next], at: index, adding: &total, from: connection)
             else { return requirePosition(from: connection) }
-            if let operation = item.message, !blocks.add(operation, &core) {
-                item = .refused(core.reject(.limit(.bulkSize), connection, at: index))
+            if let operation = item.message, !blocks.add(operation, &base) {
+                item = .refused(base.reject(.limit(.bulkSize), connection, at: index))
             }
             guard item.error != .unauthenticated else {
-                return core.refuse(message, .unauthenticated, to: connection)
+                return base.refuse(message, .unauthenticated, to: connection)
             }
             admitted.items[index] = item
             next += 1
@@ -51,7 +51,7 @@ extension Node {
         }
         switch admit(&candidate, from: connection) {
         case .refuse(let rejection):
-            return .refused(core.reject(rejection, connection, at: position))
+            return .refused(base.reject(rejection, connection, at: position))
         case .requirePosition: return nil
         case .admit, .wait, .handled: break
         }
@@ -66,7 +66,7 @@ extension Node {
         }
         if candidate.info.isJobWork { total.isJobWork = true }
         total.deliveryWork += candidate.info.deliveryWork
-        total.work = min(total.work + candidate.info.work, 2 * core.state.limits.workPerEntry)
+        total.work = min(total.work + candidate.info.work, 2 * base.state.limits.workPerEntry)
         if candidate.info.growth != .none { total.size += candidate.info.size }
         if !candidate.info.keepsAnswer { total.grants += candidate.info.grants }
         return .message(candidate.info.scoping(operation))
@@ -80,22 +80,22 @@ extension Node {
             // A client reacts to these in the same way for all operations, often by failing over.
             for error in [RequestError.unavailable, .overloaded, .rateLimited]
             where bulk.items.allSatisfy({ $0.error == error }) {
-                return core.refuse(request, error, to: connection)
+                return base.refuse(request, error, to: connection)
             }
             return reply(.results(bulk), to: request, connection)
         }
         let message = ServiceMessage(bulk)
         if message.isQuery {
-            core.read(message, for: connection, by: info.caller)
+            base.read(message, for: connection, by: info.caller)
         } else {
-            core.submit(.service(message), for: connection, info)
+            base.submit(.service(message), for: connection, info)
         }
     }
 
     private mutating func reply(
         _ answer: BulkAnswer, to request: ServiceMessage, _ connection: ConnectionID
     ) {
-        core.emit(.reply(connection, .answered(request.answered(answer.encoded()))))
+        base.emit(.reply(connection, .answered(request.answered(answer.encoded()))))
     }
 }
 

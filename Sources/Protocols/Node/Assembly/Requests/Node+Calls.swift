@@ -3,14 +3,14 @@ extension Node {
     /// True if the log would refuse the call for its position. Its client gets the current one.
     func needsPosition(_ info: RequestInfo) -> Bool {
         // A node that is cut off would hand out old positions.
-        guard let call = info.call, core.state.effectiveVersion.supports(.calls),
+        guard let call = info.call, base.state.effectiveVersion.supports(.calls),
             notReady?.lasts != true
         else { return false }
-        return core.state.services.calls.needsPosition(call, of: info.caller ?? TextKey(""))
+        return base.state.services.calls.needsPosition(call, of: info.caller ?? TextKey(""))
     }
 
     mutating func requirePosition(from connection: ConnectionID) {
-        core.emit(.reply(connection, .positionRequired(core.state.position)))
+        base.emit(.reply(connection, .positionRequired(base.state.position)))
     }
 
     /// During an update from cluster version 28, a call's key is an ordinary idempotency key, as it
@@ -19,13 +19,13 @@ extension Node {
         guard case .service(var message, let numbering) = request, var call = message.call else {
             return
         }
-        if core.state.effectiveVersion.supports(.calls) {
+        if base.state.effectiveVersion.supports(.calls) {
             // Such a cluster gave out no positions, but a retry may have received one since.
             call.position = 0
-            guard isOrdinaryKey(call, of: core.caller(of: connection)) else { return }
+            guard isOrdinaryKey(call, of: base.caller(of: connection)) else { return }
         } else {
             // Without a session or a leader, it may have missed the raise. Admission refuses the call.
-            guard core.session != nil, core.raft.leader != nil else { return }
+            guard base.session != nil, base.raft.leader != nil else { return }
         }
         message.call = nil
         if !call.isAttempt {
@@ -35,7 +35,7 @@ extension Node {
     }
 
     private func isOrdinaryKey(_ call: Call, of caller: TextKey?) -> Bool {
-        guard let keys = core.state.services.state(of: IdempotencyKeys.self), keys.count > 0 else {
+        guard let keys = base.state.services.state(of: IdempotencyKeys.self), keys.count > 0 else {
             return false
         }
         let scoped = caller.map { IdempotencyKeys.scope(call.key, to: $0.text) } ?? call.key

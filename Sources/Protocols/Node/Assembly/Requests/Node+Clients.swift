@@ -1,9 +1,9 @@
 /// Client connections and their requests.
 extension Node {
     mutating func onConnected(_ connection: ConnectionID) {
-        core.clients.open(connection, core.now)
+        base.clients.open(connection, base.now)
         // The client was already connecting when the drain started.
-        if core.maintenance.isDraining { drop(connection, .serviceRestart) }
+        if base.maintenance.isDraining { drop(connection, .serviceRestart) }
     }
 
     /// Handles a request. One that `admit` has deferred comes back with `isCaughtUp` set.
@@ -11,18 +11,18 @@ extension Node {
         _ request: ClientRequest, from connection: ConnectionID, isCaughtUp: Bool = false,
         mayDelay: Bool = true
     ) {
-        guard core.clients.touch(connection, core.now) else { return }
+        guard base.clients.touch(connection, base.now) else { return }
         let bulk: Bulk? = if case .service(let message, nil) = request { message.bulk } else { nil }
-        if mayDelay, !isCaughtUp, core.delayRewrite(request, bulk: bulk, from: connection) {
+        if mayDelay, !isCaughtUp, base.delayRewrite(request, bulk: bulk, from: connection) {
             return
         }
         if let bulk, !bulk.items.isEmpty, case .service(let message, _) = request {
             return onBulk(bulk, in: message, from: connection, isCaughtUp: isCaughtUp)
         }
-        if core.configuration.access != .open, request.isContinuation,
-            core.hasLostAccess(connection)
+        if base.configuration.access != .open, request.isContinuation,
+            base.hasLostAccess(connection)
         {
-            core.mark(.accessEnded)
+            base.mark(.accessEnded)
             return dropUnauthenticated(connection)
         }
         var candidate = Candidate(request: request)
@@ -34,12 +34,12 @@ extension Node {
         case .handled: break
         case .requirePosition: requirePosition(from: connection)
         case .refuse(let rejection):
-            let error = core.reject(rejection, connection)
-            let isAnswered = core.withContext {
+            let error = base.reject(rejection, connection)
+            let isAnswered = base.withContext {
                 agents.chat.handleRefused(candidate.info, error, from: connection, &$0)
             }
             if !isAnswered {
-                core.emit(.reply(connection, candidate.request.failure(error)))
+                base.emit(.reply(connection, candidate.request.failure(error)))
             }
         }
     }
@@ -50,64 +50,64 @@ extension Node {
         isCaughtUp: Bool
     ) {
         switch request {
-        case .openSession: core.submit(.openClientSession, for: connection, info)
+        case .openSession: base.submit(.openClientSession, for: connection, info)
         // An image must be read from the state in which its room was checked.
         case .service(let query, _)
         where isCaughtUp && query.isQuery && query.service == Images.number:
-            core.answer(query, to: connection)
+            base.answer(query, to: connection)
         case .service(let query, _) where query.isQuery:
-            core.read(query, for: connection, by: info.caller)
+            base.read(query, for: connection, by: info.caller)
         case .service(let command, let numbering):
             if info.isAdministrative {
                 logAdministration(info, by: connection)
             }
-            core.submit(
+            base.submit(
                 .service(info.scoping(command)), numbering: numbering, for: connection, info)
         case .watch(let query, let known, let wait):
-            core.watch(query, known: known, wait: wait, for: connection)
+            base.watch(query, known: known, wait: wait, for: connection)
         // Agents handle all other requests.
-        default: core.withContext { agents.onRequest(request, &info, from: connection, &$0) }
+        default: base.withContext { agents.onRequest(request, &info, from: connection, &$0) }
         }
     }
 
     /// Writes an audit log line for each administrative command.
     private mutating func logAdministration(_ info: RequestInfo, by connection: ConnectionID) {
         for message in info.messages where Services.administrative.contains(message.service) {
-            core.emit(
+            base.emit(
                 .note(
                     .administered(
-                        connection, caller: core.clients.access(of: connection)?.caller,
+                        connection, caller: base.clients.access(of: connection)?.caller,
                         what: message.description)))
         }
     }
 
     mutating func onDisconnected(_ connection: ConnectionID) {
-        guard core.close(connection) else { return }
-        core.withContext { agents.onDisconnected(connection, &$0) }
+        guard base.close(connection) else { return }
+        base.withContext { agents.onDisconnected(connection, &$0) }
     }
 
     mutating func onBacklog(_ bytes: Int, of connection: ConnectionID) {
-        guard core.clients.isOpen(connection) else { return }
-        guard bytes <= core.configuration.limits.clientBacklog else {
-            core.mark(.slowReaderDropped)
-            core.emit(.note(.slowClientDropped(connection, bytes: bytes)))
+        guard base.clients.isOpen(connection) else { return }
+        guard bytes <= base.configuration.limits.clientBacklog else {
+            base.mark(.slowReaderDropped)
+            base.emit(.note(.slowClientDropped(connection, bytes: bytes)))
             return drop(connection, .tooSlow)
         }
-        core.clients.setBacklog(bytes, of: connection)
-        if bytes == 0 { core.withContext { agents.chat.onBacklogCleared(by: connection, &$0) } }
+        base.clients.setBacklog(bytes, of: connection)
+        if bytes == 0 { base.withContext { agents.chat.onBacklogCleared(by: connection, &$0) } }
     }
 
     /// Closes a client's connection and releases what it held.
     mutating func drop(_ connection: ConnectionID, _ reason: CloseReason) {
-        core.emit(.close(connection, reason))
+        base.emit(.close(connection, reason))
         onDisconnected(connection)
     }
 
     /// Closes all client connections at once. Their room memberships end with the node's session.
     mutating func closeAll() {
-        for connection in core.clients.connections {
-            core.emit(.close(connection, .serviceRestart))
-            _ = core.forget(connection)
+        for connection in base.clients.connections {
+            base.emit(.close(connection, .serviceRestart))
+            _ = base.forget(connection)
             agents.forget(connection)
         }
     }

@@ -1,5 +1,5 @@
 /// Refuses membership changes that would cost the cluster its quorum, or let it fork. The leader
-/// carries out all others; see `NodeCore+Members`.
+/// carries out all others; see `NodeBase+Members`.
 public struct MemberAgent: Equatable, Sendable {
     static let unknownNode =
         "The node to remove or replace is unknown; \(HTTPAdvice.listMembers.rawValue)"

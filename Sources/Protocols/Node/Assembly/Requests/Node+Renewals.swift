@@ -3,8 +3,8 @@ extension Node {
     /// are not updated yet: it sets the lease, by default to a fixed duration.
     mutating func downgradeRenewals(in request: inout ClientRequest) {
         // Without a session or a leader, it may have missed the raise. Admission refuses the renewal.
-        guard !core.state.effectiveVersion.supports(.repeatedLeases), core.session != nil,
-            core.raft.leader != nil, case .service(let message, let numbering) = request
+        guard !base.state.effectiveVersion.supports(.repeatedLeases), base.session != nil,
+            base.raft.leader != nil, case .service(let message, let numbering) = request
         else { return }
         let downgraded = message.mapCommands {
             $0.withDowngradedLockRenewal.withDowngradedJobRenewal

@@ -15,7 +15,7 @@ extension RequestInfo {
         }
         messages = [message]
         since = Services.since(message.service)
-        size = message.body.count + NodeCore.commandOverhead
+        size = message.body.count + NodeBase.commandOverhead
         guard numbering?.sequence != 0 else { return validationError = .invalidRequest }
         claims = EntryClaims()
         addTraits(of: message, isNumbered: numbering.isSome)
@@ -26,7 +26,7 @@ extension RequestInfo {
         idempotencyKey = batch.key
         since = Services.empty.since(batch)
         growth = idempotencyKey == nil ? .none : .transient
-        size = bytes + messages.count * NodeCore.commandOverhead
+        size = bytes + messages.count * NodeBase.commandOverhead
         guard batch.isValid, numbering?.sequence != 0 else {
             return validationError = .invalidRequest
         }

@@ -61,7 +61,7 @@ extension ReplicatedState {
     }
 }
 
-extension NodeCore {
+extension NodeBase {
     /// Reports this node's setting, if that would change the record.
     package mutating func reportAccess() {
         guard session != nil, state.effectiveVersion.supports(.accessRecord) else { return }

@@ -1,5 +1,5 @@
 /// Checks a client's token and permissions, and ends its waits once the token is no longer valid.
-extension NodeCore {
+extension NodeBase {
     /// True if the token of an open connection has expired or was revoked since its request was admitted.
     public func hasLostAccess(_ connection: ConnectionID) -> Bool {
         guard configuration.access == .closed, let access = clients.access(of: connection) else {

@@ -114,7 +114,7 @@ package struct Admission: Equatable, Sendable {
         let own = load.caller
         let members = load.members
         let pendingSize =
-            own.pendingBytes == 0 ? 0 : own.pendingBytes + own.pending * NodeCore.commandOverhead
+            own.pendingBytes == 0 ? 0 : own.pendingBytes + own.pending * NodeBase.commandOverhead
         let inFlight = (pendingSize + info.precedingSize) * members
         let start = Reserve.start(limit: budget)
         guard used + info.size * members + inFlight > start else { return nil }
@@ -180,7 +180,7 @@ package struct Admission: Equatable, Sendable {
             ledger.holdings(of: $0).bytes + sourceLedger.holdings(of: $0).bytes
         }
         return Reserve.admits(
-            NodeCore.commandOverhead, held: held ?? used, used: used, limit: stateLimit)
+            NodeBase.commandOverhead, held: held ?? used, used: used, limit: stateLimit)
     }
 
     /// How many jobs all sources may send until the leader looks again. They fill half of their room,
@@ -228,7 +228,7 @@ package struct Admission: Equatable, Sendable {
         guard work.memory > 0 || work.total > 0 else {
             var net = info
             net.growth = info.idempotencyKey == nil ? .none : .transient
-            net.size = info.messages.count * NodeCore.commandOverhead
+            net.size = info.messages.count * NodeBase.commandOverhead
             return checkGrowth(net, load) ?? checkLog(info, load, room: disks.log)
         }
         let bounds = bounds

@@ -1,5 +1,5 @@
 // Tells `Admission` what the node holds.
-extension NodeCore {
+extension NodeBase {
     /// The estimated memory that a command adds to the state, beyond its own bytes.
     package static let commandOverhead = 400
 
@@ -9,7 +9,7 @@ extension NodeCore {
     /// The number of requests that count against `WaitingCommands.limit`.
     public var waitCount: Int { requests.waiting.count + requests.endingWaits + watches.count }
 
-    /// `agentRequests` are the unanswered requests that the core does not track.
+    /// `agentRequests` are the unanswered requests that the base does not track.
     package func load(of caller: TextKey?, agentRequests: Int = 0) -> NodeLoad {
         var load = NodeLoad(
             stateBytes: state.byteCount, members: state.members.count,

@@ -2,7 +2,7 @@
 ///
 /// Every node charges for every entry, so a caller gains nothing by using all of them. Queries are
 /// charged only by the node that answers them.
-extension NodeCore {
+extension NodeBase {
     /// After this much work, entries and reads wait for the next tick, so that the driver can deliver
     /// the messages of other members.
     public var workPerTick: Int { admission.budgets.work(in: .milliseconds(5)) }

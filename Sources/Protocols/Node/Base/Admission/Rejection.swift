@@ -42,7 +42,7 @@ extension Bulk.Item {
     package static let overflow = refused(Limit.bulkSize.info.error)
 }
 
-extension NodeCore {
+extension NodeBase {
     /// Records a refusal, and returns the error for the reply.
     package mutating func reject(
         _ rejection: Rejection, _ connection: ConnectionID, at position: Int = 0

@@ -25,7 +25,7 @@ struct RewriteQueue: Equatable, Sendable {
     }
 }
 
-extension NodeCore {
+extension NodeBase {
     /// Returns true if the request has to wait before its admission, or is refused because too many
     /// do. `bulk` is its content, if it is one.
     package mutating func delayRewrite(

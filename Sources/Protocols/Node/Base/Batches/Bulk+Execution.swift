@@ -94,7 +94,7 @@ extension ReplicatedState {
     }
 }
 
-extension NodeCore {
+extension NodeBase {
     /// Proposes the rest of a pending bulk. Returns false if the outcome leaves nothing to do.
     package mutating func continueBulk(_ number: UInt64, after outcome: Outcome) -> Bool {
         guard let results = outcome.partialResults, let pending = requests.commands[number],

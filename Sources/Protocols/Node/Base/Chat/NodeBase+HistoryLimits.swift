@@ -7,7 +7,7 @@ struct LimitsProposal: Equatable, Sendable {
 // A leader whose settings differ from the history limits in the log replaces those before it appends
 // any message. Otherwise limits that nobody has configured, such as the initial ones, could delete
 // history.
-extension NodeCore {
+extension NodeBase {
     /// The limits that this node must set as the leader; nil if the state has them.
     private var unappliedHistoryLimits: HistoryLimits? {
         guard raft.role == .leader, let configured = configuration.limits.history else {

@@ -46,7 +46,7 @@ package struct CopyGuard: Equatable, Sendable {
     }
 }
 
-extension NodeCore {
+extension NodeBase {
     /// Claims the boot once the node has caught up. Call it after each step.
     package mutating func continueClaim() {
         guard copyGuard.phase != .claimed, !withdrawIfOutdatedCopy() else { return }

@@ -19,7 +19,7 @@ package struct FailureDetector: Equatable, Sendable {
     }
 }
 
-extension NodeCore {
+extension NodeBase {
     /// Called periodically. A leader withdraws the waiting commands of the members that it suspects.
     package mutating func detectFailures() {
         let linked = peering.accepted

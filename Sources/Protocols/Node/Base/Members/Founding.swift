@@ -46,7 +46,7 @@ struct Founding: Equatable, Sendable {
 ///
 /// The first session of a restored cluster carries the time from which its numbers continue. That
 /// goes through the log, because a founder that restarts would tell its peers different times.
-extension NodeCore {
+extension NodeBase {
     /// This node's first message on a link.
     package var hello: PeerHello {
         var hello = peering.hello

@@ -1,5 +1,5 @@
 /// Announces nodes to `Members`, and follows the changes that the leader makes.
-extension NodeCore {
+extension NodeBase {
     /// The ids of the voting members.
     package var members: [NodeID] {
         state.members.isEmpty ? configuration.members : state.members.map(\.id)

@@ -59,7 +59,7 @@ package struct Peering: Equatable, Sendable {
     /// The identity of the cluster, once there is one.
     package var cluster: ClusterID? { founders.isEmpty ? nil : ClusterID(founders: founders) }
 
-    /// See `NodeCore.hello`.
+    /// See `NodeBase.hello`.
     package var hello: PeerHello {
         var hello = PeerHello(
             incarnation: incarnation, oldestVersion: versions.lowerBound,

@@ -30,7 +30,7 @@ package struct SplitBrainGuard: Equatable, Sendable {
     }
 }
 
-extension NodeCore {
+extension NodeBase {
     var isRestoredAlone: Bool {
         state.numbering.isRestored && raft.quorum.voters == [configuration.id]
     }

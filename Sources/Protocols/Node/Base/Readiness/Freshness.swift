@@ -31,7 +31,7 @@ package struct Freshness: Equatable, Sendable {
     }
 }
 
-extension NodeCore {
+extension NodeBase {
     /// Called after each step.
     package mutating func updateFreshness() {
         if raft.role == .leader {

@@ -86,7 +86,7 @@ package struct LagMonitor: Equatable, Sendable {
     }
 }
 
-extension NodeCore {
+extension NodeBase {
     /// Called periodically.
     package mutating func monitorLag() {
         let timeout = configuration.limits.requestTimeout

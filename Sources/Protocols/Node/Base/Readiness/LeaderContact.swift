@@ -9,7 +9,7 @@ enum LeaderContact: Equatable, Sendable {
     case cutOff
 }
 
-extension NodeCore {
+extension NodeBase {
     /// The node has had no leader for longer than an election takes, even with one split vote.
     package var isCutOff: Bool { raft.leader == nil && maintenance.leaderContact == .cutOff }
 

@@ -49,7 +49,7 @@ public enum NotReady: Equatable, Sendable {
     }
 }
 
-extension NodeCore {
+extension NodeBase {
     /// Why the node must not serve whatever Raft says; nil if it may.
     package var obstacle: NotReady? { copyGuard.isOutdated ? .outdatedCopy : splitBrain.obstacle }
 

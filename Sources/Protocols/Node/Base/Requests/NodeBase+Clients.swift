@@ -1,5 +1,5 @@
 /// Who a connection's caller is, which sessions it may use, and the cleanup after a client has gone.
-extension NodeCore {
+extension NodeBase {
     /// Who is charged for the requests of a connection; nil without a token.
     public func caller(of connection: ConnectionID?) -> TextKey? {
         configuration.access == .open ? nil : connection.flatMap(clients.caller)

@@ -1,5 +1,5 @@
 /// Turns requests into proposals and reads, and sends the answers to clients.
-extension NodeCore {
+extension NodeBase {
     /// Queues a command and proposes it until its outcome is known. Returns its request number.
     @discardableResult
     package mutating func submit(

@@ -70,7 +70,7 @@ package struct ProposalBuffer: Equatable, Sendable {
     }
 }
 
-extension NodeCore {
+extension NodeBase {
     /// Proposes a pending command, in one entry with others if it can share one. Commands keep their
     /// order.
     mutating func propose(_ number: UInt64, header: RequestNumbering, rest: Operation?) {

@@ -35,7 +35,7 @@ public struct RequestInfo: Equatable, Sendable {
     package var maxWait = Interval.zero
     package var growth = Growth.none
     /// About how many bytes it may add to the state.
-    package var size = NodeCore.commandOverhead
+    package var size = NodeBase.commandOverhead
     /// The same for the operations before it in its bulk, which are not pending yet.
     package var precedingSize = 0
     /// The stored blocks that it changes, except those that its bulk has changed before.
@@ -74,7 +74,7 @@ public struct RequestInfo: Equatable, Sendable {
     package init() {}
 
     package init(
-        caller: TextKey? = nil, growth: Growth = .none, size: Int = NodeCore.commandOverhead
+        caller: TextKey? = nil, growth: Growth = .none, size: Int = NodeBase.commandOverhead
     ) {
         self.caller = caller
         self.growth = growth

@@ -83,7 +83,7 @@ extension ServiceMessage {
     }
 }
 
-extension NodeCore {
+extension NodeBase {
     /// Answers a query once its fingerprint differs from `known`, or after `wait`.
     package mutating func watch(
         _ query: ServiceMessage, known: UInt64, wait: Interval, for connection: ConnectionID

@@ -143,7 +143,7 @@ extension Operation: Wire {
     /// operations may add as much to the state as a separate one.
     var estimatedSize: Int {
         guard case .service(let command) = self else { return encodedSize }
-        return encodedSize + command.bulkCount * NodeCore.commandOverhead
+        return encodedSize + command.bulkCount * NodeBase.commandOverhead
     }
 
     public func write(to writer: inout ByteWriter) {

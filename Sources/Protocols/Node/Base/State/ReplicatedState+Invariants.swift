@@ -1,4 +1,4 @@
-// What is true of the replicated state between two entries, as far as the core knows its services.
+// What is true of the replicated state between two entries, as far as the base knows its services.
 
 extension ReplicatedState {
     /// `log` tells since when the cluster has had its version.

@@ -1,7 +1,7 @@
 /// Holds the states of all services and dispatches calls by service number.
 ///
-/// The core refers to chat by name, so chat is a field and comes first. The other services are
-/// stored as `any Service`, so that changing one of them does not recompile the core.
+/// The base refers to chat by name, so chat is a field and comes first. The other services are
+/// stored as `any Service`, so that changing one of them does not recompile the base.
 public struct ServiceTable: Sendable {
     public package(set) var chat = Chat()
     private var others: [any Service]

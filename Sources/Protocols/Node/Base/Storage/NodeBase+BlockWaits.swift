@@ -1,5 +1,5 @@
 // Requests that wait for evicted blocks.
-extension NodeCore {
+extension NodeBase {
     /// Returns false if none of the blocks is evicted. Otherwise loads them, at the caller's expense.
     mutating func awaits(_ needed: [BlockReference], for waiter: BlockWaiter, caller: TextKey?)
         -> Bool

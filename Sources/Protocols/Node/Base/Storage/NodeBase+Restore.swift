@@ -6,7 +6,7 @@ package struct Restoration: Equatable, Sendable {
 }
 
 /// Restores snapshots incrementally, so that the node serves clients between parts.
-extension NodeCore {
+extension NodeBase {
     /// Starts restoring a snapshot from the leader, which Raft has installed. Until that is
     /// complete the node keeps its old state, as if it had received nothing newer.
     mutating func restore(_ snapshot: Snapshot) {

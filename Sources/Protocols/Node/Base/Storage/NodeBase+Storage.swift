@@ -1,5 +1,5 @@
 // Drives `NodeStorage`.
-extension NodeCore {
+extension NodeBase {
     package typealias Woken = [(waiter: BlockWaiter, isLoaded: Bool)]
 
     package mutating func runStorage(_ duty: NodeStorage.Duty) {

@@ -29,7 +29,7 @@ struct StepCoverage {
         default: break
         }
         var index = start.next
-        while let entry = timed.node.core.raft.log.entry(at: index) {
+        while let entry = timed.node.base.raft.log.entry(at: index) {
             for command in Command.all(in: entry.payload) where entry.kind == .command {
                 record(kindOf: command.operation)
                 if case .service(let message) = command.operation { record(message) }

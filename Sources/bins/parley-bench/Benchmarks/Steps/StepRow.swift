@@ -67,7 +67,7 @@ struct StepRow {
     /// node is down. The session stays open.
     static var withdrawal: Self {
         event("withdrawal of waits") {
-            $0.propose(.withdrawWaits(of: $0.node.core.session ?? SessionID(0)))
+            $0.propose(.withdrawWaits(of: $0.node.base.session ?? SessionID(0)))
         }
     }
 }

@@ -270,7 +270,7 @@ extension StepState {
             return federated(.joinAnswered(peer, number: number, answer, since: nil, at: at))
         }
         // In its own session, the node would undo a join that no client has asked it for.
-        node.withCore { $0.submit(.openClientSession, for: TimedNode.client) }
+        node.withBase { $0.submit(.openClientSession, for: TimedNode.client) }
         guard case .sessionOpened(let session)? = node.record.reply else { return [] }
         node.submit(
             join("ann"), RequestNumbering(session: session, sequence: 1, acknowledgedBelow: 1))

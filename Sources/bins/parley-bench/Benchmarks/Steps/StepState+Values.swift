@@ -27,7 +27,7 @@ extension StepState {
                 ]
             },
             StepState("cache-watchers", 1_000) { node, size in
-                let known = node.node.core.state.fingerprint(of: .cached("k"))
+                let known = node.node.base.state.fingerprint(of: .cached("k"))
                 for number in 0..<size {
                     let client = node.connect(as: "u\(number)")
                     node.send(
@@ -119,7 +119,7 @@ extension StepState {
                     .submit("record disk", change(0, .recordDisk(nil))),
                     .submit("record access", change(0, .recordAccess(nil))),
                     .event("record a clock") { node in
-                        node.withCore {
+                        node.withBase {
                             _ = $0.submit(.recordClock(origin: TimedNode.start, term: $0.raft.term))
                         }
                     },

@@ -67,7 +67,7 @@ enum StepsBench {
                         Output.error("\(name) got \(timed.record.reply as Any)")
                         isValid = false
                     }
-                    coverage.record(timed, after: base.node.core.state.applied.index)
+                    coverage.record(timed, after: base.node.base.state.applied.index)
                     let combined = row.message.map { combine($0, upTo: size, in: base) }
                     let times = [timed.record.longest] + (combined ?? [nil, nil, nil, nil])
                     let ratio =

@@ -50,7 +50,7 @@ struct TimedNode {
         self.node = node
         step(.wallClock(Self.start))
         run(for: .seconds(3))
-        precondition(self.node.core.state.clusterVersion == NodeConfiguration.newestVersion)
+        precondition(self.node.base.state.clusterVersion == NodeConfiguration.newestVersion)
         _ = connect(as: "ann")
 
     }
@@ -96,7 +96,7 @@ struct TimedNode {
         -> ServiceMessage?
     {
         record.reply = nil
-        withCore { $0.submit(.service(message), numbering: numbering, for: Self.client) }
+        withBase { $0.submit(.service(message), numbering: numbering, for: Self.client) }
         return lastAnswer
     }
 
@@ -119,19 +119,19 @@ struct TimedNode {
     mutating func propose(_ operation: Operation) {
         let command = Command(
             session: SessionID(0), sequence: 0, acknowledgedBelow: 0, operation: operation)
-        withCore { $0.stepRaft(.propose(.command, payload: command.encoded())) }
+        withBase { $0.stepRaft(.propose(.command, payload: command.encoded())) }
     }
 
     /// Lets the node's session expire. Unless `isOwn`, the node takes it for that of another member,
     /// and keeps its clients.
     mutating func endSession(isOwn: Bool) {
         now = now + StateLimits().nodeSessionLife
-        if !isOwn { node.withCore(at: now, into: &out) { $0.session = nil } }
+        if !isOwn { node.withBase(at: now, into: &out) { $0.session = nil } }
         propose(.expireSessions(at: Self.start))
     }
 
-    mutating func withCore(_ body: (inout NodeCore) -> Void) {
-        node.withCore(at: now, into: &out, body)
+    mutating func withBase(_ body: (inout NodeBase) -> Void) {
+        node.withBase(at: now, into: &out, body)
         step(.tick)
         run(for: .zero)
     }
@@ -171,7 +171,7 @@ struct TimedNode {
     }
 
     private var workSinceTick: Int {
-        node.core.workSinceTick.entries + node.core.workSinceTick.requests
+        node.base.workSinceTick.entries + node.base.workSinceTick.requests
     }
 
     private static func threadNanoseconds() -> Int64 {
