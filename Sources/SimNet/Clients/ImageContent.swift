@@ -13,7 +13,7 @@ package func imageHash(of bytes: [UInt8]) -> [UInt8] {
 /// The prefix of the IDs of the images that simulated clients upload.
 let simulatedImagePrefix = "sim-"
 
-/// False for an image whose bytes are unknown, such as one in a recording.
+/// False for an image whose bytes are unknown, because no simulated client has uploaded it.
 package func isSimulatedImage(_ id: String) -> Bool {
     id.utf8.starts(with: simulatedImagePrefix.utf8)
 }

@@ -43,7 +43,8 @@ public struct Checkers: Sendable {
     private var isolation = IsolationChecker()
     private var failover = FailoverChecker()
     private var deletion = DeletionChecker()
-    /// Nil for a cluster that was not observed from its start.
+    /// Nil for a restored cluster, whose log does not begin with the first entry, and in a
+    /// `MistakeTrial`.
     private(set) var modelChecker: ModelChecker?
     private(set) var removalRequests = RemovalRequests()
     var calm = CalmChecker()
@@ -365,29 +366,6 @@ public struct Checkers: Sendable {
             let digest = node.state.rollingDigest
             try muted.filter(stateAgreement.applied(id, upTo: applied, digest))
         }
-    }
-
-    /// Starts checking nodes that were not observed before, all captured at the same moment. Each
-    /// `HardState` is the one on disk.
-    ///
-    /// Their logs, commit indexes and durable indexes become the baseline, and must already be
-    /// consistent. `clusterTime` is an upper bound on the cluster time of any leader.
-    package mutating func adopt(
-        _ nodes: [(NodeID, Node, HardState)], clusterTime elapsed: Interval
-    ) throws(Violation) {
-        clusterTime.adopt(elapsed)
-        calendar.isEnabled = false
-        // The model needs the log from its first entry, and a recording may begin with a snapshot.
-        modelChecker = nil
-        var base = SnapshotPoint.zero
-        for (id, node, hardState) in nodes {
-            let now = node.withReference { $0.summary }
-            if now.start.index > base.index { base = now.start }
-            committedDurable.adopt(id, now)
-            termAndVote.adopt(id, hardState, now)
-        }
-        committed = CommittedLog(after: base)
-        for (id, node, _) in nodes { try restarted(id, node) }
     }
 
     // MARK: Clients and end of run

@@ -123,7 +123,6 @@ extension World {
 
     /// Sometimes repeats a client's request with another token, on a copy of the node.
     mutating func probeAccess(_ request: ClientRequest, of client: Int, _ host: Int) {
-        // Nodes that continue from a recording keep their own access setting.
         guard options.load.tokens, environment.hosts[host].status == .up,
             clientLinks[client].prng.chance(1, in: 12),
             nodes[host].base.configuration.access == .closed

@@ -12,17 +12,6 @@ extension World {
         if hosts[host].images.operations.count == 1 { beginImageOperation(host) }
     }
 
-    /// Marks the directory of a recorded node, and continues the operations that it was waiting for.
-    package mutating func adoptImageDirectory(
-        of host: Int, pending: [(number: UInt64, step: ImageFileStep)]
-    ) {
-        if let cluster = nodes[host].cluster {
-            let mark = DirectoryMark(cluster: cluster, node: hosts[host].id, boot: hosts[host].boot)
-            hosts[host].images.marks.all = [mark]
-        }
-        for (number, step) in pending { submitImageOperation(step, number, host) }
-    }
-
     private mutating func beginImageOperation(_ host: Int) {
         guard !hosts[host].images.operations.isEmpty else { return }
         let isSlow = host == 0 && phase == .chaos

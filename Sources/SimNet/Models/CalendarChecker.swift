@@ -8,8 +8,6 @@ package struct CalendarChecker: Checker {
     package static let name = "calendar"
     /// How many bounds on the downtime of an election were checked.
     package private(set) var exercised = 0
-    /// False for a cluster whose clocks were not observed from its start.
-    package var isEnabled = true
 
     private struct Clock: Sendable {
         /// The node has had a session since it started.
@@ -195,7 +193,7 @@ package struct CalendarChecker: Checker {
             $0.calmSince = nil
             $0.isSettled = false
         }
-        guard isEnabled, let madeAt, point.index > last?.point.index ?? .zero else { return }
+        guard let madeAt, point.index > last?.point.index ?? .zero else { return }
         let sample = Sample(
             point: point, at: madeAt, time: node.base.state.calendarTime,
             downtime: node.base.state.services.downtime)

@@ -14,17 +14,12 @@ package struct ClusterTimeChecker: Checker {
     private let drift: Int64
     /// The newest entry that any node has applied, and its stamp.
     private var newest = (index: LogIndex.zero, stamp: ClusterTime.zero)
-    /// An upper bound on the cluster time that passed before the world started.
-    private var before = Interval.zero
     /// The last leader's term, the stamp of its newest entry, and when it appended that entry.
     private var lastAppend: (term: Term, stamp: ClusterTime, at: Instant)?
     /// Allows for rounding to whole nanoseconds.
     private static let slack = Interval.milliseconds(1)
 
     package init(drift: Int64) { self.drift = drift }
-
-    /// Sets the upper bound on the cluster time that passed before the world started.
-    package mutating func adopt(_ elapsed: Interval) { before = elapsed }
 
     /// The stamps of applied entries must not decrease.
     package mutating func applied(_ id: NodeID, _ entry: Entry) throws(Violation) {
@@ -60,9 +55,7 @@ package struct ClusterTimeChecker: Checker {
         throws(Violation)
     {
         exercised += 1
-        let elapsed =
-            before.nanoseconds + worldTime.nanoseconds
-            + worldTime.nanoseconds / 1_000_000 * (drift + 1)
+        let elapsed = worldTime.nanoseconds + worldTime.nanoseconds / 1_000_000 * (drift + 1)
         try Self.require(
             stamp.nanoseconds <= elapsed + ClusterTimeChecker.slack.nanoseconds,
             "\(id) has applied an entry stamped \(stamp), and only "

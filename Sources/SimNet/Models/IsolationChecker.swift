@@ -71,7 +71,6 @@ package struct IsolationChecker: Checker {
     package mutating func stepped(
         _ id: NodeID, _ node: Node, _ effects: [NodeEffect]
     ) throws(Violation) {
-        // Runs that continue from a recording use the recorded nodes' settings, which may be open.
         guard isActive, node.configuration.access == .closed else { return }
         if exchange(&isGreedyStep, with: false) {
             let used = node.state.byteCount

@@ -12,9 +12,7 @@ struct ReplayRecordingCommand {
     private var tracePath: String?
     /// Stop after this many events.
     private var until: UInt64?
-    private var measuresCost = false
     private var trace: UnsafeMutablePointer<FILE>?
-    private var cost: RecordingCost?
 
     /// Whether the arguments of `replay` select this command.
     static func matches(_ arguments: Arguments) -> Bool {
@@ -26,7 +24,6 @@ struct ReplayRecordingCommand {
             switch option {
             case "--recording": path = try arguments.value(of: option)
             case "--trace": tracePath = try arguments.value(of: option)
-            case "--cost": measuresCost = true
             case "--until": until = UInt64(try arguments.number(of: option, in: 0...Int.max))
             default: throw UsageError("'\(option)' cannot be used with --recording")
             }
@@ -65,8 +62,7 @@ struct ReplayRecordingCommand {
         case failed(String)
     }
 
-    private mutating func replay(_ recording: Recording) -> Int32 {
-        cost = measuresCost ? RecordingCost() : nil
+    private func replay(_ recording: Recording) -> Int32 {
         var reader = RecordingReader()
         var replay = Replay()
         CrashGuard.install(
@@ -104,12 +100,11 @@ struct ReplayRecordingCommand {
             print(
                 "  MATCH: \(replay.checks) checks, the last after event \(replay.checkedAt), and "
                     + "the effects of each event")
-            if let line = cost?.measure() { print(line) }
             return 0
         }
     }
 
-    private mutating func feed(
+    private func feed(
         _ recording: Recording, _ reader: inout RecordingReader, _ replay: inout Replay
     ) -> StopReason {
         do {
@@ -124,7 +119,6 @@ struct ReplayRecordingCommand {
                     }
                     CrashGuard.setCurrentSeed(replay.steps + 1)
                     try apply(item, &replay)
-                    try cost?.add(item)
                 }
             }
             guard replay.node != nil else {

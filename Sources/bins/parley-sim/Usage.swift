@@ -51,7 +51,7 @@ enum Usage {
 
     static let replay = """
         usage: parley-sim replay SEED [options]
-               parley-sim replay --recording DIR|FILE [--trace -|FILE] [--until EVENTS] [--cost]
+               parley-sim replay --recording DIR|FILE [--trace -|FILE] [--until EVENTS]
 
         Reruns one seed. Pass the same options as in the run where it failed.
 
@@ -61,7 +61,7 @@ enum Usage {
 
         With --recording, replays the inputs of a node that ran with RECORD=DIR, and prints MATCH
         or the first event that diverges. --until stops after that many events and prints the
-        node's state. --cost measures the overhead of recording per step.
+        node's state.
         """
 
     static let killMatrix = """
@@ -153,7 +153,5 @@ enum Usage {
           --jobs N          parallel jobs (default: one per core)
           --json            print only one JSON object
           --for, --mix, --plant    as for run
-
-        \(BranchRecordingCommand.usage)
         """
 }

@@ -14,10 +14,7 @@ let parleySim = Program(
         },
         .init("shrink", Usage.shrink) { try ShrinkCommand(&$0).run() },
         .init("run-scenario", Usage.runScenario) { try ScenarioCommand(&$0).run() },
-        .init("branch", Usage.branch) {
-            BranchRecordingCommand.matches($0)
-                ? try BranchRecordingCommand(&$0).run() : try BranchCommand(&$0).run()
-        },
+        .init("branch", Usage.branch) { try BranchCommand(&$0).run() },
         .init("fuzz", FuzzCommand.usage) { try FuzzCommand(&$0).perform() },
         .init("costs", CostsCommand.usage) { try CostsCommand(&$0).run() },
         .init("explore", exploreUsage) { try explore(&$0) },

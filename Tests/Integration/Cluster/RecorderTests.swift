@@ -77,25 +77,6 @@ extension Live {
                 // recording.
                 #expect(text.contains(", state \(digest)"), "\(digest) is not in \(text)")
             }
-            // Branch into possible futures from the end of the recordings, and from the middle of
-            // the load.
-            for (moment, futures) in [([], "20"), (["--at", "500ms"], "5")] {
-                let (end, text) = try branch(
-                    cluster, moment + ["--futures", futures, "--for", "15s"])
-                #expect(end == .exited(0), "\(text)")
-                #expect(text.contains("\(futures) held, 0 failed"), "\(text)")
-            }
-            let (end, text) = try branch(cluster, ["--at", "10m"])
-            #expect(end == .exited(2) && text.contains("all nodes were recorded for"), "\(text)")
-        }
-
-        /// The output of `parley-sim branch` for the recordings of all nodes, and its exit status.
-        private func branch(
-            _ cluster: Cluster, _ arguments: [String]
-        ) throws -> (end: ProcessEnd, text: String) {
-            let paths = cluster.nodes.flatMap { ["--recording", recordings(of: $0, in: cluster)] }
-            return try runToEnd(
-                try program("parley-sim"), ["branch"] + paths + arguments, within: 120)
         }
 
         @Test("a stopped node's recording is complete, and --until replays to any event")

@@ -74,7 +74,7 @@ extension World {
         let node = nodes[leader]
         let blocks = lastBlocks(at: leaver, remaining: remaining)
         removals.lostBlocks += blocks
-        // A run that continues a recording has not seen all requests.
+        // A run without the reference model has not seen all requests.
         let asked = checkers.modelChecker == nil ? true : checkers.removalRequests.acceptsLoss[id]
         guard let mayAcceptLoss = asked else {
             return fail(MembershipChecker.name, "\(id) is removed, although no operator has asked")

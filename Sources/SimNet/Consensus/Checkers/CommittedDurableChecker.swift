@@ -142,14 +142,6 @@ package struct CommittedDurableChecker: Checker {
             "\(id) committed \(index.rawValue), which \(holders) of \(voters.count) members hold")
     }
 
-    /// A node that was not observed before claims its durable entries, as if it had acknowledged
-    /// them.
-    package mutating func adopt(_ id: NodeID, _ now: ReplicaSummary) {
-        records[id].incarnation = now.incarnation
-        records[id].claim = now.durable
-        records[id].base = now.durable
-    }
-
     /// The disk was replaced by an older copy, so the node claims nothing until its next
     /// acknowledgement.
     package mutating func diskRolledBack(_ id: NodeID) { records.update(id) { $0.claim = .zero } }

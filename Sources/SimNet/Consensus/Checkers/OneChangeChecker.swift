@@ -65,7 +65,7 @@ package struct OneChangeChecker: Checker {
                     previous = other
                 }
             }
-            // A run that continues a recording does not know the earlier ones.
+            // The first change that the run sees has none to compare with.
             guard let previous else { continue }
             exercised += 1
             let change = "\(id) changes the voters from \(previous.voters) to \(voters)"

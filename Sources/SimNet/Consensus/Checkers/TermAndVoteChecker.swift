@@ -21,17 +21,8 @@ package struct TermAndVoteChecker: Checker {
 
     private var votes: [Ballot: NodeID] = [:]
     private var promises = PerNode<Promise?>(nil)
-    /// Votes up to this term may have been cast before observation began.
-    private var lastUnobservedTerm = Term.zero
 
     package init() {}
-
-    /// Records the durable term and vote of a node that was not observed before.
-    package mutating func adopt(_ id: NodeID, _ hardState: HardState, _ now: ReplicaSummary) {
-        promises[id] = Promise(incarnation: now.incarnation, term: hardState.term)
-        if let vote = hardState.vote { votes[Ballot(voter: id, term: hardState.term)] = vote }
-        lastUnobservedTerm = max(lastUnobservedTerm, now.term)
-    }
 
     package mutating func changed(_ id: NodeID, from before: ReplicaSummary, to now: ReplicaSummary)
         throws(Violation)
@@ -85,7 +76,7 @@ package struct TermAndVoteChecker: Checker {
         throws(Violation)
     {
         // A single-node cluster sends no vote requests, so the node's own vote is never seen.
-        guard term > lastUnobservedTerm, votes[Ballot(voter: id, term: term)] == id else { return }
+        guard votes[Ballot(voter: id, term: term)] == id else { return }
         exercised += 1
         let granted = voters.count { votes[Ballot(voter: $0, term: term)] == id }
         try Self.require(
