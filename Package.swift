@@ -65,17 +65,28 @@ func isCModule(_ name: String) -> Bool {
     name.first == "C" && name.prefix(2).allSatisfy(\.isUppercase)
 }
 
+/// Where the files of a module are: in its folder, and in `services`, which names subfolders of
+/// `Services` in the same tree. That way a service keeps its parts of several modules together.
+func location(_ folder: String, services: String) -> (path: String, sources: [String]?) {
+    guard !services.isEmpty else { return ("Sources/\(folder)", nil) }
+    let parts = folder.split(separator: "/", maxSplits: 1)
+    let others = services.split(separator: " ").map { "Services/\($0)" }
+    return ("Sources/\(parts[0])", [String(parts[1])] + others)
+}
+
 /// A module that uses only the standard library and other pure modules.
 /// - Parameters:
 ///   - inlines: Other modules may inline and specialize this module's functions. Without that, no
 ///     edit of a function body recompiles another module.
 ///   - isBase: The quick build optimizes it too.
 func pure(
-    _ name: String, _ folder: String, uses: String = "", inlines: Bool = true, isBase: Bool = false
+    _ name: String, _ folder: String, uses: String = "", services: String = "",
+    inlines: Bool = true, isBase: Bool = false
 ) -> Target {
+    let (path, sources) = location(folder, services: services)
     let flags = [inlines ? "-cross-module-optimization" : "-disable-cmo"]
     return .target(
-        name: name, dependencies: targets(uses), path: "Sources/\(folder)",
+        name: name, dependencies: targets(uses), path: path, sources: sources,
         swiftSettings: [
             debugOptimization(flags, isBase: isBase),
             .unsafeFlags(flags, .when(configuration: .release)),
@@ -88,9 +99,12 @@ let explicitImports: [SwiftSetting] = [.enableUpcomingFeature("MemberImportVisib
 /// A module that may use C libraries and the operating system.
 /// - Parameter isHot: The nodes of the tests spend much of their time in it, so `swift test`
 ///   optimizes it too.
-func live(_ name: String, _ folder: String, uses: String, isHot: Bool = false) -> Target {
-    .target(
-        name: name, dependencies: targets(uses), path: "Sources/\(folder)",
+func live(
+    _ name: String, _ folder: String, uses: String, services: String = "", isHot: Bool = false
+) -> Target {
+    let (path, sources) = location(folder, services: services)
+    return .target(
+        name: name, dependencies: targets(uses), path: path, sources: sources,
         swiftSettings: unchecked + explicitImports + (isHot ? [debugOptimization()] : []))
 }
 
@@ -173,7 +187,7 @@ var modules: [Target] = [
     // `Node`, the list of services, backups, recordings.
     pure("ParleyNode", "Protocols/Node/Assembly", uses: "ParleyLog ParleyChatAgent ParleyImageAgent ParleyLocks ParleyQueues ParleyCache"),
     // A client's requests and responses over HTTP, WebSocket and XML-RPC.
-    pure("ParleyEdge", "Protocols/Edge/Conversation", uses: "ParleyNode ParleyWeb ParleyXMLRPC"),
+    pure("ParleyEdge", "Protocols/Edge/Conversation", uses: "ParleyNode ParleyWeb ParleyXMLRPC", services: "Chat/Edge Images/Edge"),
     // Re-exports the modules above.
     pure("Protocols", "Protocols/Exports", uses: "ParleyEdge"),
 
@@ -211,9 +225,9 @@ var modules: [Target] = [
     // `LiveHost`: runs any `HostMachine` on libuv.
     live("ParleyLiveHost", "LiveNet/UserMachines/LiveHost", uses: "LiveLoop ParleyHost"),
     // Routes, tokens, chat JSON, XML (Expat); no I/O.
-    live("EdgeCodecs", "LiveNet/EdgeCodecs", uses: "LiveCodecs Protocols CExpat"),
+    live("EdgeCodecs", "LiveNet/Routes", uses: "LiveCodecs Protocols CExpat", services: "Cache Chat/Routes Images/Routes Locks Queues/Routes Registers"),
     // Servers, storage, settings (hiredis, libcurl).
-    live("LiveNet", "LiveNet/Server", uses: "LiveLoop EdgeCodecs CRedis CCurl CPage"),
+    live("LiveNet", "LiveNet/Server", uses: "LiveLoop EdgeCodecs CRedis CCurl CPage", services: "Chat/Server Images/Server Queues/Server"),
     // `Simulation.run`: reads `SIM_SEED` and writes the report.
     live("ParleySimulation", "LiveNet/UserMachines/SimulationRunner", uses: "SimHost CReport CTrap"),
     // Gives the real codecs to the simulator.
@@ -317,6 +331,19 @@ for module in modules {
     let direct = directDependencies(of: module)
     let names = closure(of: direct, in: modules).filter { direct.contains($0) || !isCModule($0) }
     module.dependencies = names.map { .target(name: $0) }
+}
+
+// A module with several folders has a whole tree as its path. SwiftPM warns about each file there
+// that is neither a source nor excluded, so the folders of the other modules are excluded.
+let folders = modules.flatMap { module in
+    module.sources?.map { "\(module.path ?? "")/\($0)" } ?? [module.path ?? ""]
+}
+for module in modules {
+    guard let tree = module.path, let sources = module.sources else { continue }
+    let inTree = folders.filter { $0.hasPrefix(tree + "/") }
+    module.exclude = inTree.map { String($0.dropFirst(tree.count + 1)) }.filter {
+        !sources.contains($0)
+    }
 }
 
 let libraries = [

@@ -129,11 +129,16 @@ def snake_case(name: str) -> str:
 
 def modules() -> str:
     pattern = r'^(?:    // (.*)\n)?    (?:pure|live)\("(\w+)", "(.*?)"(?:, uses: "(.*?)")?'
+    pattern += r'(?:, services: "(.*?)")?'
     rows = []
     for found in find_all(pattern, (ROOT / "Package.swift").read_text()):
-        comment, name, folder, uses = found.groups("")
+        comment, name, folder, uses, services = found.groups("")
         if not comment:
             sys.exit(f"Package.swift: describe {name} in a comment above it")
+        if services:
+            home = f"../../Sources/{folder.split('/')[0]}/Services"
+            links = [f"[{part}]({home}/{part})" for part in services.split()]
+            comment += f" Also in {', '.join(links)}."
         rows.append([f"[{name}](../../Sources/{folder})", comment, ", ".join(uses.split())])
     return table(["Module", "Contents", "Depends on"], rows)
 

@@ -3,7 +3,7 @@ import Testing
 /// A Swift module, as `Package.swift` declares it on one line.
 struct Module {
     let name: String
-    let directory: String
+    let directories: [String]
     let isPure: Bool
     /// Excludes C modules.
     let dependencies: [String]
@@ -14,8 +14,11 @@ struct Module {
             guard isPure || line.hasPrefix("    live(\"") else { return nil }
             let parts = line.split(separator: "\"").map(String.init)
             let uses = parts.count > 6 ? parts[5].split(separator: " ").map(String.init) : []
+            let services = parts.count > 8 ? parts[7].split(separator: " ") : []
+            let tree = parts[3].prefix { $0 != "/" }
+            let folders = [parts[3]] + services.map { "\(tree)/Services/\($0)" }
             return Module(
-                name: parts[1], directory: "Sources/" + parts[3], isPure: isPure,
+                name: parts[1], directories: folders.map { "Sources/" + $0 }, isPure: isPure,
                 dependencies: uses.filter {
                     !($0.first == "C" && $0.dropFirst().first!.isUppercase)
                 })
@@ -42,7 +45,7 @@ struct Module {
 
     @Test("every source file of the pure folders is in a pure module")
     func folders() {
-        let directories = Module.all.filter(\.isPure).map { $0.directory + "/" }
+        let directories = Module.all.filter(\.isPure).flatMap(\.directories).map { $0 + "/" }
         let files = ["Sources/Protocols", "Sources/SimNet"].flatMap { TidyPackage.files(below: $0) }
         #expect(files.filter { file in !directories.contains { file.hasPrefix($0) } } == [])
     }

@@ -4,7 +4,9 @@ import Testing
 /// Applies `TidyRules` to the repository. A code sample shows that each rule can fail.
 @Suite struct TidyTests {
     private static let pure: [(directory: String, imports: [String])] =
-        Module.all.filter(\.isPure).map { ($0.directory, $0.dependencies) }
+        Module.all.filter(\.isPure).flatMap { module in
+            module.directories.map { ($0, module.dependencies) }
+        }
         + [("Sources/bins/parley/Terminal", ["Protocols", "EdgeCodecs"])]
 
     private func sources(_ directories: String...) -> [TidySource] {
