@@ -225,37 +225,37 @@ var modules: [Target] = [
     // `LiveHost`: runs any `HostMachine` on libuv.
     live("ParleyLiveHost", "LiveNet/UserMachines/LiveHost", uses: "LiveLoop ParleyHost"),
     // Routes, tokens, chat JSON, XML (Expat); no I/O.
-    live("EdgeCodecs", "LiveNet/Routes", uses: "LiveCodecs Protocols CExpat", services: "Cache Chat/Routes Images/Routes Locks Queues/Routes Registers"),
+    live("LiveRoutes", "LiveNet/Routes", uses: "LiveCodecs Protocols CExpat", services: "Cache Chat/Routes Images/Routes Locks Queues/Routes Registers"),
     // Servers, storage, settings (hiredis, libcurl).
-    live("LiveNet", "LiveNet/Server", uses: "LiveLoop EdgeCodecs CRedis CCurl CPage", services: "Chat/Server Images/Server Queues/Server"),
+    live("LiveServer", "LiveNet/Server", uses: "LiveLoop LiveRoutes CRedis CCurl CPage", services: "Chat/Server Images/Server Queues/Server"),
     // `Simulation.run`: reads `SIM_SEED` and writes the report.
     live("ParleySimulation", "LiveNet/UserMachines/SimulationRunner", uses: "SimHost CReport CTrap"),
     // Gives the real codecs to the simulator.
-    live("SimCodecs", "LiveNet/SimCodecs", uses: "SimNet EdgeCodecs"),
+    live("SimCodecs", "LiveNet/SimCodecs", uses: "SimNet LiveRoutes"),
 
     // Arguments, help and output of the programs.
     live("ProgramKit", "bins/ProgramKit", uses: "ParleyKernel CBuild"),
     // The state and screen of `parley chat`.
-    live("TerminalClient", "bins/parley/Terminal", uses: "EdgeCodecs"),
-    program("parley", uses: "LiveNet TerminalClient ProgramKit CBuild CNcurses COpenSSL", exclude: ["Terminal"]),
-    program("parley-node", uses: "LiveNet ProgramKit"),
+    live("TerminalClient", "bins/parley/Terminal", uses: "LiveRoutes"),
+    program("parley", uses: "LiveServer TerminalClient ProgramKit CBuild CNcurses COpenSSL", exclude: ["Terminal"]),
+    program("parley-node", uses: "LiveServer ProgramKit"),
     program("parley-sim", uses: "SimCodecs SimFuzzers ProgramKit CReport"),
     // The commands of `parley-bench`.
-    live("Benchmarks", "bins/parley-bench/Benchmarks", uses: "SimNet SimHost LiveNet ProgramKit"),
+    live("Benchmarks", "bins/parley-bench/Benchmarks", uses: "SimNet SimHost LiveServer ProgramKit"),
     program("parley-bench", uses: "Benchmarks", exclude: ["Benchmarks"]),
 
     .testTarget(name: "TestTiers", path: "Tests/Simulation/Tiers"),
     tests("Simulation/Support", uses: "SimNet", name: "SimulationSupport"),
     tests("Simulation/Cache", uses: "SimulationSupport"),
-    tests("Simulation/Chat", uses: "SimulationSupport EdgeCodecs"),
-    tests("Simulation/Edge", uses: "SimEdge EdgeCodecs"),
-    tests("Simulation/Federation", uses: "SimulationSupport EdgeCodecs"),
+    tests("Simulation/Chat", uses: "SimulationSupport LiveRoutes"),
+    tests("Simulation/Edge", uses: "SimEdge LiveRoutes"),
+    tests("Simulation/Federation", uses: "SimulationSupport LiveRoutes"),
     tests("Simulation/Images", uses: "SimulationSupport SimFuzzers"),
     tests("Simulation/Kernel", uses: "Protocols"),
     tests("Simulation/Locks", uses: "SimulationSupport"),
     tests("Simulation/Members", uses: "SimulationSupport"),
-    tests("Simulation/Node", uses: "SimulationSupport SimFuzzers EdgeCodecs"),
-    tests("Simulation/Queues", uses: "SimulationSupport SimFuzzers EdgeCodecs"),
+    tests("Simulation/Node", uses: "SimulationSupport SimFuzzers LiveRoutes"),
+    tests("Simulation/Queues", uses: "SimulationSupport SimFuzzers LiveRoutes"),
     tests("Simulation/Raft", uses: "SimulationSupport SimCodecs"),
     tests("Simulation/Registers", uses: "SimulationSupport"),
     tests("Simulation/Replicated", uses: "ParleySimulation ParleyReplication", isHot: true),
@@ -265,7 +265,7 @@ var modules: [Target] = [
     tests("Simulation/Terminal", uses: "TerminalClient"),
     tests("Simulation/Tidy", uses: "SimNet"),
     tests("Simulation/UserMachines", uses: "SimHost ParleyReplication"),
-    tests("Integration/Support", uses: "LiveNet ProgramKit", name: "IntegrationSupport"),
+    tests("Integration/Support", uses: "LiveServer ProgramKit", name: "IntegrationSupport"),
     tests("Integration/Access", uses: "IntegrationSupport COpenSSL"),
     tests("Integration/Chat", uses: "IntegrationSupport"),
     tests("Integration/Cluster", uses: "IntegrationSupport Benchmarks"),

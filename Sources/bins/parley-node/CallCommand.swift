@@ -1,8 +1,8 @@
-import EdgeCodecs
 import Glibc
 import LiveCodecs
 import LiveLoop
-import LiveNet
+import LiveRoutes
+import LiveServer
 import ProgramKit
 import Protocols
 

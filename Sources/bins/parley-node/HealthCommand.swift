@@ -1,5 +1,5 @@
 import LiveLoop
-import LiveNet
+import LiveServer
 import ProgramKit
 import Protocols
 

@@ -1,6 +1,6 @@
 import Glibc
 import LiveLoop
-import LiveNet
+import LiveServer
 import ProgramKit
 import Protocols
 

@@ -1,5 +1,5 @@
-import EdgeCodecs
 import LiveCodecs
+import LiveRoutes
 import ProgramKit
 import Protocols
 import TerminalClient

@@ -1,7 +1,7 @@
-import EdgeCodecs
 import Glibc
 import LiveLoop
-import LiveNet
+import LiveRoutes
+import LiveServer
 import Protocols
 import Synchronization
 import TestTiers

@@ -1,9 +1,9 @@
 import COpenSSL
-import EdgeCodecs
 import Foundation
 import Glibc
 import LiveLoop
-import LiveNet
+import LiveRoutes
+import LiveServer
 import Protocols
 import Synchronization
 import Testing

@@ -1,7 +1,7 @@
-import LiveCodecs
 import COpenSSL
-import EdgeCodecs
-import LiveNet
+import LiveCodecs
+import LiveRoutes
+import LiveServer
 import Protocols
 import Testing
 

@@ -1,5 +1,5 @@
-import EdgeCodecs
 import Glibc
+import LiveRoutes
 import Protocols
 import TestTiers
 import Testing

@@ -1,9 +1,9 @@
-import EdgeCodecs
 import Foundation
 import Glibc
 import LiveCodecs
 import LiveLoop
-import LiveNet
+import LiveRoutes
+import LiveServer
 import Protocols
 import Testing
 

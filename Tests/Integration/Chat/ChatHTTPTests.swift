@@ -1,6 +1,6 @@
-import LiveCodecs
-import EdgeCodecs
 import Foundation
+import LiveCodecs
+import LiveRoutes
 import Protocols
 import Testing
 

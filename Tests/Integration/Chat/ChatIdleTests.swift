@@ -6,7 +6,7 @@ import TestTiers
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveNet
+@testable import LiveServer
 
 extension Live {
     @Suite("many connections", .long)

@@ -1,7 +1,7 @@
-import LiveCodecs
-import EdgeCodecs
 import Foundation
 import Glibc
+import LiveCodecs
+import LiveRoutes
 import TestTiers
 import Testing
 

@@ -1,5 +1,5 @@
-import EdgeCodecs
 import Foundation
+import LiveRoutes
 
 @testable import IntegrationSupport
 

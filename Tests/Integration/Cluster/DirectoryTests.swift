@@ -1,5 +1,5 @@
 import Glibc
-import LiveNet
+import LiveServer
 import Protocols
 import TestTiers
 import Testing

@@ -5,7 +5,7 @@ import TestTiers
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveNet
+@testable import LiveServer
 
 extension Live {
     @Suite("the flight recorder")

@@ -1,6 +1,6 @@
 import Glibc
 import LiveLoop
-import LiveNet
+import LiveServer
 import Protocols
 import SimNet
 import Synchronization
@@ -24,7 +24,7 @@ extension Live {
         /// Opens the directory, closes it again, and returns what was recovered.
         private func recover() throws -> (Boot, DurableState) {
             let loop = Loop()
-            let opened = try LiveNet.Storage.open(
+            let opened = try LiveServer.Storage.open(
                 loop: loop, path: path, node: NodeID(1), segmentLimit: Self.segment,
                 lostTail: .refuse)
             _ = opened.storage.close()
@@ -119,7 +119,7 @@ extension Live {
         private func record(_ script: DiskScript) throws -> [Step] {
             let steps = StepLog()
             let loop = Loop()
-            let opened = try LiveNet.Storage.open(
+            let opened = try LiveServer.Storage.open(
                 loop: loop, path: path, node: NodeID(1), segmentLimit: Self.segment,
                 lostTail: .refuse
             ) { steps.add(.performed($0)) }

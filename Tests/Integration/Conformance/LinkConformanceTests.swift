@@ -39,7 +39,7 @@ extension Live {
             pair.giveWrongAddress()
             try run("cut; say 0 1; settle; kill 1")
             // Long enough for the node to try both addresses.
-            _ = LiveLoop.run(pair.loop, seconds: 1) { false }
+            _ = LoopRunner.run(pair.loop, seconds: 1) { false }
             try run("start 1; settle")
         }
 

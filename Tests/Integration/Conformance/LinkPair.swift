@@ -4,7 +4,7 @@ import Protocols
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveNet
+@testable import LiveServer
 
 /// Two nodes on one loop, with real links through a relay that can stall and cut them.
 final class LinkPair {
@@ -125,7 +125,7 @@ final class LinkPair {
     }
 
     private func settle() throws {
-        let isDone = LiveLoop.run(loop, seconds: 20) {
+        let isDone = LoopRunner.run(loop, seconds: 20) {
             isUp == [true, true] && lastSent[0] <= lastReceived[1] && lastSent[1] <= lastReceived[0]
         }
         guard isDone else { throw LiveFailure("the link does not settle: \(trace.suffix(20))") }
@@ -133,7 +133,7 @@ final class LinkPair {
 
     private func advance(_ time: Interval) {
         let end = loop.now + time
-        _ = LiveLoop.run(loop, seconds: 1, every: 1) { loop.now >= end }
+        _ = LoopRunner.run(loop, seconds: 1, every: 1) { loop.now >= end }
     }
 
     // MARK: Link events
@@ -251,7 +251,7 @@ private final class Pipe: StreamHandler {
 }
 
 /// Runs a loop until a condition holds.
-enum LiveLoop {
+enum LoopRunner {
     static func run(
         _ loop: Loop, seconds: Int64, every milliseconds: Int64 = 20, until condition: () -> Bool
     ) -> Bool {

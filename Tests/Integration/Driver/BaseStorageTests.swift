@@ -4,7 +4,7 @@ import Testing
 
 @testable import IntegrationSupport
 @testable import LiveLoop
-@testable import LiveNet
+@testable import LiveServer
 
 @Suite("storage")
 struct BaseStorageTests {

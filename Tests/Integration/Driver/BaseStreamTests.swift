@@ -1,7 +1,7 @@
-import EdgeCodecs
 import Glibc
 import LiveCodecs
-import LiveNet
+import LiveRoutes
+import LiveServer
 import Protocols
 import Testing
 

@@ -1,8 +1,8 @@
-import LiveCodecs
 import Glibc
+import LiveCodecs
 import Testing
 
-@testable import LiveNet
+@testable import LiveServer
 
 @Suite struct DirectWriterTests {
     /// The directories are usually on a disk and in memory, where direct I/O may be refused.

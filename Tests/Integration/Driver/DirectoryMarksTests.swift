@@ -3,7 +3,7 @@ import Protocols
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveNet
+@testable import LiveServer
 
 @Suite("the marks of an image directory")
 struct DirectoryMarksTests {

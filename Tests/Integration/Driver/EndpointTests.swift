@@ -1,5 +1,5 @@
 import LiveLoop
-import LiveNet
+import LiveServer
 import Testing
 
 @Suite struct EndpointTests {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import IntegrationSupport
 @testable import LiveLoop
-@testable import LiveNet
+@testable import LiveServer
 
 @Suite("repairs in an image directory")
 struct ImageRepairTests {

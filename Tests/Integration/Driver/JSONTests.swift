@@ -1,6 +1,6 @@
 import LiveCodecs
+import LiveRoutes
 import Protocols
-import EdgeCodecs
 import Testing
 
 @Suite("JSON")

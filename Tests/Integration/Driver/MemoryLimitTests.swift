@@ -1,6 +1,6 @@
 import Testing
 
-@testable import LiveNet
+@testable import LiveServer
 
 @Suite("The memory limit of a container")
 struct MemoryLimitTests {

@@ -3,7 +3,7 @@ import Protocols
 import Testing
 
 @testable import LiveLoop
-@testable import LiveNet
+@testable import LiveServer
 
 @Suite("verifying the parts of pieces")
 struct PieceVerifierTests {

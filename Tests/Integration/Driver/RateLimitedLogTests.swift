@@ -2,7 +2,7 @@ import LiveLoop
 import Protocols
 import Testing
 
-@testable import LiveNet
+@testable import LiveServer
 
 @Suite("rate-limited logging of peer errors")
 struct RateLimitedLogTests {

@@ -1,4 +1,4 @@
-import EdgeCodecs
+import LiveRoutes
 import Protocols
 import Testing
 

@@ -3,7 +3,7 @@ import Testing
 
 @testable import IntegrationSupport
 @testable import LiveLoop
-@testable import LiveNet
+@testable import LiveServer
 
 @Suite("a shared image directory")
 struct SharedImageDirectoryTests {

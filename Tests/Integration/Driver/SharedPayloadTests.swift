@@ -1,4 +1,4 @@
-import LiveNet
+import LiveServer
 import Testing
 
 @testable import IntegrationSupport

@@ -1,8 +1,8 @@
-import LiveCodecs
 import COpenSSL
-import EdgeCodecs
 import Glibc
-import LiveNet
+import LiveCodecs
+import LiveRoutes
+import LiveServer
 import Testing
 
 @testable import IntegrationSupport

@@ -1,12 +1,12 @@
-import EdgeCodecs
 import Foundation
 import Glibc
+import LiveRoutes
 import Protocols
 import TestTiers
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveNet
+@testable import LiveServer
 
 extension Live {
     @Suite("clients on several threads")

@@ -1,6 +1,6 @@
-import EdgeCodecs
 import Foundation
 import Glibc
+import LiveRoutes
 import Protocols
 import Testing
 

@@ -1,11 +1,11 @@
-import EdgeCodecs
 import LiveCodecs
 import LiveLoop
+import LiveRoutes
 import Protocols
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveNet
+@testable import LiveServer
 
 /// A mock XML-RPC server that runs on the test's loop.
 final class MockPeer {

@@ -4,7 +4,7 @@ import TestTiers
 import Testing
 
 @testable import IntegrationSupport
-@testable import LiveNet
+@testable import LiveServer
 
 /// systemd's own parser, from the library of the installed version.
 private struct Systemd: @unchecked Sendable {

@@ -1,6 +1,6 @@
 import Foundation
 import Glibc
-import LiveNet
+import LiveServer
 import TestTiers
 import Testing
 

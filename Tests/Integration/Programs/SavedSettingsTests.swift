@@ -1,6 +1,6 @@
 import Foundation
 import LiveLoop
-import LiveNet
+import LiveServer
 import Testing
 
 @testable import IntegrationSupport

@@ -1,8 +1,8 @@
-import EdgeCodecs
 import Foundation
 import LiveCodecs
 import LiveLoop
-import LiveNet
+import LiveRoutes
+import LiveServer
 import Protocols
 import Testing
 

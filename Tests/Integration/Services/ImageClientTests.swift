@@ -1,6 +1,6 @@
-import LiveCodecs
-import EdgeCodecs
 import Glibc
+import LiveCodecs
+import LiveRoutes
 import TestTiers
 import Testing
 

@@ -1,5 +1,5 @@
+import LiveRoutes
 import Protocols
-import EdgeCodecs
 import TestTiers
 import Testing
 

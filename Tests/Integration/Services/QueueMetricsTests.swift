@@ -1,7 +1,7 @@
 import Protocols
 import Testing
 
-@testable import LiveNet
+@testable import LiveServer
 
 @Suite("queue metrics")
 struct QueueMetricsTests {

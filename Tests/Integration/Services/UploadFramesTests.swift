@@ -1,5 +1,5 @@
 import LiveCodecs
-import EdgeCodecs
+import LiveRoutes
 import Protocols
 import Testing
 

@@ -1,6 +1,6 @@
 import Glibc
 import LiveLoop
-import LiveNet
+import LiveServer
 import ProgramKit
 
 /// A directory that is removed after the test.

@@ -2,7 +2,7 @@ import LiveCodecs
 import Protocols
 import Testing
 
-@testable import EdgeCodecs
+@testable import LiveRoutes
 
 @Suite("Chat: the JSON of requests without a membership")
 struct RoomJSONTests {

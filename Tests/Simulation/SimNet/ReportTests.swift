@@ -1,6 +1,6 @@
-import LiveCodecs
 import CReport
-import EdgeCodecs
+import LiveCodecs
+import LiveRoutes
 import Protocols
 import SimCodecs
 import SimNet

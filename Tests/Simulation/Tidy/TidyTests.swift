@@ -7,7 +7,7 @@ import Testing
         Module.all.filter(\.isPure).flatMap { module in
             module.directories.map { ($0, module.dependencies) }
         }
-        + [("Sources/bins/parley/Terminal", ["Protocols", "EdgeCodecs"])]
+        + [("Sources/bins/parley/Terminal", ["Protocols", "LiveRoutes"])]
 
     private func sources(_ directories: String...) -> [TidySource] {
         let result = directories.flatMap { TidyPackage.sources(below: $0) }

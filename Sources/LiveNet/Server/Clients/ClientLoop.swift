@@ -1,6 +1,6 @@
-import EdgeCodecs
 import LiveCodecs
 import LiveLoop
+import LiveRoutes
 import Protocols
 import Synchronization
 

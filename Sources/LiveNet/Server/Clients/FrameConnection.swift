@@ -1,6 +1,6 @@
-import EdgeCodecs
 import LiveCodecs
 import LiveLoop
+import LiveRoutes
 import Protocols
 
 /// A connection to the TCP port. Its first bytes identify the protocol: a peer link, HTTP, or image

@@ -1,6 +1,6 @@
-import EdgeCodecs
 import Glibc
 import LiveLoop
+import LiveRoutes
 import Protocols
 
 /// Serves the HTTP port while the node loads a large data directory, so that supervisors do not

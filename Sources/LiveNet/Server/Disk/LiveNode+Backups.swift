@@ -1,6 +1,6 @@
-import EdgeCodecs
 import Glibc
 import LiveLoop
+import LiveRoutes
 import Protocols
 
 // The node's side of `GET /backup`, and the time of the last complete backup.

@@ -1,5 +1,5 @@
-import EdgeCodecs
 import LiveLoop
+import LiveRoutes
 import Protocols
 
 /// Declares the routes with which an operator finds and gives up the damaged data of one node.

@@ -1,6 +1,6 @@
-import EdgeCodecs
 import Glibc
 import LiveLoop
+import LiveRoutes
 import Protocols
 
 /// Keeps the keys of one issuer up to date on a background thread.

@@ -1,5 +1,5 @@
-import EdgeCodecs
 import LiveLoop
+import LiveRoutes
 import Protocols
 
 /// The routes that describe the node itself: health, status, metrics.

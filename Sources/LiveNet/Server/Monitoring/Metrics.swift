@@ -1,7 +1,7 @@
-import EdgeCodecs
 import Glibc
 import LiveCodecs
 import LiveLoop
+import LiveRoutes
 import Protocols
 
 /// The `/metrics` route: JSON, or the Prometheus text format for clients that accept plain text.

@@ -1,6 +1,6 @@
-import EdgeCodecs
 import LiveCodecs
 import LiveLoop
+import LiveRoutes
 import Protocols
 
 /// Declares the routes that describe the node itself. `LiveNode` answers them.

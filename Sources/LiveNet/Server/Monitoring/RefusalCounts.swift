@@ -1,5 +1,5 @@
-import EdgeCodecs
 import LiveLoop
+import LiveRoutes
 import Protocols
 
 /// How often each `Limit` has refused a request, for `/metrics`.

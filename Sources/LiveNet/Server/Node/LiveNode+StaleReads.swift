@@ -1,5 +1,5 @@
-import EdgeCodecs
 import LiveLoop
+import LiveRoutes
 import Protocols
 
 /// Answers queries from the local replica.

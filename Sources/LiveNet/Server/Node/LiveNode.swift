@@ -1,7 +1,7 @@
-import EdgeCodecs
 import Glibc
 import LiveCodecs
 import LiveLoop
+import LiveRoutes
 import Protocols
 
 /// The real driver of one `Node`: feeds it events and performs its effects.

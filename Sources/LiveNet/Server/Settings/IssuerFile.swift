@@ -1,5 +1,5 @@
-import EdgeCodecs
 import LiveCodecs
+import LiveRoutes
 import Protocols
 
 /// The settings of one identity provider, in JSON.

@@ -1,7 +1,7 @@
-import EdgeCodecs
-import LiveCodecs
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveRoutes
+import Protocols
 
 /// Parses `ACCESS_ISSUERS`: `ISSUER=SOURCE` entries, with the same separators as other lists.
 ///

@@ -1,5 +1,5 @@
 import Glibc
-import LiveNet
+import LiveServer
 import ProgramKit
 import Protocols
 

@@ -1,7 +1,7 @@
-import LiveCodecs
-import LiveNet
-import Protocols
 import Glibc
+import LiveCodecs
+import LiveServer
+import Protocols
 
 /// Writes the image files of a restore.
 final class RestoredImages {

@@ -1,6 +1,6 @@
 import Glibc
 import LiveCodecs
-import LiveNet
+import LiveServer
 import ProgramKit
 import Protocols
 

@@ -1,8 +1,8 @@
-import EdgeCodecs
 import Glibc
 import LiveCodecs
 import LiveLoop
-import LiveNet
+import LiveRoutes
+import LiveServer
 import Protocols
 
 /// The checks of `parley doctor --here`: whether a node could run on this machine.

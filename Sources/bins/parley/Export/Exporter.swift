@@ -1,6 +1,6 @@
-import EdgeCodecs
 import LiveCodecs
-import LiveNet
+import LiveRoutes
+import LiveServer
 import Protocols
 
 /// Copies data from a cluster to the files of an export. It holds one page of each list at a time.

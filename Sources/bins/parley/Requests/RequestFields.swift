@@ -1,4 +1,4 @@
-import EdgeCodecs
+import LiveRoutes
 import ProgramKit
 import Protocols
 

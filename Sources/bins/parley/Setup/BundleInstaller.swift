@@ -1,6 +1,6 @@
 import Glibc
 import LiveLoop
-import LiveNet
+import LiveServer
 import ProgramKit
 
 /// Installs a bundle on this machine and starts its node. It never writes to a data directory.

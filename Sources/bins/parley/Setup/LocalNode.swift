@@ -1,6 +1,6 @@
 import Glibc
 import LiveCodecs
-import LiveNet
+import LiveServer
 import ProgramKit
 
 /// One of the three nodes of `parley up`, with its files in `.parley/nodeN`.

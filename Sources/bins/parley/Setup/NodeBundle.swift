@@ -1,4 +1,4 @@
-import LiveNet
+import LiveServer
 
 /// Everything that one server needs, as one text file:
 ///

@@ -1,7 +1,7 @@
 import COpenSSL
 import Glibc
 import LiveLoop
-import LiveNet
+import LiveServer
 import Protocols
 
 /// Connects to this machine's node as a client would. It sends no token.

@@ -1,4 +1,4 @@
-import LiveNet
+import LiveServer
 import ProgramKit
 
 /// The arguments of `parley cluster init` and `renew`.

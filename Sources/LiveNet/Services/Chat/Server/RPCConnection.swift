@@ -1,6 +1,6 @@
-import EdgeCodecs
 import LiveCodecs
 import LiveLoop
+import LiveRoutes
 import Protocols
 
 /// The URL of an XML-RPC server: `http://host:port/path`, or `https://name:token@host:port` for one

@@ -1,6 +1,6 @@
-import EdgeCodecs
 import Glibc
 import LiveLoop
+import LiveRoutes
 import ProgramKit
 import Protocols
 

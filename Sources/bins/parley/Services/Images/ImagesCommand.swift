@@ -1,7 +1,7 @@
 import Glibc
 import LiveCodecs
 import LiveLoop
-import LiveNet
+import LiveServer
 import ProgramKit
 import Protocols
 import TerminalClient

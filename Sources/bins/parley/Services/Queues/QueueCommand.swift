@@ -1,7 +1,7 @@
-import EdgeCodecs
 import Glibc
 import LiveCodecs
 import LiveLoop
+import LiveRoutes
 import ProgramKit
 import Protocols
 import TerminalClient
