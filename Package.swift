@@ -184,8 +184,10 @@ var modules: [Target] = [
     pure("ParleyChatAgent", "Protocols/Services/Chat/Agent", uses: "ParleyNodeBase"),
     // Uploads and their replication.
     pure("ParleyImageAgent", "Protocols/Services/Images/Agent", uses: "ParleyNodeBase"),
+    // Schedules, sources, repacking, and room for workers in a full cluster.
+    pure("ParleyQueueAgent", "Protocols/Services/Queues/Agent", uses: "ParleyNodeBase ParleyQueues"),
     // `Node`, the list of services, backups, recordings.
-    pure("ParleyNode", "Protocols/Node/Assembly", uses: "ParleyLog ParleyChatAgent ParleyImageAgent ParleyLocks ParleyQueues ParleyCache"),
+    pure("ParleyNode", "Protocols/Node/Assembly", uses: "ParleyLog ParleyChatAgent ParleyImageAgent ParleyQueueAgent ParleyLocks ParleyCache"),
     // A client's requests and responses over HTTP, WebSocket and XML-RPC.
     pure("ParleyEdge", "Protocols/Edge/Conversation", uses: "ParleyNode ParleyWeb ParleyXMLRPC", services: "Chat/Edge Images/Edge"),
     // Re-exports the modules above.

@@ -415,7 +415,6 @@ struct ImagesTests {
         net.slowDisk = id
         #expect(net.send(id, reader, read, for: 6_000) == [.reply(.images(.bytes(content)))])
         #expect(net.send(id, reader, read) == [.reply(.images(.bytes(content)))])
-        // The image agent is the second in the node's list of agents.
         let agent = net[id].agents.images
         let checks = agent.fileOperations.filter {
             if case .probe = $0.value { true } else { false }

@@ -3,4 +3,4 @@
 @_exported import ParleyImageAgent
 @_exported import ParleyLocks
 @_exported import ParleyLog
-@_exported import ParleyQueues
+@_exported import ParleyQueueAgent

@@ -38,7 +38,7 @@ extension Node {
                 guard !isLoaded else { continue }
                 reportDamage(to: base.requests.commands[number]?.client)
                 abandon(number)
-            case .repack: base.withContext { agents.repacking.onBlockRead(isLoaded: isLoaded, &$0) }
+            case .repack: base.withContext { agents.queues.onBlockRead(isLoaded: isLoaded, &$0) }
             // These look again by themselves.
             case .entry, .outbox, .call, .sweep: break
             }

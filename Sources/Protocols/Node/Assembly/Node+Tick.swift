@@ -20,7 +20,11 @@ extension Node {
         base.answeredBytes = 0
         base.workSinceTick.requests = 0
         endExpiredAccess()
-        base.withContext { agents.resume(&$0) }
+        base.withContext {
+            agents.chat.resume(&$0)
+            agents.images.resume(&$0)
+            agents.queues.resume(&$0)
+        }
         continueDraining()
         guard base.halted == nil else { return }
         base.expireState()
@@ -38,7 +42,11 @@ extension Node {
         base.monitorLag()
         base.announceMembers()
         base.reportAccess()
-        base.withContext { agents.runPeriodicWork(&$0) }
+        base.withContext {
+            agents.chat.runPeriodicWork(&$0)
+            agents.images.runPeriodicWork(&$0)
+            agents.queues.runPeriodicWork(&$0)
+        }
         base.proposePending(before: base.now - base.configuration.limits.proposalRetry)
         base.detectFailures()
         base.checkForRollback()
@@ -125,7 +133,9 @@ extension Node {
         let pending = base.requests.removeCommand(number)
         base.fail(pending, pending.mayHaveHappened ? .outcomeUnknown : .unavailable)
         base.withContext {
-            agents.onAbandoned(number, mayHaveHappened: pending.mayHaveHappened, &$0)
+            agents.chat.onAbandoned(number, mayHaveHappened: pending.mayHaveHappened, &$0)
+            agents.images.onCommandEnded(of: number, nil, &$0)
         }
+        agents.queues.onAbandoned(number)
     }
 }

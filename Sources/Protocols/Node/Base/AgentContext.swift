@@ -1,5 +1,8 @@
-/// All that an agent can see of its node, and do with it. Raft, snapshots and storage are out of reach,
-/// and the state is read-only. See `NodeBase` for the members of the same names.
+/// All that an agent can see of its node, and do with it.
+///
+/// An *agent* is the node-local part of a service, such as chat fan-out. Its own state is not
+/// replicated. Raft, snapshots and storage are out of its reach, and the replicated state is read-only.
+/// See `NodeBase` for the members of the same names.
 public struct AgentContext: InPlaceWrapper {
     public typealias Wrapped = NodeBase
 
@@ -37,13 +40,7 @@ public struct AgentContext: InPlaceWrapper {
     package var founders: [Member] { base.peering.founders }
     package var members: [NodeID] { base.members }
     package var remainingMembers: [NodeID] { base.remainingMembers }
-    package func memberWithoutPeers(adding newcomer: NodeID) -> NodeID? {
-        base.memberWithoutPeers(adding: newcomer)
-    }
     package var connectedPeers: [NodeID] { base.peering.accepted }
-    package func hasQuorum(without leaver: NodeID) -> Bool {
-        base.membershipView().hasQuorum(without: leaver)
-    }
     package var copyHolders: CopyHolders { CopyHolders(base.storagePeers, own: configuration.id) }
 
     // MARK: Submitting
@@ -87,6 +84,9 @@ public struct AgentContext: InPlaceWrapper {
     package func hasLostAccess(_ connection: ConnectionID) -> Bool {
         base.hasLostAccess(connection)
     }
+    package func mayAnswer(_ command: PendingCommand, _ connection: ConnectionID) -> Bool {
+        base.mayAnswer(command, connection)
+    }
     package mutating func touch(_ connection: ConnectionID) -> Bool {
         base.clients.touch(connection, now)
     }
@@ -124,6 +124,21 @@ public struct AgentContext: InPlaceWrapper {
     /// See `Admission.hasDiskRoom`.
     package func hasDiskRoom(forRecentResult info: RequestInfo) -> Bool {
         base.admission.hasDiskRoom(forRecentResult: info, base.load(of: info.caller))
+    }
+    /// Admits a worker's request to the `Headroom` of a full cluster, or returns the limit.
+    package mutating func checkSpace(for work: JobWork, _ info: RequestInfo, _ load: NodeLoad)
+        -> Limit?
+    { base.admission.checkSpace(for: work, info, load) }
+    package mutating func checkSpace(
+        forWaitingReceive info: RequestInfo, _ load: NodeLoad, deliverable: Int
+    ) -> Limit? {
+        base.admission.checkSpace(forWaitingReceive: info, load, deliverable: deliverable)
+    }
+    package mutating func updateHeadroom(
+        _ changes: [StateChange], destination: (ServiceKey) -> ServiceKey
+    ) {
+        base.admission.updateHeadroom(
+            changes, stateBytes: base.state.byteCount, destination: destination)
     }
     public var pendingCount: Int { base.requests.count }
     package var pendingBytes: Int { base.requests.bytes }

@@ -126,6 +126,37 @@ public struct NodeBase: Equatable, Sendable {
         raft.evictPayloads(applied: state.applied.index)
     }
 
+    /// Does the work that an event, or the entries applied after it, may have unblocked. `before` is
+    /// Raft's status at the start of the step.
+    package mutating func afterApplying(since before: RaftStatus) {
+        updateFreshness()
+        continueClaim()
+        // Check even without new entries: the applied ones may only now be durable here.
+        runStorage(.snapshot)
+        if maintenance.mustPropose {
+            maintenance.mustPropose = false
+            proposePending(before: now)
+        }
+        // The session was opened by an entry proposed after this boot, so the log is complete up to
+        // it.
+        if session != nil, raft.isInRepair {
+            stepRaft(.rejoined(at: state.applied.index))
+        }
+        let status = raft.status
+        if status != before {
+            emit(.note(.roleChanged(status.role, status.term, leader: status.leader)))
+            if status.role == .leader { lag.reset() }
+            forgetClocksAfterCampaign()
+            if status.leader != nil { proposePending(before: now) }
+        }
+        while raft.leader != nil, session != nil,
+            let number = requests.releaseHeldBack(limit: configuration.state.outcomesPerSession)
+        {
+            propose(number)
+        }
+        releasePreloaded()
+    }
+
     package mutating func end(_ out: inout Outbox<NodeEffect>) {
         now = .zero
         swap(&self.out, &out)
@@ -240,6 +271,29 @@ public struct NodeBase: Equatable, Sendable {
             mark(.newDirectoryNamed)
             emit(.send(peer, .assignID(state.freeID(after: peer))))
         case .removed: notifyRemoved(peer)
+        }
+    }
+
+    package mutating func onRaftMessage(_ message: RaftMessage, from peer: NodeID) {
+        failureDetector.recordContact(from: peer, at: now)
+        guard peering.accepts(peer), storage.hasSpace(for: message, at: now) else { return }
+        // A command's blocks are known to be readable only at the node that proposes it, which must
+        // therefore stay until the others have applied it. After its removal, it would not.
+        if case .forward = message.body, !raft.others.contains(peer) { return }
+        if case .forward(_, let payload) = message.body, overtakesHistoryLimits(payload) {
+            return
+        }
+        guard case .snapshotChunk = message.body else {
+            return stepRaft(.message(peer, message))
+        }
+        stepStorage(.snapshotChunk(peer, message))
+    }
+
+    package mutating func onAssignedID(_ id: NodeID, from peer: NodeID) {
+        // The node may have adopted the peer's cluster before the new ID arrived.
+        let isBlank = peering.founders.isEmpty && peering.restored == nil
+        if !raft.isMember, isBlank || peering.accepts(peer) {
+            halt(.renamed(id))
         }
     }
 

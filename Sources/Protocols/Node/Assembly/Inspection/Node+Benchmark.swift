@@ -1,3 +1,4 @@
+// What only benchmarks call, between two steps.
 extension Node {
     /// Lets a benchmark submit the commands that only nodes may send.
     package mutating func withBase(

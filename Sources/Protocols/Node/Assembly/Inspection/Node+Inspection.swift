@@ -118,7 +118,7 @@ extension Node {
     /// The node's resources by name, for leak checks. All counts return to zero once all clients
     /// have left and the node is idle.
     public var resourceCounts: [(name: StaticString, count: Int)] {
-        [
+        var counts: [(name: StaticString, count: Int)] = [
             ("connections", base.clients.count),
             ("requests", pendingCount),
             ("requests that wait", base.requests.waiting.count),
@@ -131,7 +131,11 @@ extension Node {
             ),
             ("tickets", state.sessions.tickets.waitingCount),
             ("client sessions", state.sessions.clientCount),
-        ] + base.inspect { agents.resourceCounts($0) } + raft.resourceCounts
+        ]
+        counts += base.inspect { agents.chat.resourceCounts($0) }
+        counts += agents.images.resourceCounts
+        counts += agents.queues.resourceCounts
+        return counts + raft.resourceCounts
     }
 
     /// Hashes the whole state.
@@ -147,7 +151,9 @@ extension Node {
         base.peering.digest(into: &digest)
         base.requests.digest(into: &digest)
         if base.proposals.count > 0 { digest.combine(base.proposals.count) }
-        agents.digest(into: &digest)
+        agents.chat.digest(into: &digest)
+        agents.images.digest(into: &digest)
+        agents.queues.digest(into: &digest)
         digest.combine(base.clients.count)
         digest.combine(base.watches.count)
         digest.combine(base.session?.rawValue ?? 0)

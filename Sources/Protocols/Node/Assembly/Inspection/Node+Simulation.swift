@@ -20,8 +20,7 @@ extension Node {
         base.inspect { node in
             agents.images.checkInvariants(&check, node)
             agents.chat.checkInvariants(&check, node)
-            agents.schedules.checkInvariants(&check, node)
-            agents.reviews.checkInvariants(&check, node)
+            agents.queues.checkInvariants(&check, node)
         }
     }
 

@@ -45,7 +45,7 @@ extension ClientRequest {
         if let use = roomUse(info) { return use.fault }
         guard case .service(let message, _) = self else { return nil }
         return info.messages.first?.service == Members.number
-            ? MemberAgent.unknownNode : message.fault(at: now)
+            ? Node.unknownNode : message.fault(at: now)
     }
 
     fileprivate func roomUse(_ info: RequestInfo) -> RoomUse? {

@@ -29,8 +29,10 @@ extension Node {
     ) {
         downgradeCall(of: &candidate.request, from: connection)
         downgradeRenewals(in: &candidate.request)
-        base.inspect { candidate.request.addImageQuota(of: $0) }
-        downgradeJobDefaults(in: &candidate.request)
+        base.withContext {
+            ImageAgent.addQuota(to: &candidate.request, $0)
+            agents.queues.downgradeJobDefaults(in: &candidate.request, $0)
+        }
         describe(candidate.request, in: &candidate.info)
         candidate.info.changedBlocks = base.state.changedBlocks(of: candidate.request)
         guard base.configuration.access != .open else { return }
@@ -83,8 +85,8 @@ extension Node {
             }
         }
         // Only after authorization, because it may take time.
-        base.withContext {
-            agents.resolve(&candidate.request, &candidate.info, from: connection, &$0)
+        if !candidate.info.messages.isEmpty {
+            resolve(&candidate.request, &candidate.info, from: connection)
         }
         let result = verdict(on: candidate.request, &candidate.info, load, from: connection)
         if !candidate.users.isEmpty, case .admit = result {
@@ -93,14 +95,33 @@ extension Node {
         return result
     }
 
+    /// Lets the agents complete service messages with what depends on this node or on the token.
+    private mutating func resolve(
+        _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID
+    ) {
+        base.withContext {
+            agents.chat.resolve(&request, &info, from: connection, &$0)
+            agents.images.resolve(&request, &info, from: connection, &$0)
+            guard info.needsResolving else { return }
+            agents.queues.resolve(
+                &request, &info, from: connection, describe: RequestInfo.init, &$0)
+        }
+    }
+
     @inline(never)  // Inlined, it would copy the request.
     private mutating func verdict(
         on request: ClientRequest, _ info: inout RequestInfo, _ load: NodeLoad,
         from connection: ConnectionID
     ) -> Verdict {
-        if base.withContext({ agents.handleIfExempt(request, from: connection, &$0) }) {
-            return .handled
-        }
+        let isHandled =
+            switch request {
+            case .chat(let action):
+                base.withContext { agents.chat.handleIfExempt(action, from: connection, &$0) }
+            case .images(let action):
+                base.withContext { agents.images.handleIfExempt(action, from: connection, &$0) }
+            case .openSession, .service, .watch: false
+            }
+        if isHandled { return .handled }
         return rejection(of: request, &info, load, from: connection).map(Verdict.refuse) ?? .admit
     }
 
@@ -136,14 +157,20 @@ extension Node {
         if max(info.since, info.call == nil ? 0 : Calls.since) > base.state.effectiveVersion {
             return .error(.unavailable)
         }
-        if mayHaveOutdatedJobRules(for: info) { return .error(.unavailable) }
+        if base.withContext({ agents.queues.mayHaveOutdatedJobRules(for: info, $0) }) {
+            return .error(.unavailable)
+        }
         if let limit = base.admission.checkRequests(info, load) { return .limit(limit) }
         if let limit = base.admission.checkSpace(info, load),
             !base.state.services.hasAnswered(info),
-            let limit = checkHeadroom(after: limit, &info, load, from: connection)
+            let limit = base.withContext({
+                agents.queues.checkHeadroom(after: limit, &info, load, from: connection, &$0)
+            })
         {
-            let isWorker = limit == .jobMemory || limit == .jobDisk
-            return isWorker ? rejection(ofBlockedWork: info.messages, at: limit) : .limit(limit)
+            guard limit == .jobMemory || limit == .jobDisk else { return .limit(limit) }
+            return base.withContext {
+                agents.queues.rejection(ofBlockedWork: info.messages, at: limit, $0)
+            }
         }
         if base.needsDamagedBlock(info) { return .limit(.damagedData) }
         if !info.changedBlocks.isEmpty,
@@ -153,7 +180,7 @@ extension Node {
         {
             return .limit(.rewrites)
         }
-        guard let rejection = refusal(byAgentsOf: request, info, from: connection) else {
+        guard let rejection = refusal(byServicesOf: info, from: connection) else {
             return refusal(ofRemoval: info, from: connection)
         }
         // The image of a repeated request is part of the quota already.
@@ -161,10 +188,19 @@ extension Node {
             ? nil : rejection
     }
 
-    private func refusal(
-        byAgentsOf request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID
-    ) -> Rejection? {
-        base.inspect { agents.refusal(of: request, info, from: connection, $0) }
+    /// The first of the services' own rules that refuses a valid request now.
+    private func refusal(byServicesOf info: RequestInfo, from connection: ConnectionID)
+        -> Rejection?
+    {
+        if let action = info.chat {
+            return base.inspect { agents.chat.refusal(of: action, from: connection, $0) }
+        }
+        let rejection = base.inspect {
+            agents.chat.refusal(ofCommandsIn: info, from: connection, $0)
+                ?? agents.images.refusal(ofUploadsIn: info, from: connection, $0)
+        }
+        if let rejection { return rejection }
+        return refusal(ofMemberChanges: info)
     }
 
     /// Handles a request again once this node has caught up.
@@ -191,7 +227,7 @@ extension Node {
             if !query.isQuery || wait > Watches.maxWait { info.validationError = .invalidRequest }
         case .chat(let chat):
             info.chat = chat
-            base.inspect { agents.describe(request, in: &info, $0) }
+            base.inspect { agents.chat.describe(chat, in: &info, $0) }
         case .images: break
         }
     }

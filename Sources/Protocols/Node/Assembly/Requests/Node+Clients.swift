@@ -65,8 +65,10 @@ extension Node {
                 .service(info.scoping(command)), numbering: numbering, for: connection, info)
         case .watch(let query, let known, let wait):
             base.watch(query, known: known, wait: wait, for: connection)
-        // Agents handle all other requests.
-        default: base.withContext { agents.onRequest(request, &info, from: connection, &$0) }
+        case .chat(let action):
+            base.withContext { agents.chat.onRequest(action, &info, from: connection, &$0) }
+        case .images(let action):
+            base.withContext { agents.images.onRequest(action, from: connection, &$0) }
         }
     }
 
@@ -83,7 +85,10 @@ extension Node {
 
     mutating func onDisconnected(_ connection: ConnectionID) {
         guard base.close(connection) else { return }
-        base.withContext { agents.onDisconnected(connection, &$0) }
+        base.withContext {
+            agents.chat.onDisconnected(connection, &$0)
+            agents.images.onDisconnected(connection, &$0)
+        }
     }
 
     mutating func onBacklog(_ bytes: Int, of connection: ConnectionID) {
@@ -108,7 +113,8 @@ extension Node {
         for connection in base.clients.connections {
             base.emit(.close(connection, .serviceRestart))
             _ = base.forget(connection)
-            agents.forget(connection)
+            agents.chat.forget(connection)
+            agents.images.forget(connection)
         }
     }
 }

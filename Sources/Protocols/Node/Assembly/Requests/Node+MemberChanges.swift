@@ -1,19 +1,12 @@
 /// Refuses membership changes that would cost the cluster its quorum, or let it fork. The leader
-/// carries out all others; see `NodeBase+Members`.
-public struct MemberAgent: Equatable, Sendable {
+/// carries out all others; see `MembershipChanges`.
+extension Node {
     static let unknownNode =
         "The node to remove or replace is unknown; \(HTTPAdvice.listMembers.rawValue)"
-}
 
-extension MemberAgent: ServiceAgent {
-    public init(_ configuration: NodeConfiguration, _ now: Instant) {}
-
-    public func refusal(
-        of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
-        _ node: AgentContext
-    ) -> Rejection? {
+    func refusal(ofMemberChanges info: RequestInfo) -> Rejection? {
         for message in info.messages where message.service == Members.number {
-            if let rejection = refusal(of: message, node) ?? refusal(ofGrowth: message, node) {
+            if let rejection = refusal(ofLeaving: message) ?? refusal(ofGrowth: message) {
                 return rejection
             }
         }
@@ -22,10 +15,10 @@ extension MemberAgent: ServiceAgent {
 
     /// A member that lists only itself founds a cluster when it starts with an empty disk. That is
     /// harmless only as long as there is no other member.
-    private func refusal(ofGrowth message: ServiceMessage, _ node: AgentContext) -> Rejection? {
+    private func refusal(ofGrowth message: ServiceMessage) -> Rejection? {
         guard case .add? = message.command(to: Members.self),
-            let newcomer = NodeID(name: message.key), node.state.incarnation(of: newcomer) == nil,
-            let member = node.memberWithoutPeers(adding: newcomer)
+            let newcomer = NodeID(name: message.key), base.state.incarnation(of: newcomer) == nil,
+            let member = base.memberWithoutPeers(adding: newcomer)
         else { return nil }
         return Rejection(
             .majorityAtRisk,
@@ -36,7 +29,7 @@ extension MemberAgent: ServiceAgent {
     }
 
     /// The remaining members must have a quorum.
-    private func refusal(of message: ServiceMessage, _ node: AgentContext) -> Rejection? {
+    private func refusal(ofLeaving message: ServiceMessage) -> Rejection? {
         let leaver: NodeID?
         switch message.command(to: Members.self) {
         case .remove?, .removeAcceptingLoss?: leaver = NodeID(name: message.key)
@@ -46,10 +39,10 @@ extension MemberAgent: ServiceAgent {
         case .lead?, nil: leaver = nil
         }
         guard let leaver else { return nil }
-        guard node.members.contains(leaver) else {
-            let isUnknown = node.state.lastIncarnation(of: leaver) == nil
+        guard base.members.contains(leaver) else {
+            let isUnknown = base.state.lastIncarnation(of: leaver) == nil
             return isUnknown ? Rejection(.invalidRequest, because: Self.unknownNode) : nil
         }
-        return node.hasQuorum(without: leaver) ? nil : .error(.majorityAtRisk)
+        return base.hasQuorum(without: leaver) ? nil : .error(.majorityAtRisk)
     }
 }

@@ -81,6 +81,21 @@ extension ServiceMessage {
         service == Batch.service && !isAnswer && !isQuery ? try? Batch(decoding: body) : nil
     }
 
+    /// Transforms the message, or each command of a batch.
+    package func mapCommands(_ transform: (ServiceMessage) -> ServiceMessage) -> ServiceMessage {
+        var result: ServiceMessage
+        if var batch {
+            let commands = batch.commands.map(transform)
+            guard commands != batch.commands else { return self }
+            batch.commands = commands
+            result = ServiceMessage(batch)
+        } else {
+            result = transform(self)
+        }
+        if result.call != call { result.call = call }
+        return result
+    }
+
     /// True for a batch with an idempotency key. It skips the commands instead of decoding them.
     package var hasIdempotencyKey: Bool {
         guard service == Batch.service, !isAnswer, !isQuery else { return false }

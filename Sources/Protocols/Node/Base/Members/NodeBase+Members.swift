@@ -74,6 +74,10 @@ extension NodeBase {
         emit(.send(peer, .removed))
     }
 
+    package func hasQuorum(without leaver: NodeID) -> Bool {
+        membershipView().hasQuorum(without: leaver)
+    }
+
     func membershipView(lastHolders: [NodeID] = []) -> MembershipView {
         MembershipView(
             state: state, raft: raft, peering: peering, members: members,

@@ -80,4 +80,21 @@ public struct RequestInfo: Equatable, Sendable {
         self.growth = growth
         self.size = size
     }
+
+    /// Replaces the fields that follow from the commands alone, after an agent has rewritten them. All
+    /// others stay, such as the caller, its key and the work that is reserved.
+    package mutating func updateCommands(from rewritten: RequestInfo) {
+        messages = rewritten.messages
+        grants = rewritten.grants
+        claims = rewritten.claims
+        validationError = rewritten.validationError
+        since = rewritten.since
+        needsResolving = rewritten.needsResolving
+        maxWait = rewritten.maxWait
+        growth = rewritten.growth
+        size = rewritten.size
+        isList = rewritten.isList
+        isAdministrative = rewritten.isAdministrative
+        requiresWriteAccess = rewritten.requiresWriteAccess
+    }
 }

@@ -1,5 +1,7 @@
 /// A node's local part of chat: turns client requests into commands and reads, replies to them, and
 /// delivers room events to clients.
+///
+/// It changes the replicated state only by submitting commands. This file tracks those and its reads.
 public struct ChatAgent: Equatable, Sendable {
     /// A submitted command after which the agent has more to do than to reply. The node itself
     /// answers messages and `RoomCommand`s, on every transport.
@@ -54,6 +56,9 @@ public struct ChatAgent: Equatable, Sendable {
             || reads.contains { $0.value.connection == connection }
     }
 
+    /// The unanswered requests that the node's base does not track.
+    public var waitingCount: Int { federation.waitingCount + lists.count }
+
     var commandCount: Int { pendingCommands.count + federation.operations.count }
 
     /// True while a command of this client waits for its outcome.
@@ -94,6 +99,7 @@ public struct ChatAgent: Equatable, Sendable {
         pendingCommands.update(leave) { $0.lists.append(list) }
     }
 
+    /// Ignores a command that is not the agent's.
     public mutating func onOutcome(
         _ outcome: Outcome, of number: UInt64, _ node: inout AgentContext
     ) {
@@ -198,6 +204,12 @@ public struct ChatAgent: Equatable, Sendable {
 
     // MARK: Maintenance
 
+    /// When the agent next needs a tick.
+    public var deadline: Instant? {
+        inboxes.hasWork ? earliest(federation.wakeAt, inboxDeadline) : federation.wakeAt
+    }
+
+    /// Does the work that is due, after every event.
     public mutating func afterStep(_ node: inout AgentContext) {
         federate(&node)
         sendLists(&node)

@@ -10,6 +10,9 @@
 /// A member that missed pieces fetches them once the log records them as safe. Each piece is
 /// verified against its hash before it is sent. Like blocks, pieces are read by a `Scrub`, and found
 /// again by `Repairs`.
+///
+/// It changes the replicated state only by submitting commands, and the disk only by file effects. This
+/// file has its state, and routes messages and results to the extension that waits for them.
 public struct ImageAgent: Equatable, Sendable {
     /// An upload in progress on one connection.
     struct Upload: Equatable, Sendable {
@@ -171,9 +174,9 @@ public struct ImageAgent: Equatable, Sendable {
     /// The last client read that timed out. The local disk is considered hung until it completes.
     var overdueRead: UInt64?
     /// The pending command that appoints this node.
-    private(set) var appointing: UInt64?
+    var appointing: UInt64?
     /// The log has appointed this node since it won the election.
-    private var wasAppointed = false
+    var wasAppointed = false
     /// The next entry of `copies` to reconcile.
     var copyCursor = TextKey("")
     /// Where the scans for missing images and under-replicated uploads continue.
@@ -241,55 +244,32 @@ public struct ImageAgent: Equatable, Sendable {
         node.emit(.send(peer, .images(message)))
     }
 
-    // MARK: The coordinator
-
-    /// Restarts the election with the new members.
-    public mutating func onMembersChanged(_ node: AgentContext) {
-        let members = node.members
-        guard bully.members != members else { return }
-        bully = Bully(id: node.configuration.id, members: members)
-    }
-
-    mutating func stepElection(_ event: Bully.Event, _ node: inout AgentContext) {
-        var out = Outbox<Bully.Effect>()
-        bully.step(event, at: node.now, into: &out)
-        for effect in out.effects {
-            switch effect {
-            case .send(let peer, let message): send(.bully(message), to: peer, &node)
-            case .elected(let member): node.emit(.note(.coordinatorPicked(member)))
-            }
-        }
-        appoint(&node)
-    }
-
-    /// Proposes this node as the coordinator for as long as it regards itself as elected.
-    private mutating func appoint(_ node: inout AgentContext) {
-        let localID = node.configuration.id
-        guard bully.coordinator == localID else {
-            wasAppointed = false
-            return
-        }
-        let appointed = node.state.images.coordinator?.node
-        guard appointed != localID, appointing == nil, node.session != nil else { return }
-        // A higher node has taken over and is alive; only the link between the two is down.
-        if wasAppointed, let appointed, appointed > localID,
-            node.state.nodeSession(of: appointed) != nil
-        {
-            return
-        }
-        appointing = submit(.appoint(localID), "coordinator", &node)
-    }
-
-    /// Images cannot be uploaded without a coordinator. The winner of the election may be unable to
-    /// appoint itself, if it sends but does not receive, so a leader does not wait for it.
-    mutating func appointFirstCoordinator(_ node: inout AgentContext) {
-        guard node.isLeader, appointing == nil, node.state.images.coordinator == nil,
-            node.state.images.count > 0
-        else { return }
-        appointing = submit(.appoint(node.configuration.id), "coordinator", &node)
-    }
-
     // MARK: Events
+
+    /// When the agent next needs a tick.
+    public func deadline(_ node: AgentContext) -> Instant? { node.isVoter ? bully.deadline : nil }
+
+    /// Continues a verification of all files, once per tick.
+    public mutating func resume(_ node: inout AgentContext) {
+        if scrub.verifiedCount != nil { continueScrub(&node) }
+    }
+
+    /// See `NodeEvent.adoptImageDirectory`.
+    package mutating func adoptDirectory() { volume.confirm() }
+
+    /// An applied entry may have changed these keys.
+    public mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout AgentContext) {
+        for key in keys where key.service == Images.number { changed(key.key, &node) }
+    }
+
+    /// Schedules a comparison of the files with the new state.
+    public mutating func afterStateReplaced(_ node: inout AgentContext) {
+        hasListed = false
+        beginSkippedLeases(node)
+        let images = node.state.images
+        damage.removeAll { images[$0.text] == nil }
+        for key in repairs.names() where images[key.text] == nil { repairs.remove(key) }
+    }
 
     /// Inspects the directory and advances the election when their times have come.
     public mutating func afterStep(_ node: inout AgentContext) {
@@ -298,8 +278,9 @@ public struct ImageAgent: Equatable, Sendable {
         stepElection(.tick, &node)
     }
 
-    mutating func onMessage(_ message: ImageMessage, from peer: NodeID, _ node: inout AgentContext)
-    {
+    package mutating func onMessage(
+        _ message: ImageMessage, from peer: NodeID, _ node: inout AgentContext
+    ) {
         // A member that no longer votes remains a source for repairs.
         if case .fetch(let id, let offset, let count) = message {
             return onFetch(id, offset, count: count, from: peer, &node)
@@ -322,9 +303,10 @@ public struct ImageAgent: Equatable, Sendable {
         continueRepairs(&node)
     }
 
-    /// Handles the outcome of a command; nil means that it is unknown.
-    mutating func onCommandEnded(of number: UInt64, _ outcome: Outcome?, _ node: inout AgentContext)
-    {
+    /// Handles the outcome of a command, if it is the agent's; nil means that it is unknown.
+    package mutating func onCommandEnded(
+        of number: UInt64, _ outcome: Outcome?, _ node: inout AgentContext
+    ) {
         if appointing == number {
             appointing = nil
             wasAppointed = outcome != nil
@@ -356,7 +338,9 @@ public struct ImageAgent: Equatable, Sendable {
         }
     }
 
-    mutating func onFile(_ number: UInt64, _ result: ImageFileResult, _ node: inout AgentContext) {
+    package mutating func onFile(
+        _ number: UInt64, _ result: ImageFileResult, _ node: inout AgentContext
+    ) {
         let result = checkAttachment(result, node)
         if overdueRead == number {
             overdueRead = nil
@@ -428,4 +412,11 @@ public struct ImageAgent: Equatable, Sendable {
         let left = image.expiresAt.map { max($0 - node.calendarTime, .zero) }
         reply(.failed(error, .init(offset: image.offset, left: left)), to: connection, &node)
     }
+}
+
+extension AgentContext {
+    var imageStallTimeout: Interval { configuration.limits.imageStallTimeout }
+    var imageBatch: Int { configuration.limits.imageBatch }
+    /// The last applied entry, on the scale of lease numbers.
+    var appliedPosition: UInt64 { state.position }
 }

@@ -18,21 +18,27 @@ extension ReceiveOptions {
     }
 }
 
-extension Node {
+extension QueueAgent {
     private static let maxReceiveRetries: UInt8 = 64
     private static let unread = QueueAnswer.unread.encoded()
 
     /// Submits a receive again if its queue has moved on to other blocks. In a bulk, or in a batch
     /// with other commands, the client gets that answer and retries. So it does for an attempt of a
     /// call, which has used up its number.
-    mutating func retryIfUnread(_ pending: PendingCommand, _ outcome: Outcome) -> Bool {
+    package func retryIfUnread(
+        _ pending: PendingCommand, _ outcome: Outcome, describe: Describe,
+        _ node: inout AgentContext
+    ) -> Bool {
         guard case .answered(let answer) = outcome, answer.last == Self.unread.last else {
             return false
         }
-        return retry(pending, after: answer)
+        return retry(pending, after: answer, describe, &node)
     }
 
-    private mutating func retry(_ pending: PendingCommand, after answer: [UInt8]) -> Bool {
+    private func retry(
+        _ pending: PendingCommand, after answer: [UInt8], _ describe: Describe,
+        _ node: inout AgentContext
+    ) -> Bool {
         guard case .service(let message) = pending.operation, pending.numbering == nil,
             pending.retries < Self.maxReceiveRetries, message.call?.isAttempt != true,
             case let commands = message.batch?.commands ?? [message], commands.count == 1,
@@ -40,22 +46,20 @@ extension Node {
             answer == Self.unread
                 || message.answered(answer).batchAnswer
                     == .stopped(at: 0, commands[0].answered(Self.unread)),
-            let client = pending.client, base.mayAnswer(pending, client)
+            let client = pending.client, node.mayAnswer(pending, client)
         else { return false }
-        let submittedAt = pending.deadline - base.configuration.limits.requestTimeout
-        options.wait = max(options.wait - (base.now - submittedAt), .zero)
-        options = base.withContext {
-            options.addingBlocks(of: commands[0].key, retries: pending.retries + 1, &$0)
-        }
+        let submittedAt = pending.deadline - node.configuration.limits.requestTimeout
+        options.wait = max(options.wait - (node.now - submittedAt), .zero)
+        options = options.addingBlocks(of: commands[0].key, retries: pending.retries + 1, &node)
         let next = message.mapCommands { .queue($0.key, .receive(options)) }
-        var info = RequestInfo(next)
+        var info = describe(next, nil)
         info.caller = pending.caller
         info.retries = pending.retries + 1
         // Even if its wait is used up, it has waited, and so gets jobs only with a valid token.
         if pending.maxWait > .zero { info.maxWait = max(info.maxWait, Interval(nanoseconds: 1)) }
         info.payloadBlocks = options.readBlocks ?? []
-        base.mark(.answerAwaitedBlocks)
-        base.submit(.service(next), for: client, info)
+        node.mark(.answerAwaitedBlocks)
+        node.submit(.service(next), info, for: client, replyForm: .service)
         return true
     }
 }

@@ -1,23 +1,23 @@
 // Finds the requests that may use the `Headroom` of a full cluster.
-extension Node {
+extension QueueAgent {
     /// The limit that still refuses a request which has reached `limit`; nil if it is admitted.
-    mutating func checkHeadroom(
+    package func checkHeadroom(
         after limit: Limit, _ info: inout RequestInfo, _ load: NodeLoad,
-        from connection: ConnectionID
+        from connection: ConnectionID, _ node: inout AgentContext
     ) -> Limit? {
         guard let first = info.messages.first,
-            let queues = base.state.services.state(of: Queues.self)
+            let queues = node.state.services.state(of: Queues.self)
         else { return limit }
         if info.growth == .transient, info.maxWait > .zero,
             case .receive? = first.command(to: Queues.self)
         {
             let jobs = queues.deliverableCount(in: first.key)
-            return base.admission.checkSpace(forWaitingReceive: info, load, deliverable: jobs)
+            return node.checkSpace(forWaitingReceive: info, load, deliverable: jobs)
         }
         guard info.growth == .full else { return limit }
-        let job = base.clients.jobs[connection]
-        let access = base.clients.access(of: connection)
-        let isHandler = job?.isPlausible(in: queues, for: access, mode: base.configuration.access)
+        let job = node.clients.jobs[connection]
+        let access = node.clients.access(of: connection)
+        let isHandler = job?.isPlausible(in: queues, for: access, mode: node.configuration.access)
         var queue = isHandler == true ? job?.queue : nil
         var work = JobWork()
         var willFail = false
@@ -31,7 +31,9 @@ extension Node {
             }
             let growth = command.flatMap { queues.growth(of: $0, in: message.key) }
             let size = message.body.count + message.key.utf8.count + NodeBase.commandOverhead
-            guard growth != nil || Services.traits(of: message).growsState else { continue }
+            guard growth != nil || node.state.services.traits(of: message).growsState else {
+                continue
+            }
             work.memory += growth?.memory ?? size
             work.total += growth?.total ?? size
             if growth?.total ?? size > 0 {
@@ -44,30 +46,33 @@ extension Node {
         }
         guard let queue else { return limit }
         // A worker must learn that it has lost its job, rather than wait for room.
-        let result = base.admission.checkSpace(for: willFail ? JobWork() : work, info, load)
+        let result = node.checkSpace(for: willFail ? JobWork() : work, info, load)
         if let result, result == .jobMemory || result == .jobDisk {
-            base.emit(.note(.workerBlocked(queue: queue, result)))
+            node.emit(.note(.workerBlocked(queue: queue, result)))
         }
         info.isJobWork = result == nil
         return result
     }
 
-    mutating func updateHeadroom(_ changes: [StateChange]) {
-        base.admission.updateHeadroom(
-            changes, stateBytes: base.state.byteCount, destination: \.headroomDestination)
+    /// Records what an applied entry has added to the headroom, or freed.
+    package func updateHeadroom(_ changes: [StateChange], _ node: inout AgentContext) {
+        node.updateHeadroom(changes, destination: \.headroomDestination)
     }
 
     /// Tells a worker that waits for room what holds the shares to which its request adds.
-    func rejection(ofBlockedWork commands: [ServiceMessage], at limit: Limit) -> Rejection {
-        guard let queues = base.state.services.state(of: Queues.self) else { return .limit(limit) }
+    package func rejection(
+        ofBlockedWork commands: [ServiceMessage], at limit: Limit, _ node: AgentContext
+    ) -> Rejection {
+        guard let queues = node.state.services.state(of: Queues.self) else { return .limit(limit) }
         var holders: [String] = []
         for command in commands {
             let holder: String
             switch command.command(to: Queues.self) {
             case .send?, .complete?:
-                holder = queues.contents(of: command.key, at: base.state.stamp)
-            case nil where Services.traits(of: command).growsState:
-                let service = Services.scope(of: command.service)
+                holder = queues.contents(of: command.key, at: node.state.stamp)
+            case nil where node.state.services.traits(of: command).growsState:
+                let service =
+                    node.state.services.type(of: command.service)?.scope ?? Permission.everything
                 holder = "Data of the kind \(service) holds its room until it expires or is deleted"
             default: continue
             }

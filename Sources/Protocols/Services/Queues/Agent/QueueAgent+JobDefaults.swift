@@ -1,8 +1,9 @@
-extension Node {
+// Keeps job commands the same at all nodes during an update that changes their defaults.
+extension QueueAgent {
     /// During an update from cluster version 28, jobs get the defaults of the members that are not
     /// updated yet.
-    mutating func downgradeJobDefaults(in request: inout ClientRequest) {
-        guard !base.state.effectiveVersion.supports(.retryPauses),
+    package func downgradeJobDefaults(in request: inout ClientRequest, _ node: AgentContext) {
+        guard !node.state.effectiveVersion.supports(.retryPauses),
             case .service(let message, let numbering) = request
         else { return }
         request = .service(message.mapCommands { $0.withFormerJobDefaults }, request: numbering)
@@ -10,8 +11,8 @@ extension Node {
 
     /// A node that has restarted may know only a snapshot from before the raise. It would give a
     /// job the former defaults, and leave out a large result, which now makes a dead letter.
-    func mayHaveOutdatedJobRules(for info: RequestInfo) -> Bool {
-        base.session == nil && !base.state.effectiveVersion.supports(.retryPauses)
+    package func mayHaveOutdatedJobRules(for info: RequestInfo, _ node: AgentContext) -> Bool {
+        node.session == nil && !node.state.effectiveVersion.supports(.retryPauses)
             && info.messages.contains { $0.service == Queues.number && !$0.isQuery }
     }
 }

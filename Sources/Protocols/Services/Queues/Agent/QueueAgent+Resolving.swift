@@ -1,14 +1,12 @@
-/// Decides the parts of job commands that depend on this node's clock, its limits or the caller's
-/// token.
-struct JobAgent: ServiceAgent {
-    init(_ configuration: NodeConfiguration, _ now: Instant) {}
-
-    func resolve(
+// Decides the parts of job commands that depend on this node's clock, its limits or the caller's token.
+extension QueueAgent {
+    /// Completes an authorized request that `needsResolving`, so that every node applies its entry
+    /// alike. Keeps `info` in agreement with it.
+    package func resolve(
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
-        _ node: inout AgentContext
+        describe: Describe, _ node: inout AgentContext
     ) {
-        guard info.needsResolving, info.validationError == nil,
-            case .service(let message, let numbering) = request
+        guard info.validationError == nil, case .service(let message, let numbering) = request
         else { return }
         let size = info.size + info.precedingSize
         var hasResult = false
@@ -32,15 +30,7 @@ struct JobAgent: ServiceAgent {
         defer { if hasResult { info.growth = .full } }
         guard adapted != message else { return }
         request = .service(adapted, request: numbering)
-        let old = exchange(&info, with: RequestInfo(adapted, numbering: numbering))
-        info.caller = old.caller
-        info.idempotencyKey = old.idempotencyKey
-        info.call = old.call
-        info.precedingSize = old.precedingSize
-        info.changedBlocks = old.changedBlocks
-        info.work = old.work
-        info.deliveryWork = old.deliveryWork
-        info.precedingRewriteBytes = old.precedingRewriteBytes
+        info.updateCommands(from: describe(adapted, numbering))
         info.payloadBlocks = info.grants.flatMap { $0.finalReceive?.readBlocks ?? [] }
     }
 
@@ -134,7 +124,7 @@ extension Permission {
 
 extension ServiceMessage {
     /// What defining a source needs besides the permission for its queue; empty for other messages.
-    var sourcePermissions: [Permission] {
+    package var sourcePermissions: [Permission] {
         guard body.first == QueueCommand.putSourceKind,
             case .putSource(_, let definition, _, _)? = command(to: Queues.self)
         else { return [] }

@@ -3,7 +3,7 @@
 /// also sends the gaps of sources whose rooms have no further events.
 ///
 /// Its commands may be repeated or come late. The next review corrects an outdated status.
-struct QueueReviewAgent: ServiceAgent {
+struct QueueReviewer: Equatable, Sendable {
     /// The sources with a command in flight, by request number. The empty ID stands for the jobs of
     /// a queue that have an absolute time, and "\0" for the allowance.
     private var pending = SortedMap<UInt64, SourceKey>()
@@ -20,9 +20,7 @@ struct QueueReviewAgent: ServiceAgent {
     private static let maxPending = 32
     private static let maxSearched = 1_024
 
-    init(_ configuration: NodeConfiguration, _ now: Instant) {}
-
-    func deadline(_ node: AgentContext) -> Instant? { wakeAt }
+    var deadline: Instant? { wakeAt }
 
     mutating func runPeriodicWork(_ node: inout AgentContext) {
         isSearchDue = true
@@ -33,7 +31,7 @@ struct QueueReviewAgent: ServiceAgent {
         if wakeAt != nil { review(&node) }
     }
 
-    mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout AgentContext) {
+    mutating func afterEntry(_ node: inout AgentContext) {
         if node.isLeader, node.state.services.followsRooms, lacksAllowance(node) {
             wakeAt = node.now
         }
@@ -50,11 +48,11 @@ struct QueueReviewAgent: ServiceAgent {
         wakeAt = node.now
     }
 
-    mutating func onAbandoned(_ number: UInt64, mayHaveHappened: Bool, _ node: inout AgentContext) {
+    mutating func onAbandoned(_ number: UInt64) {
         pending[number] = nil
     }
 
-    func resourceCounts(_ node: AgentContext) -> [(name: StaticString, count: Int)] {
+    var resourceCounts: [(name: StaticString, count: Int)] {
         [("reviews of queues", pending.count)]
     }
 
@@ -136,7 +134,7 @@ struct QueueReviewAgent: ServiceAgent {
     }
 }
 
-extension QueueReviewAgent {
+extension QueueReviewer {
     func checkInvariants(_ check: inout Invariants, _ node: AgentContext) {
         for number in pending.keys {
             check("the agent learns how a review ends", node.isPending(number))

@@ -3,7 +3,7 @@
 ///
 /// Repacking writes the remaining jobs again, so it waits until the space is needed. It also leaves a
 /// block alone that has changed since the last period, because workers may be about to empty it.
-struct RepackAgent: ServiceAgent {
+struct Repacker: Equatable, Sendable {
     /// Where the search through all blocks continues.
     private var searchFrom: Pair<TextKey, UInt64>?
     /// The results of the last search, and what is left of the one before. The best comes last.
@@ -15,8 +15,6 @@ struct RepackAgent: ServiceAgent {
     /// How many blocks one period visits, and how many of them it may repack.
     private static let maxSearched = 4_096
     private static let maxFound = 64
-
-    init(_ configuration: NodeConfiguration, _ now: Instant) {}
 
     mutating func runPeriodicWork(_ node: inout AgentContext) {
         guard node.isActiveLeader, case let pressure = node.diskPressure, pressure != .none,
@@ -38,13 +36,13 @@ struct RepackAgent: ServiceAgent {
         repackNext(&node)
     }
 
-    mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout AgentContext) {
+    mutating func onOutcome(of number: UInt64, _ node: inout AgentContext) {
         guard number == request else { return }
         request = nil
         repackNext(&node)
     }
 
-    mutating func onAbandoned(_ number: UInt64, mayHaveHappened: Bool, _ node: inout AgentContext) {
+    mutating func onAbandoned(_ number: UInt64) {
         if number == request { request = nil }
     }
 
@@ -54,7 +52,7 @@ struct RepackAgent: ServiceAgent {
         repackNext(hasJustRead: isLoaded, &node)
     }
 
-    func resourceCounts(_ node: AgentContext) -> [(name: StaticString, count: Int)] {
+    var resourceCounts: [(name: StaticString, count: Int)] {
         [("blocks that are being repacked", request == nil ? 0 : 1)]
     }
 

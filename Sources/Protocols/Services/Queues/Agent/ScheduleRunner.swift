@@ -1,6 +1,6 @@
 /// Runs the schedules of the queues while this node leads.
 ///
-/// Only this agent compares due times with a clock. It writes its decision into the log, where it
+/// Nothing else compares their due times with a clock. It writes its decision into the log, where it
 /// applies at most once; see `ScheduleRun`.
 ///
 /// A run whose job has no room is *held*: nothing is proposed, so it stays due, as during downtime.
@@ -11,7 +11,7 @@
 /// byNextRun:   held  held  held │ held  due  due  later  later
 ///              ── reviewed ───► │ searchFrom
 /// ```
-public struct ScheduleAgent: Equatable, Sendable {
+struct ScheduleRunner: Equatable, Sendable {
     private typealias Position = Pair<WallTime, ScheduleKey>
 
     /// The schedules whose run is in flight, by request number.
@@ -38,45 +38,34 @@ public struct ScheduleAgent: Equatable, Sendable {
     /// How many schedules of each kind one step looks at: due, held and suspended.
     private static let maxScanned = 512
     private static let reviewInterval = Interval.milliseconds(200)
-}
 
-extension ScheduleAgent: ServiceAgent {
-    public init(_ configuration: NodeConfiguration, _ now: Instant) {}
-
-    public func deadline(_ node: AgentContext) -> Instant? { wakeAt }
+    var deadline: Instant? { wakeAt }
 
     /// Notices new schedules, a new term and jumps of the wall clock, so that other steps need not.
-    public mutating func runPeriodicWork(_ node: inout AgentContext) {
+    mutating func runPeriodicWork(_ node: inout AgentContext) {
         reviewHeld(&node)
         runDueSchedules(&node)
     }
 
-    public mutating func resume(_ node: inout AgentContext) {
+    mutating func resume(_ node: inout AgentContext) {
         if let wakeAt, wakeAt <= node.now { runDueSchedules(&node) }
     }
 
-    public mutating func onOutcome(
-        _ outcome: Outcome, of number: UInt64, _ node: inout AgentContext
-    ) {
+    mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout AgentContext) {
         if removePending(number), case .answered = outcome { wakeAt = node.now }
     }
 
-    public mutating func onAbandoned(
-        _ number: UInt64, mayHaveHappened: Bool, _ node: inout AgentContext
-    ) {
-        _ = removePending(number)
-    }
+    mutating func onAbandoned(_ number: UInt64) { _ = removePending(number) }
 
-    public mutating func onEvent(_ event: NodeEvent, _ node: inout AgentContext) {
-        guard case .timeZone(let name, let file) = event else { return }
+    mutating func setTimeZone(_ name: String, tzif file: [UInt8]) {
         zones[TextKey(name)] = TimeZoneRules(name: name, tzif: file)
     }
 
-    public func resourceCounts(_ node: AgentContext) -> [(name: StaticString, count: Int)] {
+    var resourceCounts: [(name: StaticString, count: Int)] {
         [("runs of schedules", pending.count)]
     }
 
-    public func digest(into digest: inout Digest) {
+    func digest(into digest: inout Digest) {
         if !pending.isEmpty { digest.combine(pending.count) }
     }
 
@@ -219,7 +208,7 @@ extension JobSchedule {
     fileprivate var jobSize: Int { definition.body.count + NodeBase.commandOverhead }
 }
 
-extension ScheduleAgent {
+extension ScheduleRunner {
     func checkInvariants(_ check: inout Invariants, _ node: AgentContext) {
         for (number, key) in pending {
             check("the agent learns how a run ends", node.isPending(number))

@@ -4,7 +4,7 @@
 //     with keep      it stays with the job          the job becomes a dead letter
 //     without        it joins the `RecentResults`   the job is done, and forgotten
 //
-// Whether there is room is decided before the command is proposed; see `JobAgent`.
+// Whether there is room is decided before the command is proposed; see `QueueAgent.resolve`.
 extension Queues {
     /// The largest result that nodes without `ClusterFeature.reliableResults` accept.
     package static let maxFormerResultBytes = 64 << 10

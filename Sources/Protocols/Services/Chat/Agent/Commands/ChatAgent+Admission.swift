@@ -1,24 +1,7 @@
-// The `ServiceAgent` requirements that the other files do not implement.
-extension ChatAgent: ServiceAgent {
-    public func deadline(_ node: AgentContext) -> Instant? {
-        inboxes.hasWork ? earliest(federation.wakeAt, inboxDeadline) : federation.wakeAt
-    }
-
-    // MARK: Requests
-
-    /// Calls from other clusters have their own limits.
-    public mutating func handleIfExempt(
-        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
-    ) -> Bool {
-        guard case .chat(.call(let call, let context)) = request else { return false }
-        federation.onCall(call, context, from: connection, node.pendingCount + waitingCount, &node)
-        return true
-    }
-
-    public func describe(
-        _ request: ClientRequest, in info: inout RequestInfo, _ node: AgentContext
-    ) {
-        guard let action = info.chat else { return }
+// Chat's part in the admission of a request, in the order in which `Node` asks for it.
+extension ChatAgent {
+    /// Fills in the validity, the cost and the size of a chat request.
+    public func describe(_ action: ChatRequest, in info: inout RequestInfo, _ node: AgentContext) {
         info.validationError = action.validationError
         switch action {
         // The cost of a list grows with the number of rooms.
@@ -51,6 +34,8 @@ extension ChatAgent: ServiceAgent {
         return node.state.rooms.original(of: draft, by: user, in: room) == nil ? .full : .none
     }
 
+    /// Completes the room commands and queries of an authorized request with what depends on this node
+    /// or on the caller's token, so that applying its entry does not. Keeps `info` in agreement.
     public mutating func resolve(
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
@@ -83,11 +68,19 @@ extension ChatAgent: ServiceAgent {
         request = .service(resolved ?? info.messages[0], request: numbering)
     }
 
+    /// Takes a call from another cluster, which has limits of its own. False for other requests.
+    public mutating func handleIfExempt(
+        _ request: ChatRequest, from connection: ConnectionID, _ node: inout AgentContext
+    ) -> Bool {
+        guard case .call(let call, let context) = request else { return false }
+        federation.onCall(call, context, from: connection, node.pendingCount + waitingCount, &node)
+        return true
+    }
+
+    /// Why one of the room commands of a valid request is refused now.
     public func refusal(
-        of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
-        _ node: AgentContext
+        ofCommandsIn info: RequestInfo, from connection: ConnectionID, _ node: AgentContext
     ) -> Rejection? {
-        if let action = info.chat { return refusal(of: action, from: connection, node) }
         for message in info.messages where message.service == Chat.number {
             guard let command = message.roomCommand,
                 let error = refusal(
@@ -112,62 +105,6 @@ extension ChatAgent: ServiceAgent {
         node.adjustPendingLists(1, of: connection)
         enqueue(RoomLists.Request(connection: connection, query: query, isOutdated: true), &node)
         return true
-    }
-
-    public mutating func onRequest(
-        _ request: ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
-        _ node: inout AgentContext
-    ) {
-        if let action = info.chat { start(action, &info, from: connection, &node) }
-    }
-
-    public var waitingCount: Int { federation.waitingCount + lists.count }
-
-    // MARK: Events
-
-    public mutating func onEvent(_ event: NodeEvent, _ node: inout AgentContext) {
-        switch event {
-        case .called(let id, let result): onCalled(id, result, &node)
-        case .peer(_, .signal(let signal, let index)): onPeerSignal(signal, after: index, &node)
-        default: break
-        }
-    }
-
-    /// If this were inlined, its caller would copy the event.
-    @inline(never)
-    public mutating func onStateEvent(_ event: RoomEvent, _ node: inout AgentContext) {
-        onRoomEvent(event, &node)
-        if !inboxes.isEmpty { markInboxes(for: event, &node) }
-    }
-
-    // MARK: Inspection
-
-    public func resourceCounts(_ node: AgentContext) -> [(name: StaticString, count: Int)] {
-        [
-            ("members", fanOut.members.count),
-            ("subscriptions", fanOut.subscribedRooms.count),
-            ("commands", commandCount),
-            ("calls", federation.calls.count),
-            ("followers", fanOut.followers.count),
-            ("inboxes", inboxes.count),
-            ("held signals", heldSignals.count),
-        ] + node.state.rooms.holdings
-    }
-
-    public func digest(into digest: inout Digest) {
-        fanOut.digest(into: &digest)
-        federation.digest(into: &digest)
-        digest.combine(commandCount)
-        if lists.count > 0 { digest.combine(lists.count) }
-    }
-
-    public func abstractDigest(into digest: inout Digest) {
-        for (number, pending) in pendingCommands {
-            digest.combine(number)
-            digest.combine(pending.start.since ?? .max)
-            pending.connection.digest(into: &digest)
-        }
-        for (number, _) in federation.operations { digest.combine(number) }
     }
 }
 

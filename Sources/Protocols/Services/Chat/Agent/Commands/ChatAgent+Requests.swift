@@ -1,7 +1,7 @@
 // Turns client requests into commands and reads.
 extension ChatAgent {
     /// Handles a request that has passed admission.
-    mutating func start(
+    package mutating func onRequest(
         _ action: ChatRequest, _ info: inout RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) {
@@ -103,7 +103,7 @@ extension ChatAgent {
     ///
     /// Room and member limits are checked here rather than when the entry is applied, because nodes
     /// may be configured with different limits but must apply the log identically.
-    func refusal(
+    package func refusal(
         of action: ChatRequest, from connection: ConnectionID, _ node: AgentContext
     ) -> Rejection? {
         switch action {

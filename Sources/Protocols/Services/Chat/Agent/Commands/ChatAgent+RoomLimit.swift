@@ -1,3 +1,4 @@
+// Shares `ROOM_LIMIT` among the callers who create rooms.
 extension ChatAgent {
     /// Why a new room must be refused, if at all.
     ///

@@ -16,7 +16,7 @@ extension ChatAgent {
     }
 
     /// Handles the answer to a call, or its failure.
-    mutating func onCalled(_ id: CallID, _ result: CallResult, _ node: inout AgentContext) {
+    package mutating func onCalled(_ id: CallID, _ result: CallResult, _ node: inout AgentContext) {
         federation.onCalled(id, result, &node)
         finishListings(&node)
     }

@@ -66,8 +66,9 @@ extension ChatAgent {
         }
     }
 
-    mutating func onPeerSignal(_ signal: Signal, after index: LogIndex, _ node: inout AgentContext)
-    {
+    package mutating func onPeerSignal(
+        _ signal: Signal, after index: LogIndex, _ node: inout AgentContext
+    ) {
         deliverHeldSignals(&node)
         guard node.state.applied.index < index else { return deliver(fromPeer: signal, &node) }
         guard heldSignals.count < Self.maxHeldSignals else { return }

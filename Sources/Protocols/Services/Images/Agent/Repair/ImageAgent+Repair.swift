@@ -203,7 +203,7 @@ extension ImageAgent {
     package func isDamaged(_ id: String) -> Bool { damage.contains(TextKey(id)) }
 
     /// Removes those of the images that are unrecoverable.
-    mutating func giveUp(_ ids: [String], _ node: inout AgentContext) {
+    package mutating func giveUp(_ ids: [String], _ node: inout AgentContext) {
         guard node.session != nil, node.isVoter, volume.isOwn else { return }
         let holders = copyHolders(node)
         for id in ids where repairs.possibleHolders(of: TextKey(id), among: holders).isEmpty {

@@ -1,20 +1,24 @@
-// The `ServiceAgent` requirements that the other files do not implement.
-extension ImageAgent: ServiceAgent {
-    public func deadline(_ node: AgentContext) -> Instant? { node.isVoter ? bully.deadline : nil }
-
-    public mutating func resume(_ node: inout AgentContext) {
-        if scrub.verifiedCount != nil { continueScrub(&node) }
-    }
-
-    // MARK: Requests
-
-    /// Pieces are exempt from the request limits, because the node has asked for them.
-    public mutating func handleIfExempt(
-        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
-    ) -> Bool {
-        guard case .images(let request) = request, request.isExpected else { return false }
-        onRequest(request, from: connection, &node)
-        return true
+// The checks of a new upload, in the order in which `Node` asks for them.
+extension ImageAgent {
+    /// The command for a new image carries the node's quota, so that uploads started at several nodes
+    /// at once cannot exceed it together. A node that only watches must not enforce callers' shares, so it
+    /// adds one only if the disks allow less than the quota. Adding it again changes nothing.
+    package static func addQuota(to request: inout ClientRequest, _ node: AgentContext) {
+        guard case .service(let message, let numbering) = request else { return }
+        let access = node.configuration.access
+        let isEnforced =
+            access == .closed
+            || access == .open && node.state.effectiveVersion.supports(.gradualReservations)
+        var quota = isEnforced ? node.configuration.limits.imageQuota : 0
+        if message.imageRequest != nil, node.imageQuota != node.configuration.limits.imageQuota {
+            quota = node.imageQuota
+        }
+        guard quota > 0 else { return }
+        request = .service(
+            message.mapCommands { command in
+                guard let change = command.command(to: Images.self) else { return command }
+                return .image(command.key, change.adding(quota: quota))
+            }, request: numbering)
     }
 
     /// Makes the user for whom a backend uploads the owner of the image.
@@ -42,9 +46,18 @@ extension ImageAgent: ServiceAgent {
         }
     }
 
+    /// Pieces are exempt from the request limits, because the node has asked for them.
+    public mutating func handleIfExempt(
+        _ request: ImageRequest, from connection: ConnectionID, _ node: inout AgentContext
+    ) -> Bool {
+        guard request.isExpected else { return false }
+        onRequest(request, from: connection, &node)
+        return true
+    }
+
+    /// Why one of the uploads that a valid request begins is refused now.
     public func refusal(
-        of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
-        _ node: AgentContext
+        ofUploadsIn info: RequestInfo, from connection: ConnectionID, _ node: AgentContext
     ) -> Rejection? {
         var length: UInt64?
         for message in info.messages where message.service == Images.number {
@@ -63,78 +76,4 @@ extension ImageAgent: ServiceAgent {
         return node.state.images.space.hasRoom(forUpload: length, of: owner, within: quota)
             ? nil : .limit(.imageQuota)
     }
-
-    public mutating func onRequest(
-        _ request: ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
-        _ node: inout AgentContext
-    ) {
-        if case .images(let request) = request { onRequest(request, from: connection, &node) }
-    }
-
-    // MARK: Events
-
-    public mutating func onOutcome(
-        _ outcome: Outcome, of number: UInt64, _ node: inout AgentContext
-    ) {
-        onCommandEnded(of: number, outcome, &node)
-    }
-
-    public mutating func onAbandoned(
-        _ number: UInt64, mayHaveHappened: Bool, _ node: inout AgentContext
-    ) {
-        onCommandEnded(of: number, nil, &node)
-    }
-
-    public mutating func onEvent(_ event: NodeEvent, _ node: inout AgentContext) {
-        switch event {
-        case .peer(let peer, .images(let message)): onMessage(message, from: peer, &node)
-        case .imageFile(let number, let result): onFile(number, result, &node)
-        case .verifyImages: verify(&node)
-        case .giveUpImages(let ids): giveUp(ids, &node)
-        case .adoptImageDirectory: volume.confirm()
-        default: break
-        }
-    }
-
-    public mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout AgentContext) {
-        for key in keys where key.service == Images.number { changed(key.key, &node) }
-    }
-
-    /// Schedules a comparison of the files with the new state.
-    public mutating func afterStateReplaced(_ node: inout AgentContext) {
-        hasListed = false
-        beginSkippedLeases(node)
-        let images = node.state.images
-        damage.removeAll { images[$0.text] == nil }
-        for key in repairs.names() where images[key.text] == nil { repairs.remove(key) }
-    }
-
-    // MARK: Inspection
-
-    public func resourceCounts(_ node: AgentContext) -> [(name: StaticString, count: Int)] {
-        [("uploads", uploads.count), ("copies", copies.count - repairs.failedCount)]
-    }
-
-    public func orphanedWork(_ node: AgentContext) -> StaticString? {
-        let isIdle = uploads.contains { connection, upload in
-            !node.clients.isOpen(connection) && upload.lease != nil && upload.pieces.isEmpty
-                && upload.waitingPiece == nil
-        }
-        return isIdle ? "an upload" : nil
-    }
-
-    public func digest(into digest: inout Digest) {
-        bully.digest(into: &digest)
-        digest.combine(uploads.count)
-        digest.combine(copies.count)
-        digest.combine(fileOperations.count)
-        digest.combine(pendingCommands.count)
-    }
-}
-
-extension AgentContext {
-    var imageStallTimeout: Interval { configuration.limits.imageStallTimeout }
-    var imageBatch: Int { configuration.limits.imageBatch }
-    /// The last applied entry, on the scale of lease numbers.
-    var appliedPosition: UInt64 { state.position }
 }

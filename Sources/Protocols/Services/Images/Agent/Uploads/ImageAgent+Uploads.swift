@@ -1,6 +1,6 @@
 // The upload path, from a client's pieces to the log entry that makes them safe.
 extension ImageAgent {
-    mutating func onRequest(
+    package mutating func onRequest(
         _ request: ImageRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) {
         switch request {

@@ -1,0 +1,2 @@
+@_exported import ParleyNodeBase
+@_exported import ParleyQueues
