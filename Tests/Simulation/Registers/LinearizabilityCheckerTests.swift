@@ -181,6 +181,36 @@ struct LinearizabilityCheckerTests {
         #expect(history.isLinearizable)
     }
 
+    @Test("versions that either of two unanswered writes explains do not multiply the search")
+    func ambiguousGaps() throws {
+        var history = OperationHistory()
+        for round in 0..<40 {
+            let version = UInt64(2 * round)
+            history.begin(0, round, swap(version, "a\(round)"))
+            history.abandon(0, round)
+            history.begin(1, round, set("b\(round)"))
+            history.abandon(1, round)
+            history.perform(2, round, set("c\(round)"), .written(version: version + 2))
+        }
+        // This needs all 40 unconditional writes.
+        history.perform(2, 40, set("d"), .written(version: 121))
+        try history.checker.search()
+        #expect(history.checker.undecided == 0)
+    }
+
+    @Test("a violation names the operation that no order explains")
+    func explanation() {
+        var history = OperationHistory()
+        history.perform(0, 0, set("a"), .written(version: 1))
+        history.perform(1, 0, set("b"), .written(version: 2))
+        history.perform(0, 1, nil, .value(at(1, "a")))
+        let violation = #expect(throws: Violation.self) { try history.checker.search() }
+        let expected =
+            #"register r: client 0, operation 1: get -> "a" at version 1 cannot be linearized; "#
+            + "the register had reached version 2 by then"
+        #expect(violation?.message == expected)
+    }
+
     @Test("an answer without a pending operation is a violation")
     func answerToNothing() {
         var checker = LinearizabilityChecker()

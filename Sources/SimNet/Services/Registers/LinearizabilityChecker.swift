@@ -1,5 +1,5 @@
 /// Registers behave like a single copy on which each operation takes effect atomically between its
-/// request and its answer (Herlihy & Wing 1990). `RegisterSearch` describes the algorithm.
+/// request and its answer (Herlihy & Wing 1990). `RegisterSpecification` has the rules.
 ///
 /// An unanswered operation may take effect at any later time, or never. A failed one definitely has
 /// no effect. Histories are checked at the end of the run.
@@ -53,8 +53,7 @@ struct LinearizabilityChecker: ServiceChecker {
     /// Searches each history for a linearization.
     mutating func search() throws(Violation) {
         for history in registers {
-            var search = RegisterSearch(history)
-            switch search.run() {
+            switch RegisterSpecification(history).check() {
             case .linearizable:
                 for operation in history.operations where operation.result != nil { exercised += 1 }
             // The search is exponential. `ModelChecker` has still compared each answer with the log.

@@ -1,4 +1,4 @@
-/// The operations on one register, with their invocations and completions in time order.
+/// The operations on one register, in order of invocation.
 struct RegisterHistory: Sendable {
     struct Operation: Sendable {
         /// The client, and its number for the operation.
@@ -10,30 +10,28 @@ struct RegisterHistory: Sendable {
         var result: RegisterAnswer?
         /// The operation definitely had no effect.
         var hasFailed = false
-    }
-
-    /// An invocation or completion. Its position in `events` is its logical time.
-    struct Event: Sendable {
-        var operation: Int
-        var isReturn: Bool
+        /// Logical times: they count the invocations and completions of the history.
+        var invoked: Int
+        var returned = Int.max
     }
 
     let key: String
-    var operations: [Operation] = []
-    var events: [Event] = []
+    private(set) var operations: [Operation] = []
+    private var clock = 0
 
     init(key: String) { self.key = key }
 
     mutating func invoke(_ client: ClientID, _ number: Int, _ write: RegisterOperation?) -> Int {
-        operations.append(Operation(client: client, number: number, write: write))
-        events.append(Event(operation: operations.count - 1, isReturn: false))
+        clock += 1
+        operations.append(Operation(client: client, number: number, write: write, invoked: clock))
         return operations.count - 1
     }
 
     mutating func complete(_ operation: Int, _ result: RegisterAnswer?) {
+        clock += 1
         operations[operation].result = result
         operations[operation].hasFailed = result == nil
-        events.append(Event(operation: operation, isReturn: true))
+        operations[operation].returned = clock
     }
 }
 
@@ -58,4 +56,4 @@ extension RegisterHistory.Operation: CustomStringConvertible {
 }
 
 /// Formats a register's value for reports.
-func text(_ value: [UInt8]) -> String { "\"\(String(decoding: value, as: UTF8.self))\"" }
+private func text(_ value: [UInt8]) -> String { "\"\(String(decoding: value, as: UTF8.self))\"" }

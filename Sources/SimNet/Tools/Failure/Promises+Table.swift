@@ -47,7 +47,7 @@ extension Promises {
         leader-append-only: A leader never changes or removes entries of its log (Raft section 5.3).
         leader-completeness: A leader's log contains every entry that was committed in an earlier term (Raft section 5.4).
         leftovers: Once all clients have left and their sessions have expired, a node keeps nothing for them.
-        linearizability: Registers behave like a single copy on which each operation takes effect atomically between its request and its answer (Herlihy & Wing 1990). `RegisterSearch` describes the algorithm.
+        linearizability: Registers behave like a single copy on which each operation takes effect atomically between its request and its answer (Herlihy & Wing 1990). `RegisterSpecification` has the rules.
         liveness: Once the faults stop, a healthy majority elects a leader, serves every client and converges.
         loads: No client stores a computed value if its key was written or deleted while it computed that value.
         log-matching: If two logs have an entry with the same index and term, they are identical up to that entry (Raft section 5.3).
