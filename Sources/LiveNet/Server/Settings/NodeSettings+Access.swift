@@ -27,7 +27,7 @@ extension NodeSettings {
 
     /// The providers that have a prefix, if the caller may export or erase their users.
     func prefixedIssuers(shownTo caller: Access?) -> [Issuer] {
-        let rooms = Permission(ChatRequest.moderationScope, nil, isWrite: false)
+        let rooms = Permission(Permission.moderate, nil, isWrite: false)
         guard access != .closed || caller?.allows(rooms) == true else { return [] }
         return providers.map(\.issuer).filter { $0.policy.userPrefix != .empty }
     }

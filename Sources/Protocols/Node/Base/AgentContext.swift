@@ -99,9 +99,6 @@ public struct AgentContext: InPlaceWrapper {
     package mutating func refuse(
         _ request: ClientRequest, _ rejection: Rejection, to connection: ConnectionID
     ) { base.refuse(request, rejection, to: connection) }
-    package mutating func explain(
-        _ error: RequestError, of use: @autoclosure () -> RoomUse?, to connection: ConnectionID
-    ) { base.explain(error, of: use(), to: connection) }
     package mutating func emit(_ effect: consuming NodeEffect) { base.emit(effect) }
     package mutating func mark(_ mark: Mark) { base.mark(mark) }
 
@@ -115,7 +112,6 @@ public struct AgentContext: InPlaceWrapper {
     package var isHeadroomInUse: Bool {
         base.admission.isHeadroomInUse(stateBytes: state.byteCount)
     }
-    package var imageQuota: UInt64 { base.imageQuota }
     package var sourceAllowance: Int { base.admission.sourceAllowance(stateBytes: state.byteCount) }
     package func admitsSources(of creator: TextKey?) -> Bool {
         base.admission.admitsSources(of: creator, stateBytes: state.byteCount)
@@ -142,9 +138,6 @@ public struct AgentContext: InPlaceWrapper {
     }
     public var pendingCount: Int { base.requests.count }
     package var pendingBytes: Int { base.requests.bytes }
-    package func pendingRoomCount(of caller: TextKey) -> Int {
-        base.requests.commands.count { $1.createsRoom && $1.caller == caller }
-    }
     public var chargesCallers: Bool { base.chargesCallers }
     package mutating func charge(_ work: Int, to connection: ConnectionID) {
         base.charge(work, to: connection)

@@ -4,6 +4,6 @@ extension NodeBase {
     package mutating func shrinkBlocks(to length: Int) {
         raft.shrinkBlocks(to: length)
         state.sessions.shrinkBlocks(to: length)
-        state.services.chat.rooms.shrinkBlocks(to: length)
+        state.services.shrinkBlocks(to: length)
     }
 }

@@ -72,7 +72,7 @@ public struct Access: Equatable, Sendable {
         // A token may contain any number.
         let expires = min(max(expires, WallTime(milliseconds: 0)), Self.maxExpiry)
         let caller = user.map { "\(issuer)/\(userPrefix.subject(of: $0))" } ?? issuer
-        let kinds = ["*", Permission.user, ChatRequest.moderationScope]
+        let kinds = ["*", Permission.user, Permission.moderate]
         claims = Box(
             Claims(
                 caller: TextKey(caller), issuer: issuer, user: user, userPrefix: userPrefix,
@@ -85,7 +85,7 @@ public struct Access: Equatable, Sendable {
 
     /// The caller's name in logs and revocations: `web/ann`, or `web` if the token names no user.
     public var caller: String { claims.value.caller.text }
-    package var callerKey: TextKey { claims.value.caller }
+    public var callerKey: TextKey { claims.value.caller }
 
     /// The caller's name that a user of the same issuer has.
     package func callerKey(of user: String) -> TextKey {

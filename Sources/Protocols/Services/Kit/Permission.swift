@@ -10,6 +10,8 @@ public struct Permission: Equatable, Sendable {
 
     /// The kind for acting as a user.
     public static let user = "user"
+    /// The kind for moderating rooms.
+    public static let moderate = "moderate"
     /// The kind for reading status and metrics, and for changing the membership.
     public static let node = "node"
     /// The kind for acting as another cluster.

@@ -29,13 +29,4 @@ extension ReplicatedState {
                 last: History.numberInEpoch(of: range.upperBound - 1))
         }
     }
-
-    /// Gives up a block outside the log, for the state of a new cluster.
-    package mutating func giveUp(_ loss: BlockLoss) {
-        var entry = AppliedEntry(
-            index: applied.index, stamp: stamp, numbering: numbering, version: effectiveVersion,
-            members: members, ticket: .noCommand, limits: limits)
-        services.giveUp(loss, &entry)
-        settle(&entry)
-    }
 }

@@ -20,7 +20,7 @@ extension Node.Candidate {
         }
         // Permission to post would be enough for an attachment, as the edge's own text says.
         let isUpload = info.messages.contains { $0.command(to: Images.self)?.newImage != nil }
-        if isUpload, missing.kind == ChatRequest.moderationScope { return nil }
+        if isUpload, missing.kind == Permission.moderate { return nil }
         guard isSecret(missing, from: access, state.rooms) else {
             return FailureCause(missing: "\(missing)")
         }
@@ -30,7 +30,7 @@ extension Node.Candidate {
 
     /// True if the permission has the name of a room, which the caller has neither sent nor may read.
     private func isSecret(_ permission: Permission, from access: Access, _ rooms: Rooms) -> Bool {
-        guard [ChatRequest.scope, ChatRequest.moderationScope].contains(permission.kind),
+        guard [ChatRequest.scope, Permission.moderate].contains(permission.kind),
             let name = permission.name, !permission.isPrefix, request.roomUse(info)?.key != name
         else { return false }
         let isPublic = rooms.room(named: name).map(rooms.isPrivate) == false

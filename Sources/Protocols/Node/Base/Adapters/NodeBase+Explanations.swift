@@ -1,3 +1,5 @@
+// Names services: only the errors of rooms have a cause in the state, which `RoomUse` finds.
+
 /// Explains the errors that no `Rejection` does: those in outcomes and in answers to queries.
 ///
 /// These are replicated and part of the digest, so they have only a code. The cause is looked up in
@@ -13,11 +15,16 @@ extension NodeBase {
             switch error {
             case .unauthenticated: self.cause(ofEnded: access)
             case .muted, .banned, .unauthorized, .invalidState, .messageNotFound:
-                use()?.cause(of: error, in: state, tokenUser: access?.user)
+                use()?.cause(of: error, in: state.rooms, tokenUser: access?.user)
+                    .map { FailureCause($0, name: error.cause) }
             default: nil
             }
         if let cause { record(cause, of: error, connection, at: position) }
     }
+
+    mutating func explain(
+        _ error: RequestError, ofRequest request: ServiceMessage, to connection: ConnectionID
+    ) { explain(error, of: RoomUse(request), to: connection) }
 
     /// Why a token that the driver has accepted is no longer valid.
     package func cause(ofEnded access: Access?) -> FailureCause? {
@@ -59,6 +66,15 @@ extension NodeBase {
     }
 }
 
+extension RoomUse {
+    /// Nil unless this is one chat command or query, alone or in a batch.
+    package init?(_ message: ServiceMessage) {
+        let commands = message.batch?.commands ?? [message]
+        guard commands.count == 1 else { return nil }
+        self.init(commands[0], in: message)
+    }
+}
+
 extension ServiceMessage {
     private static let batchDoneKind = BatchAnswer.done([]).encoded().first
 
@@ -73,4 +89,10 @@ extension ServiceMessage {
         else { return false }
         return inner.isRoomFailure
     }
+}
+
+extension AgentContext {
+    package mutating func explain(
+        _ error: RequestError, of use: @autoclosure () -> RoomUse?, to connection: ConnectionID
+    ) { base.explain(error, of: use(), to: connection) }
 }

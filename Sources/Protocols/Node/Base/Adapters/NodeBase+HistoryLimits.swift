@@ -1,3 +1,5 @@
+// Names services: this command of chat must precede the proposals of the base, so no agent can submit it.
+
 /// A leader's request to replace the history limits.
 struct LimitsProposal: Equatable, Sendable {
     let term: Term

@@ -1,4 +1,6 @@
 // Finds the stored blocks that a request or entry needs.
+//
+// Names services: it asks `Rooms` for the blocks of histories. All others are found through `Service`.
 extension ReplicatedState {
     /// The stored blocks that a command or query may read.
     package func blocks(readBy message: ServiceMessage) -> [BlockReference] {

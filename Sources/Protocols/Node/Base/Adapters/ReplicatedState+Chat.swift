@@ -1,4 +1,4 @@
-// Queries about rooms.
+// Names services: this is what the base asks of the state of chat. Only the setters change anything.
 
 extension ReplicatedState {
     public internal(set) var rooms: Rooms {
@@ -18,6 +18,30 @@ extension ReplicatedState {
     /// or a room was deleted.
     public var erasureCount: UInt64 { services.chat.rooms.erasureCount }
 
+    /// True if a block of some history is in a pack, so that a command may have to read it.
+    var hasStoredHistory: Bool { rooms.blockSizes.stored > 0 }
+
+    func hasMemberships(of session: SessionID) -> Bool { rooms.hasMemberships(of: session) }
+
+    /// The room whose expired message keys the entry at this time would remove.
+    func dueKeySweep(at time: ClusterTime) -> (room: UniqueID, keys: Int)? {
+        services.chat.rooms.dueKeySweep(at: time)
+    }
+
+    /// The cluster time of the next expiry in the services that count downtime.
+    package var nextCalendarExpiry: ClusterTime? {
+        earliest(services.nextCalendarExpiry, services.chat.nextExpiry)
+            .map { $0 + (.zero - services.downtime) }
+    }
+
+    /// Answers a query of chat, which also needs the sessions and revocations; nil for all others.
+    func answerFromWholeState(_ query: ServiceMessage, work: inout Int) -> ServiceMessage? {
+        guard let chatQuery = query.chatQuery else { return nil }
+        let answer = ChatAnswer.room(self.answer(chatQuery, of: query.key, work: &work)).encoded()
+        work += Work.escaping(answer.count)
+        return query.answered(answer)
+    }
+
     /// Answers a client's query, whose requester has been resolved.
     public func answer(_ query: ChatQuery, of key: String) -> RoomAnswer {
         var work = 0
@@ -36,22 +60,6 @@ extension ReplicatedState {
         }
     }
 
-    // MARK: - Rooms
-
-    /// A room with its members and its history.
-    public func room(_ id: UniqueID) -> Room? { rooms.table[id] }
-
-    /// Nil for a private room, which does not exist for other clusters.
-    public func sharedRoom(_ id: UniqueID) -> Room? { rooms.isPrivate(id) ? nil : room(id) }
-
-    /// With a user, the summary includes the user's read position.
-    public func summary(of room: UniqueID, for user: String? = nil) -> RoomSummary? {
-        rooms.table[room].map { summary($0, for: user) }
-    }
-
-    /// The rooms hosted here, in order of creation.
-    public var hostedRooms: [UniqueID] { rooms.positions.map(\.key.second) }
-
     /// The node that now administers the rooms which a node has created.
     package func admin(of creator: NodeID) -> NodeID {
         sessions.session(of: creator) == nil ? fallbackAdmin ?? creator : creator
@@ -62,65 +70,32 @@ extension ReplicatedState {
         for (node, record) in sessions.nodes where record.session != nil { return node }
         return nil
     }
-
-    private func summary(_ room: Room, for user: String?) -> RoomSummary {
-        var summary = RoomSummary(
-            id: room.id, name: room.name, description: room.description, creator: room.creator,
-            memberCount: room.memberCount,
-            admin: room.host.map { .cluster($0) } ?? .node(admin(of: room.admin)))
-        summary.details = room.details(for: user)
-        return summary
-    }
-
-    /// The users in a room, sorted by name; empty if there is no such room.
-    public func members(of room: UniqueID) -> [String] {
-        rooms.members(of: room)
-    }
-
-    // MARK: - History
-
-    /// Up to `limit` messages after a sequence number, oldest first. Messages before
-    /// `firstSequence(in:)` are no longer available.
-    public func messages(in room: UniqueID, after sequence: UInt64, limit: Int) -> [ChatMessage] {
-        guard sequence < .max else { return [] }
-        return rooms.table.read(room) { $0.history.messages(from: sequence + 1, limit: limit) }
-            ?? []
-    }
-
-    /// A room's newest messages, at most `limit`, oldest first.
-    public func lastMessages(in room: UniqueID, limit: Int) -> [ChatMessage] {
-        rooms.table.read(room) { $0.history.last(limit) } ?? []
-    }
-
-    /// The sequence number of the oldest message in a room's history, or of the next one if it is
-    /// empty.
-    public func firstSequence(in room: UniqueID) -> UInt64? {
-        rooms.table.read(room) { $0.history.firstSequence }
-    }
-
-    /// The sequence number of a room's newest message; 0 before the first.
-    public func lastSequence(in room: UniqueID) -> UInt64? {
-        rooms.table.read(room) { $0.history.lastSequence }
-    }
 }
 
-extension RoomAnswer {
-    /// Marks the revoked users in a list, or the acting `user` of a badge.
-    fileprivate func marking(user: String?, where isRevoked: (String) -> Bool) -> RoomAnswer {
-        switch self {
-        case .names(let names, let total, let next, _):
-            return .names(names, total: total, next: next, revoked: names.filter(isRevoked))
-        case .roles(let names, let roles, let next, _):
-            return .roles(names, roles, next: next, revoked: names.filter(isRevoked))
-        case .roster(var entries, let total, let next):
-            for index in entries.indices {
-                entries[index].isRevoked = isRevoked(entries[index].position.user)
-            }
-            return .roster(entries, total: total, next: next)
-        case .badge(var totals):
-            totals.isRevoked = user.map(isRevoked) ?? false
-            return .badge(totals)
-        default: return self
-        }
+extension ServiceTable {
+    /// The service whose blocks are not payloads.
+    static var historyService: UInt8 { Chat.number }
+
+    /// Nil unless the query's service estimates its work. Only chat does.
+    func estimatedMaxWork(of query: ServiceMessage) -> Int? { query.chatQuery.map(chat.maxWork) }
+
+    /// Nil unless the query is for chat.
+    func work(toFindBlocksOf query: ServiceMessage) -> Int? { query.chatQuery.map(chat.work) }
+
+    mutating func shrinkBlocks(to length: Int) { chat.rooms.shrinkBlocks(to: length) }
+}
+
+extension ServiceMessage {
+    var isBadgeQuery: Bool { if case .badge? = chatQuery?.subject { true } else { false } }
+
+    /// A command for a room without its requester, which can depend on what the node knows of the
+    /// room. Nil for other messages.
+    var bodyWithoutRequester: [UInt8]? { roomCommand?.action.encoded() }
+}
+
+extension Operation {
+    /// Wraps a chat command for the log. Its service key is empty.
+    public static func chat(_ command: ChatCommand) -> Operation {
+        .service(ServiceMessage(Chat.self, "", command: command))
     }
 }

@@ -1,3 +1,5 @@
+// Names services: storage sees the histories of rooms, and the sizes of images, only through this file.
+
 /// The storage machine's view of the state: its sizes, and the blocks of room history and job payloads.
 /// Loading and evicting a block change where it is kept, never the content of the state.
 extension ReplicatedState: StoredState {
@@ -26,31 +28,9 @@ extension ReplicatedState: StoredState {
         services.state(of: Members.self)?[member]?.disk
     }
 
-    /// About how many rooms and blocks one slice of `historyBlocks` visits.
-    private static let sliceCount = 4_096
-
     package func historyBlocks(from position: inout BlockSweep) -> (
         blocks: [BlockReference], isLast: Bool
-    ) {
-        var found = [BlockReference]()
-        var visited = 0
-        for (room, _) in rooms.table.elements(from: position.room) {
-            if room != position.room {
-                position.room = room
-                position.sequence = 0
-            }
-            while true {
-                guard visited < Self.sliceCount else { return (found, false) }
-                let blocks = rooms.blocks(
-                    of: room, in: position.sequence ..< .max, maxBytes: 1 << 28)
-                visited += 1 + blocks.count
-                found += blocks
-                guard let last = blocks.last, last.number > position.sequence else { break }
-                position.sequence = last.number
-            }
-        }
-        return (found, true)
-    }
+    ) { rooms.blocks(from: &position) }
 
     package func payloadBlock(_ number: UInt64) -> BlockReference? {
         services.payloads.reference(to: number)
@@ -114,5 +94,35 @@ extension ReplicatedState: StoredState {
             $0.sweep(&sweep, into: &found, maxBytes: maxBytes) { isCold($0, true) }
         }
         return found
+    }
+
+    /// Gives up a block outside the log, for the state of a new cluster.
+    package mutating func giveUp(_ loss: BlockLoss) {
+        var entry = AppliedEntry(
+            index: applied.index, stamp: stamp, numbering: numbering, version: effectiveVersion,
+            members: members, ticket: .noCommand, limits: limits)
+        services.giveUp(loss, &entry)
+        settle(&entry)
+    }
+}
+
+// The blocks of chat history and of the `PayloadStore`, as one set. Moving them between memory and
+// packs does not change the replicated content.
+extension ServiceTable {
+    package var blockSizes: BlockSizes {
+        var sizes = chat.rooms.blockSizes
+        sizes.replace(with: payloadSizes)
+        return sizes
+    }
+
+    package mutating func load(_ block: DataBlock, into reference: BlockReference) {
+        guard reference.owner == .payloads else { return chat.rooms.load(block, into: reference) }
+        changePayloads { $0.load(block) }
+    }
+
+    /// Makes the state independent of packs. Returns false if `read` lacks a block.
+    package mutating func loadAll(_ read: (BlockName) -> DataBlock?) -> Bool {
+        changePayloads { _ = $0.loadAll(read) }
+        return chat.rooms.loadAll(read) && payloadSizes.stored == 0
     }
 }

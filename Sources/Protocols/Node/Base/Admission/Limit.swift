@@ -1,3 +1,5 @@
+// Names services: it lists all limits, also those that only a service or its agent checks.
+
 /// A limit for which a node refuses a valid request.
 ///
 /// The error's message and `limit` field, the metrics, `parley doctor` and docs/reference/Limits.md

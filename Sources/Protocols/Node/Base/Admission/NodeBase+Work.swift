@@ -123,11 +123,11 @@ package struct TickWork: Equatable, Sendable {
 }
 
 extension ServiceTable {
-    /// Transfers and federated clusters have their own flow control. Commands that only renew or
-    /// release something must not miss the end of a lease, nor an operator wait for a backlog.
+    /// Commands that only renew or release something must not miss the end of a lease, nor an
+    /// operator wait for a backlog.
     fileprivate func mayDelay(_ request: ClientRequest) -> Bool {
+        if request.hasOwnFlowControl { return false }
         switch request {
-        case .images, .chat(.call): return false
         case .service(let message, nil) where !message.isQuery && message.body.count <= 16 << 10:
             if [Members.number, Revocations.number].contains(message.service) { return false }
             return message.operations.contains { operation in
@@ -147,7 +147,7 @@ extension ServiceTable {
                 $0 + ($1.service == Bulk.service ? 0 : maxWork(of: $1))
             }
         }
-        return query.chatQuery.map(chat.maxWork)
+        return estimatedMaxWork(of: query)
             ?? max(work(of: query, answerBytes: 32 << 10), Work.page)
     }
 

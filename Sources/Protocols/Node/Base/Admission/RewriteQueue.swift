@@ -31,7 +31,7 @@ extension NodeBase {
     package mutating func delayRewrite(
         _ request: ClientRequest, bulk: Bulk?, from connection: ConnectionID
     ) -> Bool {
-        guard state.rooms.blockSizes.stored > 0 || !rewrites.queue.isEmpty else {
+        guard state.hasStoredHistory || !rewrites.queue.isEmpty else {
             return false
         }
         let names =
@@ -45,7 +45,7 @@ extension NodeBase {
             return false
         }
         // Transfers have their own flow control.
-        if case .images = request { return false }
+        if request.isTransfer { return false }
         let caller = caller(of: connection)
         let held = caller.map { rewrites.loads[$0].pendingBytes } ?? 0
         guard held < configuration.limits.pendingBytes - rewrites.bytes else {

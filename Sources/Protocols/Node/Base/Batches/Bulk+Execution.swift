@@ -8,7 +8,7 @@ extension Bulk {
 
     static func hasTime(for query: ServiceMessage, after work: Int) -> Bool {
         guard work >= maxBadgeWork else { return true }
-        if case .badge? = query.chatQuery?.subject { return false }
+        if query.isBadgeQuery { return false }
         return work < maxQueryWork
     }
 

@@ -97,9 +97,8 @@ extension ServiceTable {
     /// Leaves out more than `Service.identity`, whose results are stored since earlier versions.
     private func callIdentity(of command: ServiceMessage) -> ServiceMessage {
         var identity = command
-        if let room = command.roomCommand {
-            // Who acts can depend on what the node knows of the room.
-            identity.body = room.action.encoded()
+        if let body = command.bodyWithoutRequester {
+            identity.body = body
         } else if command.service == Revocations.number {
             // Each node reads `issued_before=now` from its own clock.
             identity.body = Array(command.body.prefix(1))

@@ -1,3 +1,5 @@
+// Names services: it lists all settings of a node, also those that only an agent reads.
+
 /// A node's startup configuration. Its behavior depends only on this, its data directory and its
 /// events.
 public struct NodeConfiguration: Equatable, Sendable {
@@ -54,28 +56,6 @@ public struct NodeConfiguration: Equatable, Sendable {
         let hasList = members.count > 1 || !address.isEmpty || !federation.peers.isEmpty
         return hasList || id == NodeID(1) ? nil : .needsMemberList
     }
-}
-
-/// The federated clusters, and the timeouts for calls to them.
-public struct FederationConfiguration: Equatable, Sendable {
-    /// This cluster's name among them.
-    public var name = ClusterName("")
-    /// The other clusters, ascending.
-    public var peers: [ClusterName] = []
-    public var heartbeatInterval = Interval.seconds(30)
-    /// A cluster counts as unreachable after two consecutive missed heartbeats.
-    public var heartbeatTimeout = Interval.seconds(2)
-    /// The timeout for calls that have no timeout of their own.
-    public var callTimeout = Interval.seconds(5)
-    /// How long a list of rooms waits for the other clusters.
-    public var listTimeout = Interval.seconds(2)
-    /// How long a deletion waits for votes; a cluster that has not voted by then is left out.
-    public var voteTimeout = Interval.seconds(5)
-    /// The delay before a failed call is retried.
-    public var retryPause = Interval.seconds(1)
-
-    /// The default is no federation.
-    public init() {}
 }
 
 /// Limits on a single node's work.

@@ -1,3 +1,5 @@
+// Names services: it lists each field of `NodeConfiguration`.
+
 /// The binary encoding of a node's configuration.
 extension NodeConfiguration {
     /// Any change other than a new field at the end of a `FieldGroup` requires a new version.

@@ -1,3 +1,5 @@
+// Names services: a restore keeps only the images that have files, and renumbers the messages of rooms.
+
 /// Identifies the content of a restored directory. Founders must have the same.
 public struct RestoredState: Equatable, Sendable {
     /// The nodes that are to found the cluster, ascending.

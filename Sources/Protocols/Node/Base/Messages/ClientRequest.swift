@@ -1,3 +1,5 @@
+// Names services: chat and image transfers have cases of their own, so that they need no encoding.
+
 /// A client's request to a node.
 ///
 /// A client is a connection: a WebSocket, an HTTP request, or a call from another cluster. All of
@@ -71,6 +73,17 @@ extension ClientRequest {
         case .images: .images(.failed(error))
         }
     }
+
+    /// True for a part of an upload or a download.
+    var isTransfer: Bool { if case .images = self { true } else { false } }
+
+    /// Transfers and federated clusters limit their own rate.
+    var hasOwnFlowControl: Bool {
+        switch self {
+        case .images, .chat(.call): true
+        default: false
+        }
+    }
 }
 
 /// A message from a node to a client.
@@ -108,104 +121,18 @@ extension ServerMessage {
     /// The approximate size on the wire, in bytes.
     public var estimatedSize: Int {
         switch self {
-        case .chat(.newMessage(_, let message)), .chat(.messageChanged(_, let message)):
-            160 + message.payloadBytes
-        case .chat(.history(_, let page)): page.messages.reduce(200) { $0 + 200 + $1.payloadBytes }
-        case .chat(.signal(let signal)): 140 + (signal.data?.count ?? 0)
-        case .chat(.roomNotice(_, .changed(let description, let data, _, _))):
-            140 + description.utf8.count + (data?.count ?? 0)
-        case .chat(.inboxChanged(let notice)):
-            notice.rooms.reduce(100 + 40 * notice.removed.count) { $0 + $1.byteCount / 2 }
-        case .chat(.roomsList(let rooms)), .chat(.roomsPage(let rooms, _)),
-            .chat(.globalRoomsList(let rooms, _)):
-            rooms.reduce(60) { $0 + 160 + ($1.details?.data?.count ?? 0) }
-        case .chat(.joined(let reply)), .chat(.watching(let reply)): 200 + reply.members.count * 12
+        case .chat(let reply): reply.estimatedSize
         case .answered(let answer): 80 + answer.body.count
         default: 140
         }
     }
-}
 
-/// Why a request failed, in terms a client can act on.
-public enum RequestError: UInt8, Error, CaseIterable, WireCase {
-    /// A field is missing or out of bounds, or a name contains forbidden characters.
-    case invalidRequest
-    /// The content is empty, blank, over 5,000 characters, or has control characters.
-    case invalidContent
-    case roomNotFound
-    case nameTaken
-    /// The connection has not joined the room.
-    case notMember
-    /// No leader could be reached in time; nothing was done.
-    case unavailable
-    /// The request may or may not have been done; safe to retry with the same idempotency key.
-    case outcomeUnknown
-    /// The node has too many pending requests; nothing was done.
-    case overloaded
-    /// The replicated state has reached its budget; nothing was done.
-    case stateFull
-    /// The session has expired; it is unknown whether the request was executed.
-    case sessionExpired
-    /// The sequence number was already used for another request.
-    case alreadyAcknowledged
-    /// The rate limit is exceeded; nothing was done.
-    case rateLimited
-    /// The cluster has reached its room limit; nothing was done.
-    case roomLimit
-    /// The room has reached its member limit; nothing was done.
-    case roomFull
-    /// The acting user may not do this, such as delete another's room or join a private one.
-    case unauthorized
-    /// The room cannot be deleted now: it is being deleted, or another cluster hosts it.
-    case invalidState
-    /// A cluster that has members in the room voted against its deletion.
-    case deletionFailed
-    /// Too few of the remaining members are reachable; nothing was done.
-    case majorityAtRisk
-    /// The client has presented no valid token.
-    case unauthenticated
-    /// The client's token does not allow this.
-    case forbidden
-    /// The history has no such message, or it was deleted and cannot be edited.
-    case messageNotFound
-    /// A moderator has banned the acting user from the room.
-    case banned
-    /// A moderator has muted the acting user in the room.
-    case muted
-    /// The request writes for another user, all of whose tokens are revoked.
-    case userRevoked
-}
-
-extension RequestError {
-    /// Maps a refusal by the replicated state to a client error.
-    public init(_ refusal: Refusal) {
-        self =
-            switch refusal {
-            case .roomNotFound: .roomNotFound
-            case .nameTaken: .nameTaken
-            case .notMember: .notMember
-            case .sessionExpired: .sessionExpired
-            case .alreadyAcknowledged: .outcomeUnknown
-            case .foreignIncarnation: .unavailable
-            case .malformed: .invalidRequest
-            case .unauthorized: .unauthorized
-            case .banned: .banned
-            case .muted: .muted
-            case .invalidState: .invalidState
-            case .hostUnavailable, .superseded: .unavailable
-            }
-    }
-}
-
-extension ServerMessage {
     /// The error that this message reports, if any.
     package var reportedError: RequestError? {
         switch self {
-        case .serviceFailed(_, _, let error), .failed(let error), .images(.failed(let error, _)),
-            .chat(.createFailed(let error, _)), .chat(.joinFailed(_, let error, _)),
-            .chat(.leaveFailed(_, let error)), .chat(.messageFailed(_, _, let error, _)),
-            .chat(.deletionFailed(_, _, let error, _)), .chat(.requestFailed(_, let error)):
+        case .serviceFailed(_, _, let error), .failed(let error), .images(.failed(let error, _)):
             error
+        case .chat(let reply): reply.reportedError
         default: nil
         }
     }

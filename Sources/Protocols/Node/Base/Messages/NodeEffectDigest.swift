@@ -1,3 +1,5 @@
+// Names services: it has a line for each case of `NodeEffect`.
+
 /// Digests of a node's effects, covering every field.
 ///
 /// Two runs with equal rolling digests emitted the same effects, bit for bit. The exception is the

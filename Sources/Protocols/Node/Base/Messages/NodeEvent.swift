@@ -1,3 +1,5 @@
+// Names services: these enums list all events, effects and messages of a node, also those of its agents.
+
 /// An input to a node.
 public enum NodeEvent: Equatable, Sendable {
     /// The node's deadline has been reached.

@@ -1,3 +1,5 @@
+// Names services: it has a line for each case of `NodeEvent`.
+
 /// The binary encoding of node events.
 ///
 /// A kind byte is followed by the fields in `ByteWriter` encoding. A peer message is a

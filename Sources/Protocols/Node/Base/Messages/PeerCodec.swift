@@ -1,3 +1,5 @@
+// Names services: it has a line for each case of `PeerMessage`.
+
 /// The binary encoding of messages between members.
 ///
 /// A version byte and a kind byte are followed by the fields in `ByteWriter` encoding. The indexes
@@ -102,5 +104,16 @@ extension PeerHello: Wire {
             newestVersion: try reader.read(), configured: try reader.values(limit: 1_024),
             founders: try reader.values(limit: 1_024))
         guard oldestVersion <= newestVersion else { throw .malformed }
+    }
+}
+
+extension StoredPiece {
+    /// Writes the peer message with this piece, except for `bytes`, which must follow it.
+    package func writeHeadOfMessage(to writer: inout ByteWriter) {
+        var empty = self
+        empty.bytes = []
+        PeerMessage.images(.store(empty)).write(to: &writer)
+        writer.bytes.removeLast()
+        writer.write(count: bytes.count)
     }
 }

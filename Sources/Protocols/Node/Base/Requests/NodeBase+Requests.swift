@@ -31,7 +31,7 @@ extension NodeBase {
         let (numbering, isRetry, readsPayloads) = requests.withCommand(number) {
             ($0.numbering, $0.mayHaveHappened, !$0.payloadBlocks.isEmpty)
         }
-        if readsPayloads || state.rooms.blockSizes.stored > 0 || !preloading.isEmpty,
+        if readsPayloads || state.hasStoredHistory || !preloading.isEmpty,
             awaitsBlocks(for: requests.commands[existing: number], number: number)
         {
             return
@@ -174,16 +174,8 @@ extension NodeBase {
         _ pending: PendingCommand, _ outcome: Outcome, to connection: ConnectionID
     ) {
         guard clients.touch(connection, now) else { return }
-        switch pending.replyForm {
-        case .message(let message):
-            return emit(.reply(connection, .chat(message.reply(to: outcome))))
-        case .chat(let action):
-            let reply = action.reply(to: outcome)
-            if let error = reply.reportedError {
-                explain(error, of: RoomUse(action), to: connection)
-            }
-            return emit(.reply(connection, reply))
-        case .service: break
+        guard case .service = pending.replyForm else {
+            return reply(with: outcome, in: pending.replyForm, to: connection)
         }
         switch (pending.operation, outcome) {
         case (_, .refused(let refusal)): fail(pending, RequestError(refusal))
@@ -205,15 +197,11 @@ extension NodeBase {
     /// Tells the client of a command that it failed, or that its outcome is unknown.
     package mutating func fail(_ pending: PendingCommand, _ error: RequestError) {
         guard let connection = pending.client, clients.isOpen(connection) else { return }
-        let reply: ServerMessage
-        switch (pending.replyForm, pending.operation) {
-        case (.service, .service(let command)):
+        if case .service = pending.replyForm, case .service(let command) = pending.operation {
             let isFailedRead = error == .outcomeUnknown && state.services.traits(of: command).isRead
             return refuse(command, isFailedRead ? .unavailable : error, to: connection)
-        case (.service, _): reply = .failed(error)
-        case (.message(let message), _): reply = .chat(message.failure(error))
-        case (.chat(let action), _): reply = action.failure(error)
         }
+        let reply = pending.replyForm.failure(error)
         explain(error, of: nil, to: connection)
         emit(.reply(connection, reply))
     }
@@ -221,7 +209,7 @@ extension NodeBase {
     package mutating func refuse(
         _ request: ServiceMessage, _ error: RequestError, to connection: ConnectionID
     ) {
-        explain(error, of: RoomUse(request), to: connection)
+        explain(error, ofRequest: request, to: connection)
         emit(
             .reply(
                 connection,

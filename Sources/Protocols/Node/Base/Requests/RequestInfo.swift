@@ -1,3 +1,5 @@
+// Names services: a chat request is kept as a value, because it is never encoded.
+
 /// What the node needs to know about a request. It is computed on arrival, so that each command is
 /// decoded only once.
 public struct RequestInfo: Equatable, Sendable {

@@ -1,12 +1,5 @@
 /// A command that waits for its outcome.
 public struct PendingCommand: Equatable, Sendable {
-    /// How the client expects its outcome: as a service's answer, or as the reply to a chat request.
-    package enum ReplyForm: Equatable, Sendable {
-        case service
-        case message(MemberMessage.Reference)
-        case chat(ChatRequest)
-    }
-
     /// The client that waits for the answer; nil for commands of the node or its agents.
     package var client: ConnectionID?
     package var operation: Operation

@@ -8,12 +8,6 @@ extension ReplicatedState {
     /// date of its end; see `Service.countsDowntime`.
     public var calendarTime: ClusterTime { stamp + services.downtime }
 
-    /// The cluster time of the next expiry in the services that count downtime.
-    package var nextCalendarExpiry: ClusterTime? {
-        earliest(services.nextCalendarExpiry, services.chat.nextExpiry)
-            .map { $0 + (.zero - services.downtime) }
-    }
-
     /// Applies a no-op: the first entry of a leader, or one after a pause. Reads wait for both, so
     /// what has ended meanwhile must end here.
     mutating func applyNoop(_ payload: [UInt8], _ entry: inout AppliedEntry) {

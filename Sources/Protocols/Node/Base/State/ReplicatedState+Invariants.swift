@@ -5,10 +5,7 @@ extension ReplicatedState {
     package func checkInvariants(_ check: inout Invariants, log: RaftLog) {
         sessions.checkInvariants(&check, at: stamp)
         services.checkInvariants(&check)
-        services.chat.rooms.checkInvariants(&check)
-        services.state(of: Images.self)?.checkInvariants(&check)
-        services.chat.clusters.checkInvariants(&check)
-        services.state(of: Registers.self)?.checkInvariants(&check)
+        services.checkNamedServices(&check)
         services.state(of: Members.self)?.table.checkInvariants(&check)
         services.state(of: Revocations.self)?.table.checkInvariants(&check)
         checkIdempotencyKeys(&check, log: log)
@@ -53,7 +50,7 @@ extension ReplicatedState {
     /// may therefore be left, but the next entry must reduce it, even if that entry is empty.
     private func checkSweeps(_ check: inout Invariants) {
         let hasExpiredAnswer = sessions.tickets.nextExpiry.map { $0 <= stamp } ?? false
-        let keySweep = services.chat.rooms.dueKeySweep(at: stamp)
+        let keySweep = dueKeySweep(at: stamp)
         guard hasExpiredAnswer || keySweep != nil else { return }
         var next = self
         var effects = EntryEffects()
@@ -63,7 +60,7 @@ extension ReplicatedState {
         check(
             "every entry sweeps expired late answers",
             !hasExpiredAnswer || next.sessions.tickets.table.count < sessions.tickets.table.count)
-        guard let keySweep, let rest = next.services.chat.rooms.dueKeySweep(at: stamp) else {
+        guard let keySweep, let rest = next.dueKeySweep(at: stamp) else {
             return
         }
         check(

@@ -12,7 +12,7 @@ extension ReplicatedState {
             isSliced: reason.isNode, &entry)
         if isDone { sessions.tickets.removeAll(of: session) }
         services.endSession(session, reason, &entry)
-        if reason.isNode, !isDone || rooms.hasMemberships(of: session) {
+        if reason.isNode, !isDone || hasMemberships(of: session) {
             sessions.closing.append(session)
         }
         entry.meter(-Int.max, of: 0, keys: [TextKey("\(session.rawValue)")])

@@ -1,3 +1,5 @@
+// Names services: chat is a field, and a command for images may refer to a room.
+
 /// Holds the states of all services and dispatches calls by service number.
 ///
 /// The base refers to chat by name, so chat is a field and comes first. The other services are
@@ -357,6 +359,14 @@ extension ServiceTable {
             "the leader knows the next expiry of any service",
             nextExpiry == expiry && nextCalendarExpiry == calendarExpiry)
         checkSummaries(&check)
+    }
+
+    /// The invariants of the services whose types the base knows.
+    func checkNamedServices(_ check: inout Invariants) {
+        chat.rooms.checkInvariants(&check)
+        state(of: Images.self)?.checkInvariants(&check)
+        chat.clusters.checkInvariants(&check)
+        state(of: Registers.self)?.checkInvariants(&check)
     }
 
     private func checkSummaries(_ check: inout Invariants) {

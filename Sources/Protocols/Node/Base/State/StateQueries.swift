@@ -16,12 +16,7 @@ extension ReplicatedState {
         -> ServiceMessage?
     {
         if query.service == Bulk.service { return self.answer(bulk: query, at: time, work: &work) }
-        if let chatQuery = query.chatQuery {
-            let answer = ChatAnswer.room(self.answer(chatQuery, of: query.key, work: &work))
-                .encoded()
-            work += Work.escaping(answer.count)
-            return query.answered(answer)
-        }
+        if let answer = answerFromWholeState(query, work: &work) { return answer }
         let answer =
             clusterVersion < NodeConfiguration.newestVersion
             ? answerDowngraded(query, at: time) : services.answer(query, at: time)

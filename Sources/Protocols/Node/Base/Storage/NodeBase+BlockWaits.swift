@@ -19,7 +19,9 @@ extension NodeBase {
                 state.blocks(readBy: read.purpose, storage), for: .read(number),
                 caller: read.caller ?? read.late?.command.caller)
         else { return false }
-        if let work = read.query?.chatQuery.map(state.services.chat.work), work > Work.ordinary {
+        if let query = read.query, let work = state.services.work(toFindBlocksOf: query),
+            work > Work.ordinary
+        {
             workSinceTick.requests += work
             if let caller = read.caller { charge(work, to: caller) }
         }
@@ -47,7 +49,7 @@ extension NodeBase {
         guard !pending.mayHaveHappened else { return false }
         var mustWait = preloading.first.map { $0.key <= number } ?? false
         if case .service(let command) = pending.operation,
-            state.rooms.blockSizes.stored > 0 || !pending.payloadBlocks.isEmpty
+            state.hasStoredHistory || !pending.payloadBlocks.isEmpty
         {
             let needed = state.blocks(readBy: command) + state.storedPayloads(pending.payloadBlocks)
             storage.pin(needed, for: number)

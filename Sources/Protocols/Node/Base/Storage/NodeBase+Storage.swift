@@ -67,7 +67,7 @@ extension NodeBase {
             let service = owner == .payloads ? state.services.payloadService : nil
             let key = service == nil ? TextKey("") : nil
             admission.creditEviction(
-                StateChange(freeing: bytes, of: service ?? Chat.number, key: key))
+                StateChange(freeing: bytes, of: service ?? ServiceTable.historyService, key: key))
         case .limitsChanged: admission.disks = storage.disk.limits
         case .resumeRestoring: resumeRestoring()
         case .resume(let time): maintenance.scheduleResume(time)
@@ -110,19 +110,9 @@ extension NodeBase {
 
     // MARK: Reports
 
-    package var imageQuota: UInt64 {
-        storage.imageQuota(configured: configuration.limits.imageQuota)
-    }
     package var stalledEntry: LogIndex? { storage.stalledEntry(state) }
     package var unrecoverableBlockCount: Int { storage.unrecoverableBlockCount(state) }
     package func damagedBlocks(limit: Int) -> [DamagedBlock] {
         storage.damagedBlocks(limit: limit, state)
-    }
-
-    package var diskPool: PoolUsage? {
-        guard let (used, limit, isMostlyImages) = storage.diskPool(state) else { return nil }
-        let caller =
-            isMostlyImages ? state.images.space.reservedByOwner.largest : admission.largestHolder
-        return PoolUsage("disk", used: used, limit: limit, caller: caller)
     }
 }

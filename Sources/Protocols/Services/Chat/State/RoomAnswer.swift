@@ -299,3 +299,24 @@ public struct HistoryPage: Wire {
         self = try reader.read(Self.init)
     }
 }
+
+extension RoomAnswer {
+    /// Marks the revoked users in a list, or the acting `user` of a badge.
+    package func marking(user: String?, where isRevoked: (String) -> Bool) -> RoomAnswer {
+        switch self {
+        case .names(let names, let total, let next, _):
+            return .names(names, total: total, next: next, revoked: names.filter(isRevoked))
+        case .roles(let names, let roles, let next, _):
+            return .roles(names, roles, next: next, revoked: names.filter(isRevoked))
+        case .roster(var entries, let total, let next):
+            for index in entries.indices {
+                entries[index].isRevoked = isRevoked(entries[index].position.user)
+            }
+            return .roster(entries, total: total, next: next)
+        case .badge(var totals):
+            totals.isRevoked = user.map(isRevoked) ?? false
+            return .badge(totals)
+        default: return self
+        }
+    }
+}

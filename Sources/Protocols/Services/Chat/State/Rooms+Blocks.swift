@@ -19,6 +19,33 @@ extension Rooms {
         return found
     }
 
+    /// About how many rooms and blocks one call of `blocks(from:)` visits.
+    private static let sliceCount = 4_096
+
+    /// The next slice of the stored blocks of all rooms.
+    package func blocks(from position: inout BlockSweep) -> (
+        blocks: [BlockReference], isLast: Bool
+    ) {
+        var found = [BlockReference]()
+        var visited = 0
+        for (room, _) in table.elements(from: position.room) {
+            if room != position.room {
+                position.room = room
+                position.sequence = 0
+            }
+            while true {
+                guard visited < Self.sliceCount else { return (found, false) }
+                let blocks = self.blocks(
+                    of: room, in: position.sequence ..< .max, maxBytes: 1 << 28)
+                visited += 1 + blocks.count
+                found += blocks
+                guard let last = blocks.last, last.number > position.sequence else { break }
+                position.sequence = last.number
+            }
+        }
+        return (found, true)
+    }
+
     /// The stored blocks that hold at least `maxBytes` of these messages, from the given end.
     package func blocks(
         of room: UniqueID, in range: Range<UInt64>, isForward: Bool = true, maxBytes: Int

@@ -63,7 +63,7 @@ package struct ImagePermissions {
             }
             return upload
         }
-        let mayModerate = access.write.contains { $0.kind == ChatRequest.moderationScope }
+        let mayModerate = access.write.contains { $0.kind == Permission.moderate }
         guard !access.allows(general), message.isQuery || hasOwnImages || mayModerate else {
             return general
         }
@@ -83,7 +83,7 @@ package struct ImagePermissions {
         }
         // A moderator who repeats a deletion may learn that the image is gone.
         if image == nil, !message.isQuery, !hasOwnImages,
-            let scope = access.write.first(where: { $0.kind == ChatRequest.moderationScope })
+            let scope = access.write.first(where: { $0.kind == Permission.moderate })
         {
             return Permission(scope.kind, scope.name, isWrite: true)
         }
@@ -118,7 +118,7 @@ package struct ImagePermissions {
     private mutating func moderation(of room: UniqueID, isWrite: Bool) -> Permission {
         let name = rooms.table.read(room) { $0.name }
         if name == nil { hasUnknownRoom = true }
-        return Permission(ChatRequest.moderationScope, name, isWrite: isWrite)
+        return Permission(Permission.moderate, name, isWrite: isWrite)
     }
 
     /// A permission of the caller with which it may read the room or post in it; nil if it may not.
@@ -207,7 +207,7 @@ package struct ImagePermissions {
         }
         guard access.allows(permission(toAppendTo: id)) else { return nil }
         switch rooms.failure(ofPostBy: decision.requester, in: room) {
-        case .invalidState?: return .closedRoom
+        case .invalidState?: return FailureCause(.closedRoom)
         case .unauthorized?: return FailureCause("The user's role in this room is reader")
         case .muted?: return FailureCause(like: .muted)
         default: return nil
@@ -226,29 +226,8 @@ extension ServiceMessage {
     }
 }
 
-extension ServiceTable {
-    /// The room to which a command would attach a new image, and the user whom it names.
-    func attachment(of command: EncodedCommand, _ entry: borrowing AppliedEntry)
-        -> (room: UniqueID, user: String?)?
-    {
-        guard !entry.replays(.unattachedImages),
-            let new = (try? command.decoded() as ImageCommand)?.newImage
-        else { return nil }
-        return new.room.map { ($0, new.user) }
+extension FailureCause {
+    fileprivate init(like error: RequestError) {
+        self.init("\(error.roomExplanation)", name: error.cause)
     }
-
-    /// The answer if the room takes no attachment. The entry decides this, so that no image outlives
-    /// a room that is deleted while it is being created.
-    func refusal(ofAttachmentTo room: UniqueID, _ entry: inout AppliedEntry) -> ServiceReply? {
-        let moderator = RoomRequester(nil, role: .moderator)
-        guard !chat.rooms.mayPost(room, as: moderator) else { return nil }
-        let answer: ImageAnswer =
-            chat.rooms.mayRead(room, as: moderator) ? .roomClosed : .roomNotFound
-        return entry.reply(answer, isSuccess: false)
-    }
-}
-
-extension ReplicatedState {
-    /// The replicated image metadata.
-    public var images: Images { services.state(of: Images.self) ?? Images() }
 }

@@ -115,7 +115,7 @@ extension Access {
 extension Permission {
     /// Reading, as a moderator, all rooms whose names start with a prefix.
     fileprivate init(toFollowRooms prefix: String) {
-        self.init(ChatRequest.moderationScope, prefix, isWrite: false)
+        self.init(Permission.moderate, prefix, isWrite: false)
         isPrefix = true
     }
 

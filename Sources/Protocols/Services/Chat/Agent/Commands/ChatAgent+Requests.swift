@@ -123,7 +123,7 @@ extension ChatAgent {
         case .send(let message)
         where !message.draft.isPlain
             && node.state.rooms.table.read(message.room, { $0.host != nil }) == true:
-            return .explained(.invalidState, .foreignRoom)
+            return .explained(.invalidState, FailureCause(.foreignRoom))
         case .send, .leaveRoom: return fanOut.isExpiring(connection) ? .error(.unavailable) : nil
         case .findRooms:
             return node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists

@@ -23,7 +23,7 @@ extension Federation {
             let access = node.clients.access(of: connection)
         else { return .refused(.roomNotFound) }
         guard case .forwardMessage = call else { return nil }
-        let mayWrite = [ChatRequest.scope, ChatRequest.moderationScope].contains {
+        let mayWrite = [ChatRequest.scope, Permission.moderate].contains {
             access.allows(Permission($0, name, isWrite: true))
         }
         return mayWrite && !access.forbidsSending

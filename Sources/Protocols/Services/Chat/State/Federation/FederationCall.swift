@@ -114,16 +114,3 @@ public struct CallContext: Wire {
         clientMessageID = try reader.read()
     }
 }
-
-extension FederationConfiguration {
-    package func timeout(of call: FederationCall) -> Interval {
-        switch call {
-        case .heartbeat: heartbeatTimeout
-        case .hostedRooms: listTimeout
-        case .prepareDeletion: voteTimeout
-        case .joinRoom, .leaveRoom, .forwardMessage, .messageBroadcast, .memberEventBroadcast,
-            .memberDisconnected, .commitDeletion, .rollbackDeletion:
-            callTimeout
-        }
-    }
-}

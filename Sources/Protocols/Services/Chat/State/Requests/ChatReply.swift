@@ -163,6 +163,35 @@ public enum FailedRequest: Writable {
 }
 
 extension ChatReply {
+    /// The approximate size on the wire, in bytes.
+    public var estimatedSize: Int {
+        switch self {
+        case .newMessage(_, let message), .messageChanged(_, let message):
+            160 + message.payloadBytes
+        case .history(_, let page): page.messages.reduce(200) { $0 + 200 + $1.payloadBytes }
+        case .signal(let signal): 140 + (signal.data?.count ?? 0)
+        case .roomNotice(_, .changed(let description, let data, _, _)):
+            140 + description.utf8.count + (data?.count ?? 0)
+        case .inboxChanged(let notice):
+            notice.rooms.reduce(100 + 40 * notice.removed.count) { $0 + $1.byteCount / 2 }
+        case .roomsList(let rooms), .roomsPage(let rooms, _), .globalRoomsList(let rooms, _):
+            rooms.reduce(60) { $0 + 160 + ($1.details?.data?.count ?? 0) }
+        case .joined(let reply), .watching(let reply): 200 + reply.members.count * 12
+        default: 140
+        }
+    }
+
+    /// The error that this reply reports, if any.
+    public var reportedError: RequestError? {
+        switch self {
+        case .createFailed(let error, _), .joinFailed(_, let error, _), .leaveFailed(_, let error),
+            .messageFailed(_, _, let error, _), .deletionFailed(_, _, let error, _),
+            .requestFailed(_, let error):
+            error
+        default: nil
+        }
+    }
+
     /// The notification that a user joined or left.
     package init(_ event: MemberEvent, in room: UniqueID) {
         self =

@@ -63,8 +63,6 @@ public struct DeliveryStart: Wire {
 extension ChatRequest {
     /// The name for rooms in tokens.
     package static let scope = "room"
-    /// The name for the moderation of rooms in tokens.
-    package static let moderationScope = "moderate"
     /// The maximum number of rooms that one connection may be in when it asks to watch another.
     package static let maxWatchedRooms = 1_000
     /// The maximum number of users as whom one connection may listen.
@@ -166,48 +164,47 @@ extension ChatRequest {
 // MARK: Replies
 
 extension ChatRequest {
-    /// The reply to a `roomCommand` that has this outcome.
-    func reply(to outcome: Outcome) -> ServerMessage {
+    /// The reply to a `roomCommand` that has this outcome, or the error to report.
+    package func reply(to outcome: Outcome) -> Result<ChatReply, RequestError> {
         switch (self, outcome.ofChat) {
-        case (_, .failure(let refusal)): return failure(RequestError(refusal))
+        case (_, .failure(let refusal)): return .failure(RequestError(refusal))
         case (_, .success(.room(.failed(.nameTaken(let room))))):
-            return .chat(.createFailed(.nameTaken, room: room))
-        case (_, .success(.room(.failed(let reason)))): return failure(RequestError(reason))
+            return .success(.createFailed(.nameTaken, room: room))
+        case (_, .success(.room(.failed(let reason)))): return .failure(RequestError(reason))
         case (_, .success(.room(.room(let room)))):
-            return .chat(.roomCreated(RoomSummary(room), createdAt: room.creation.at, members: []))
+            return .success(
+                .roomCreated(RoomSummary(room), createdAt: room.creation.at, members: []))
         case (.editMessage(let room, _, _, _), .success(.room(.changed(let receipt)))),
             (.deleteMessage(let room, _, _), .success(.room(.changed(let receipt)))):
-            return .chat(.changeDone(room: room, receipt))
+            return .success(.changeDone(room: room, receipt))
         case (.markRead(let room, _, _), .success(.room(.readPosition(let position)))):
-            return .chat(.readPosition(room: room, position))
+            return .success(.readPosition(room: room, position))
         case (_, .success): break
         }
         preconditionFailure("\(outcome) is not an answer to \(self)")
     }
 
-    /// The reply that reports this error.
-    package func failure(_ error: RequestError) -> ServerMessage {
+    /// The reply that reports this error; nil if the request has no such reply of its own.
+    package func reply(reporting error: RequestError) -> ChatReply? {
         switch self {
-        case .createRoom: .chat(.createFailed(error))
-        case .joinRoom(let room, _, _, _): .chat(.joinFailed(room: room, error))
-        case .leaveRoom(let room, _): .chat(.leaveFailed(room: room, error))
+        case .createRoom: .createFailed(error)
+        case .joinRoom(let room, _, _, _): .joinFailed(room: room, error)
+        case .leaveRoom(let room, _): .leaveFailed(room: room, error)
         case .deleteRoom(let room, _):
-            .chat(.deletionFailed(room: room, transaction: nil, error, reason: nil))
-        case .send(let message): .chat(message.reference.failure(error))
+            .deletionFailed(room: room, transaction: nil, error, reason: nil)
+        case .send(let message): message.reference.failure(error)
         case .watchRoom(let room, _, _), .unwatchRoom(let room):
-            .chat(.requestFailed(.watch(room: room), error))
-        case .getHistory(let room, _, _): .chat(.requestFailed(.history(room: room), error))
+            .requestFailed(.watch(room: room), error)
+        case .getHistory(let room, _, _): .requestFailed(.history(room: room), error)
         case .editMessage(let room, _, let sequence, _):
-            .chat(.requestFailed(.edit(room: room, sequence: sequence), error))
+            .requestFailed(.edit(room: room, sequence: sequence), error)
         case .deleteMessage(let room, _, let sequence):
-            .chat(.requestFailed(.delete(room: room, sequence: sequence), error))
-        case .markRead(let room, _, _): .chat(.requestFailed(.markRead(room: room), error))
-        case .signal(let signal, overHTTP: false):
-            .chat(.requestFailed(.signal(signal.target), error))
-        case .signal(_, overHTTP: true): .serviceFailed(service: Chat.number, key: "", error)
+            .requestFailed(.delete(room: room, sequence: sequence), error)
+        case .markRead(let room, _, _): .requestFailed(.markRead(room: room), error)
+        case .signal(let signal, overHTTP: false): .requestFailed(.signal(signal.target), error)
         case .listen(let user, _, _), .unlisten(let user):
-            .chat(.requestFailed(.listen(user: user), error))
-        case .findRooms, .call: .failed(error)
+            .requestFailed(.listen(user: user), error)
+        case .signal(_, overHTTP: true), .findRooms, .call: nil
         }
     }
 }

@@ -16,7 +16,7 @@ public struct MemberMessage: Equatable, Sendable {
 }
 
 extension MemberMessage.Reference {
-    func reply(to outcome: Outcome) -> ChatReply {
+    package func reply(to outcome: Outcome) -> ChatReply {
         switch outcome.ofChat {
         case .success(.sent(_, let id, let sequence, let at)):
             success(id: id, sequence: sequence, at: at)

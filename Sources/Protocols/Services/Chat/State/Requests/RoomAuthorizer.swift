@@ -40,17 +40,6 @@ package struct RoomAuthorizer {
     /// The user whom a request acts for.
     package func actingUser(_ named: String?) -> String? { named ?? access?.user }
 
-    /// Nil if the request or its token names a user that can appear in chat. A token's `sub` may be
-    /// any string.
-    package func refusal(ofActingUser named: String?) -> Rejection? {
-        let user = actingUser(named)
-        guard user.map(TextRules.isName) != true else { return nil }
-        let field = user == access?.user ? "The token's user" : "username"
-        let fault =
-            user == nil ? "The request names no user" : TextRules.fault(ofName: user, in: field)
-        return Rejection(.invalidRequest, because: fault)
-    }
-
     /// The permission to act as the user, if a request names one.
     package func permissions(toActAs user: String?) -> [Permission] {
         user.map { [Permission(Permission.user, $0, isWrite: true)] } ?? []
@@ -81,7 +70,7 @@ package struct RoomAuthorizer {
     ) -> Decision {
         let room = id.flatMap { rooms.table.read($0) { (name: $0.name, isPrivate: $0.isPrivate) } }
         let isWrite = use == .write || use == .moderate
-        let moderation = Permission(ChatRequest.moderationScope, room?.name, isWrite: isWrite)
+        let moderation = Permission(Permission.moderate, room?.name, isWrite: isWrite)
         let usage = Permission(ChatRequest.scope, room?.name, isWrite: isWrite)
         var decision = Decision(
             requester: RoomRequester(actingUser(user)), permissions: permissions(toActAs: user),
@@ -101,7 +90,7 @@ package struct RoomAuthorizer {
             // The room's name may yet show that the caller is its moderator.
             let mayModerate =
                 room == nil && !isCaughtUp && actsAsItself(user)
-                && !scopes(of: ChatRequest.moderationScope).isEmpty
+                && !scopes(of: Permission.moderate).isEmpty
             decision.permissions.insert(mayModerate ? moderation : usage, at: 0)
             // A request that was admitted for an unknown room must not use one that appears later.
             if room != nil, access?.allows(usage) != true { decision.requester.role = .nobody }
@@ -142,7 +131,7 @@ package struct RoomAuthorizer {
 
     /// A moderator may create a private room in the name of any user whom it may act as.
     private func decideCreation(of name: String, by creator: String?, isPrivate: Bool) -> Decision {
-        let moderation = Permission(ChatRequest.moderationScope, name, isWrite: true)
+        let moderation = Permission(Permission.moderate, name, isWrite: true)
         let isModerator = isPrivate || actsAsItself(creator) && access?.allows(moderation) == true
         let permission =
             isModerator ? moderation : Permission(ChatRequest.scope, name, isWrite: true)
@@ -189,7 +178,7 @@ package struct RoomAuthorizer {
         }
         return RoomVisibility(
             readable: patterns(of: ChatRequest.scope),
-            moderated: actsAsItself(user) ? patterns(of: ChatRequest.moderationScope) : [])
+            moderated: actsAsItself(user) ? patterns(of: Permission.moderate) : [])
     }
 
     /// Replaces the fields of a client's query that depend on its token.

@@ -7,12 +7,11 @@ package struct RoomUse {
     private var command: RoomCommand?
     private var signal: Signal?
 
-    /// Nil unless this is one chat command or query, alone or in a batch.
-    package init?(_ message: ServiceMessage) {
-        let commands = message.batch?.commands ?? [message]
-        guard commands.count == 1, commands[0].service == Chat.number else { return nil }
-        key = commands[0].key
-        command = commands[0].roomCommand
+    /// Nil unless `operation` is for chat. It is `message` itself, or the only command of that batch.
+    package init?(_ operation: ServiceMessage, in message: ServiceMessage) {
+        guard operation.service == Chat.number else { return nil }
+        key = operation.key
+        command = operation.roomCommand
         user = (command?.requester ?? message.chatQuery?.requester)?.user
     }
 
@@ -57,50 +56,61 @@ package struct RoomUse {
     }
 
     /// Why the room has answered with this error; nil if there is nothing more to say.
-    func cause(of error: RequestError, in state: ReplicatedState, tokenUser: String?)
-        -> FailureCause?
-    {
+    package func cause(of error: RequestError, in rooms: Rooms, tokenUser: String?) -> RoomCause? {
         guard let id = UniqueID(key) else { return nil }
         var name = user ?? tokenUser
         guard error == .muted || error == .banned else {
-            return state.room(id).flatMap { self.cause(of: error, in: $0, for: name) }
+            return rooms.table[id].flatMap { self.cause(of: error, in: $0, for: name) }
         }
         if case .subscribe(let subscriber)? = command?.action { name = subscriber }
-        guard let details = state.rooms.restrictionDetails(of: name, in: id) else { return nil }
-        var cause = FailureCause("\(error.explanation)", name: error.cause)
-        cause.restriction = details
-        return cause
+        guard let details = rooms.restrictionDetails(of: name, in: id) else { return nil }
+        return RoomCause("\(error.explanation)", restriction: details)
     }
 
-    private func cause(of error: RequestError, in room: Room, for user: String?) -> FailureCause? {
+    private func cause(of error: RequestError, in room: Room, for user: String?) -> RoomCause? {
         switch (error, command?.action) {
         case (.unauthorized, _) where room.isPrivate && !room.lists(user):
-            return FailureCause(error.explanation(of: nil))
+            return RoomCause(error.explanation(of: nil))
         case (.unauthorized, .deleteRoom?)
         where user.map({ TextKey($0) }) == TextKey(room.creator) && room.role(of: user) == .editor:
-            return FailureCause("Others may have used this room, so only a moderator may delete it")
+            return RoomCause("Others may have used this room, so only a moderator may delete it")
         case (.unauthorized, .publish?), (.unauthorized, .edit?), (.unauthorized, .deleteMessage?),
             (.unauthorized, .deleteRoom?):
             let role = room.role(of: user)
-            return role == .editor ? nil : FailureCause("The user's role in this room is \(role)")
+            return role == .editor ? nil : RoomCause("The user's role in this room is \(role)")
         case (.invalidState, _) where room.host != nil: return .foreignRoom
         case (.invalidState, .deleteRoom?) where room.deletion != nil || !room.isClosed:
-            return FailureCause("The room is already being deleted")
+            return RoomCause("The room is already being deleted")
         case (.invalidState, .publish?), (.invalidState, .edit?), (.invalidState, .deleteMessage?),
             (.invalidState, .deleteRoom?):
             return .closedRoom
         case (.invalidState, _) where signal != nil: return .closedRoom
         case (.invalidState, .subscribe?), (.invalidState, .unsubscribe?),
             (.invalidState, .restrict?):
-            return FailureCause(
+            return RoomCause(
                 "The room is private; change its list of users or their roles instead")
         case (.invalidState, _) where !room.isPrivate:
-            return FailureCause("The room is public, so it has no list of users")
+            return RoomCause("The room is public, so it has no list of users")
         case (.messageNotFound, .edit(let number, _)?),
             (.messageNotFound, .deleteMessage(let number)?):
             let isDeleted = room.history.isDeleted(room.history.resolving(number))
-            return isDeleted ? FailureCause("The message was deleted") : nil
+            return isDeleted ? RoomCause("The message was deleted") : nil
         default: return nil
         }
+    }
+}
+
+/// Why a room refuses a request, in words for the client.
+package struct RoomCause: Sendable {
+    package let text: String
+    /// For a muted or banned user.
+    package let restriction: RestrictionDetails?
+
+    package static let foreignRoom = RoomCause("Another cluster hosts the room")
+    package static let closedRoom = RoomCause("The room is closed")
+
+    fileprivate init(_ text: String, restriction: RestrictionDetails? = nil) {
+        self.text = text
+        self.restriction = restriction
     }
 }
