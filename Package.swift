@@ -170,9 +170,9 @@ var modules: [Target] = [
     pure("ParleyQueues", "Protocols/Services/Queues/State", uses: "ParleyServiceKit", inlines: false),
     // The cache.
     pure("ParleyCache", "Protocols/Services/Cache", uses: "ParleyServiceKit", inlines: false),
-    // Rooms, histories, mirrors of federated rooms.
+    // Rooms, histories, mirrors of federated rooms; chat's requests and replies.
     pure("ParleyChat", "Protocols/Services/Chat/State", uses: "ParleyServiceKit"),
-    // The metadata of images.
+    // The metadata of images; the requests and messages of transfers.
     pure("ParleyImages", "Protocols/Services/Images/State", uses: "ParleyServiceKit"),
     // Compare-and-set registers.
     pure("ParleyRegisters", "Protocols/Services/Registers", uses: "ParleyServiceKit"),

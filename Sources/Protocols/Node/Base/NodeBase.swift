@@ -2,6 +2,9 @@
 ///
 /// During a step it holds the current time and collects the effects. Agents see only its
 /// `AgentContext`.
+///
+/// The rules of a service belong in that service's folder. Here, only a file that begins with "Names
+/// services" or reads an old format may name one: those in `Adapters`, and lists such as `NodeEvent`.
 public struct NodeBase: Equatable, Sendable {
     /// Only its `access` ever changes.
     public private(set) var configuration: NodeConfiguration

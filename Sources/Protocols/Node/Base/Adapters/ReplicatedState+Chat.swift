@@ -1,4 +1,4 @@
-// Names services: this is what the base asks of the state of chat. Only the setters change anything.
+// Names services: this is what the base asks of the state of chat. It changes no replicated content itself.
 
 extension ReplicatedState {
     public internal(set) var rooms: Rooms {

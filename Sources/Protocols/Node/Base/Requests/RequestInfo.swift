@@ -1,4 +1,4 @@
-// Names services: a chat request is kept as a value, because it is never encoded.
+// Names services: a chat request is kept as a value, because it is no `ServiceMessage`.
 
 /// What the node needs to know about a request. It is computed on arrival, so that each command is
 /// decoded only once.
