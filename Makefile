@@ -90,7 +90,7 @@ test-examples: ### build the two-phase commit example as a package of its own, a
 
 ##@ Benchmarks
 
-bench: ### run microbenchmarks, then a chat load on the local nodes; MICRO=0 or CHAT=0 skips one
+bench: ### run a chat load on the local nodes; CHAT_OPTIONS are those of parley-bench chat
 	@scripts/benchmarks/bench run
 
 load-test: ### load every HTTP route of the local nodes with locust
@@ -99,7 +99,7 @@ load-test: ### load every HTTP route of the local nodes with locust
 bench-peers: ### compare Parley with NATS, Redis, RabbitMQ, etcd, Garage and others: ROUNDS=5, PART=servers,tmpfs,images,library,lean,celery,memory; OTHER_NODE=file and OTHER_LIBRARY=dir add another build
 	@scripts/benchmarks/bench-peers
 
-bench-node: ### measure Parley alone: PART=threads, growth, history, storage, copies, packs, sources, export, inbox or builds
+bench-node: ### measure Parley alone: PART=threads, growth, history, storage, copies, packs, export, inbox, subscribers or builds
 	@scripts/benchmarks/bench-node
 
 bench-instructions: ### count instructions and allocations per request: LOADS=chat,queue, ACCESS=open, KEEP=dir, TABLE=check or write

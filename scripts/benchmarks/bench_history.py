@@ -10,7 +10,6 @@ These variables set the sizes:
     ROOMS=300000     idle rooms of 20 short messages; 0 skips them
     JOBS=3000000     waiting jobs of 1 KB; 0 skips them
     JOB_OPTIONS=     some of group,dedup,key: each job gets its own value of 16 characters
-    SOURCES=0        other sources and rooms beside one that matches; `PART=sources` sets 5,000
 """
 
 import contextlib
@@ -26,7 +25,6 @@ import sys
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 from bench_cluster import (
     BULK_SIZE,
@@ -54,7 +52,6 @@ BACKUP = os.environ.get("BACKUP") != "0"
 ROOMS = int(os.environ.get("ROOMS") or 300_000)
 JOBS = int(os.environ.get("JOBS") or 3_000_000)
 JOB_OPTIONS = os.environ.get("JOB_OPTIONS", "").replace(",", " ").split()
-SOURCES = int(os.environ.get("SOURCES") or 0)
 MESSAGE_BYTES = 1_000
 SENDERS = 3
 
@@ -255,37 +252,6 @@ def measure_jobs(nodes: list[Node]) -> None:
     report_size(follower)
 
 
-def message_cost(has_source: bool, others: int) -> float:
-    """The CPU microseconds of all nodes for one message of a bulk, after a warm-up."""
-    with cluster() as nodes:
-        connections, times = [Connection(nodes[0]) for _ in range(100)], []
-        paths = create_rooms(connections, range(900_000, 900_100))
-        for first in range(100_000, 100_000 + others, 100):
-            create_rooms(connections, range(first, first + 100))
-        # The prefix room9 matches the busy rooms, and each other source matches one idle room.
-        source = b'{"method":"PUT","path":"/queue/q%d/sources/a","body":{"rooms":"room%d"}}'
-        sources = [source % (n, n) for n in [9] * has_source + [*range(100_000, 100_000 + others)]]
-        for index in range(0, len(sources), BULK_SIZE):
-            connections[0].bulk(sources[index : index + BULK_SIZE])
-        sends = [send_operation(path, "Shall we meet at four?") for path in paths] * 2
-        for count in (10, 100):
-            for _ in range(count):
-                connections[0].bulk(sends)
-            wait_until_applied(nodes)
-            tasks = [task for n in nodes for task in Path(f"/proc/{n.process.pid}/task").iterdir()]
-            times.append(sum(int((task / "schedstat").read_text().split()[0]) for task in tasks))
-        assert nodes[0].get("/queue/q9/stats")["depth"] == has_source * 110 * len(sends)
-        return (times[1] - times[0]) / 1e3 / (100 * len(sends))
-
-
-def measure_sources() -> None:
-    names = ["no source", "one matching source", f"  beside {SOURCES:,} other sources and rooms"]
-    cases = [(False, 0), (True, 0), (True, SOURCES)]
-    rounds = [[message_cost(*case) for case in cases] for _ in range(3)]
-    for name, costs in zip(names, zip(*rounds, strict=True), strict=True):
-        row(name, "{1:.1f} ({0:.1f} to {2:.1f})".format(*sorted(costs)))
-
-
 def main() -> None:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     # Each copy has some overhead, and each node also has its log, snapshots and ballast.
@@ -304,9 +270,6 @@ def main() -> None:
         print(f"{JOBS:,} waiting jobs of 1 KB", flush=True)
         with cluster() as nodes:
             measure_jobs(nodes)
-    if SOURCES:
-        print("CPU time of three nodes per message, µs: the median of three rounds", flush=True)
-        measure_sources()
 
 
 if __name__ == "__main__":

@@ -15,12 +15,9 @@ package let bench = Program(
       nats      the same load on NATS JetStream, for comparison
       idle      idle connections to one node: memory, and whether it stays responsive
       echo      a WebSocket echo server on the node's own server code
-      micro     microbenchmarks of codecs and state machines
-      jobs      how the cost of operations on a queue grows with its size
       steps     the longest step of a node, for each command and query in its worst state
       disk      run a script of storage operations on a data directory
       state     write latency while the state grows to 1 GB
-      storage   durable log batches per second
 
     parley-bench <command> --help shows the options of a command.
     parley-bench --version shows the version and commit.
@@ -34,12 +31,9 @@ package let bench = Program(
         .load("nats", FanOutLoad<NATSClient>.self),
         .load("idle", IdleLoad.self),
         .benchmark("echo", EchoServer.run),
-        .benchmark("micro", Micro.run),
-        .benchmark("jobs", JobsBench.run),
         .benchmark("steps", StepsBench.run),
         .benchmark("disk", DiskRun.run),
         .load("state", StateLoad.self),
-        .benchmark("storage", StorageBench.run),
     ])
 
 /// The user and system CPU time that this process has used so far.
