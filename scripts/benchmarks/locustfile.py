@@ -31,7 +31,9 @@ class Client(FastHttpUser):
             self.call("POST", key, (200,), "/cache/{key}", json={"data": random.random()})
         if random.random() < 0.05:
             self.call("DELETE", key, (200, 404), "/cache/{key}")
-            self.call("POST", key.replace("/cache", "/cache/invalidate"), (200,), "/cache/invalidate")
+            self.call(
+                "POST", key.replace("/cache", "/cache/invalidate"), (200,), "/cache/invalidate"
+            )
 
     @task(3)
     def queue(self):
