@@ -20,7 +20,10 @@ struct FrameBuffer {
             complete -= start
             end -= start
             start = 0
-            if end + count > bytes.count { bytes += repeatElement(0, count: count) }
+            if end + count > bytes.count {
+                // Without optimization, as for `make up`, `repeatElement` takes a second for each MiB.
+                bytes.append(bytes: [UInt8](repeating: 0, count: count))
+            }
         }
         let space = end..<end + count
         let filled = bytes.withUnsafeMutableBytes { body(.init(rebasing: $0[space])) }
