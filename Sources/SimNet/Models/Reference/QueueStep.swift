@@ -25,14 +25,16 @@ struct QueueStep {
         switch command {
         case .receive(let options): return receive(options, by: commandID)
         case .awaitJob(let id, let wait): return awaitJob(id, wait, by: commandID)
-        case .schedule(let id, let definition, let firstRun, let creator):
+        case .schedule(let id, var definition, let firstRun, let creator):
+            definition.attempts = Self.attempts(definition.attempts)
             return .done(.schedule(putSchedule(id, definition, firstRun, creator)))
         case .unschedule(let id):
             movesTimers = queue.schedules.contains(TextKey(id))
             queue.schedules[TextKey(id)] = nil
             return movesTimers ? .done(.unscheduled) : .refused(.notFound)
         case .runSchedule(let id, let run): return runSchedule(id, run)
-        case .putSource(let id, let definition, let creator, _):
+        case .putSource(let id, var definition, let creator, _):
+            definition.attempts = Self.attempts(definition.attempts)
             return .done(.source(putSource(id, definition, creator)))
         case .deleteSource(let id, let moderated): return deleteSource(TextKey(id), moderated)
         case .allowSourceJobs(let count):
@@ -85,6 +87,10 @@ struct QueueStep {
         return outcome
     }
 
+    private static func attempts(_ sent: Int) -> Int {
+        sent == Queues.unspecifiedAttempts ? 25 : sent
+    }
+
     mutating func send(_ new: NewMessage, origin: JobOrigin?) -> ExpectedOutcome<QueueAnswer> {
         if let known = queue.keys.first(where: { $0.text == new.deduplicationID }) {
             return .done(.sent(known.message, isRepeated: true))
@@ -106,7 +112,7 @@ struct QueueStep {
         let id = nextNumber()
         var view = JobView(id: id, state: new.delay > .zero ? .delayed : .ready, sentAt: stamp)
         view.body = new.body
-        view.attempts = new.attempts == Queues.unspecifiedAttempts ? 25 : new.attempts
+        view.attempts = Self.attempts(new.attempts)
         view.priority = new.priority
         view.group = options.group
         view.origin = origin

@@ -33,8 +33,13 @@ struct ScheduleChecker: QueueHistoryChecker {
             else { return }
             definition.isPaused = nil
             if request.mayRepeat { mayRepeat.insert(definition.body) }
-            schedules[Name(queue: request.queue, id: id), default: Schedule()].definitions.append(
-                definition)
+            // The default is 5 until the cluster's version is raised.
+            let isDefault = definition.attempts == Queues.unspecifiedAttempts
+            let name = Name(queue: request.queue, id: id)
+            for attempts in isDefault ? [5, 25] : [definition.attempts] {
+                definition.attempts = attempts
+                schedules[name, default: Schedule()].definitions.append(definition)
+            }
         case .unschedule(let id)?:
             schedules[Name(queue: request.queue, id: id), default: Schedule()].mayBeRemoved = true
         default: break

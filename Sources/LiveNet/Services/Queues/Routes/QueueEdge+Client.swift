@@ -47,17 +47,25 @@ extension QueueEdge {
         case .schedule(let id, let definition, _, _):
             let body = Shape<ScheduleDefinition> {
                 $0.include(scheduleDefinition) { $0 }
+                $0.optional(QueueFields.attempts) { specified(attempts: $0.attempts) }
                 $0.optional(isSchedulePaused) { $0.isPaused }
             }.json(definition)
             return HTTPRequest(.put, "queue", name, "schedules", id, body: body)
         case .unschedule(let id): return HTTPRequest(.delete, "queue", name, "schedules", id)
         case .cancelNamed(let job): return HTTPRequest(.delete, "queue", name, "keys", job)
         case .putSource(let id, let definition, _, _):
-            let body = sourceDefinition.json(definition)
+            let body = Shape<SourceDefinition> {
+                $0.include(sourceDefinition) { $0 }
+                $0.optional(QueueFields.attempts) { specified(attempts: $0.attempts) }
+            }.json(definition)
             return HTTPRequest(.put, "queue", name, "sources", id, body: body)
         case .deleteSource(let id, _): return HTTPRequest(.delete, "queue", name, "sources", id)
         case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs, .repack: return nil
         }
+    }
+
+    private static func specified(attempts: Int) -> Int? {
+        attempts == Queues.unspecifiedAttempts ? nil : attempts
     }
 
     private static func httpRequest(for new: NewMessage, _ name: String) -> HTTPRequest {
@@ -67,7 +75,7 @@ extension QueueEdge {
                 "delay": new.at == nil ? secondsText(new.delay) : nil,
                 "at": new.at.map { CivilTime($0).text }, "priority": "\(new.priority)",
                 "dedup": new.deduplicationID.unlessEmpty,
-                "attempts": new.attempts == Queues.unspecifiedAttempts ? nil : "\(new.attempts)",
+                "attempts": specified(attempts: new.attempts)?.description,
                 "limit": "\(new.limit)", "keep": new.options.keep.unlessZero.map(secondsText),
                 "time_limit": new.options.timeLimit.unlessZero.map(secondsText),
                 "backoff": new.options.ownBackoff.map(secondsText),

@@ -115,6 +115,7 @@ extension QueueEdge {
         $0.member("id", scheduleID) { $0.schedule.id }
         $0.member("queue", QueueShapes.name) { $0.queue }
         $0.include(scheduleDefinition) { $0.schedule.definition }
+        $0.member(QueueFields.attempts) { $0.schedule.definition.attempts }
         $0.member(isSchedulePaused) { $0.schedule.definition.isPaused == true }
         $0.member("suspended", QueueShapes.suspended) { $0.schedule.isSuspended }
         $0.member("creator", QueueShapes.creator) { $0.schedule.creator?.caller }
@@ -130,7 +131,7 @@ extension QueueEdge {
         ) { $0.schedule.skipped }
     }
 
-    /// The same in requests and in responses.
+    /// What is the same in requests and in responses.
     static let scheduleDefinition = Shape<ScheduleDefinition> {
         $0.member(data) { RawJSON(stored: $0.body) }
         $0.member(cron) { $0.timing.fields.cron }
@@ -138,7 +139,6 @@ extension QueueEdge {
         $0.member(every) { $0.timing.fields.every }
         $0.member(missed) { $0.missed == .skip ? "skip" : "once" }
         $0.member(QueueFields.priority) { $0.priority }
-        $0.member(QueueFields.attempts) { $0.attempts }
         $0.member(QueueFields.group) { $0.options.group.unlessEmpty }
         $0.include(QueueShapes.options) { $0.options }
         $0.member(startAt) { $0.startAt }

@@ -67,6 +67,7 @@ extension QueueEdge {
         $0.member("id", sourceID) { $0.source.id }
         $0.member("queue", QueueShapes.name) { $0.queue }
         $0.include(sourceDefinition) { $0.source.definition }
+        $0.member(QueueFields.attempts) { $0.source.definition.attempts }
         $0.member("creator", QueueShapes.creator) { $0.source.creator?.caller }
         $0.member("suspended", QueueShapes.suspended) { $0.source.status == .suspended }
         $0.member(
@@ -81,12 +82,11 @@ extension QueueEdge {
         ) { $0.source.gaps }
     }
 
-    /// The same in requests and in responses.
+    /// What is the same in requests and in responses.
     static let sourceDefinition = Shape<SourceDefinition> {
         $0.member("rooms", "The beginning of the rooms' names.") { $0.rooms }
         $0.member("events", events.schema("The events that get a job.")) { $0.events.map(\.name) }
         $0.member(QueueFields.priority) { $0.priority }
-        $0.member(QueueFields.attempts) { $0.attempts }
         $0.include(QueueShapes.options) { $0.options }
         $0.member(QueueFields.limit) { $0.limit }
     }
