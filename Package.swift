@@ -201,18 +201,26 @@ var modules: [Target] = [
     pure("SimRaft", "SimNet/Consensus/Checkers", uses: "SimEngine ParleyRaft", isBase: true),
     // Exhaustive search.
     pure("SimExplore", "SimNet/Consensus/Explore", uses: "SimRaft", inlines: false),
-    // Protocols for workloads and checkers.
-    pure("SimKit", "SimNet/Kit", uses: "SimRaft ParleyNode"),
-    // Simulated clients.
-    pure("SimClients", "SimNet/Clients", uses: "SimKit"),
-    // Each service's workload and checker.
-    pure("SimServices", "SimNet/Services", uses: "SimKit", inlines: false),
-    // Reference models and checkers of a node.
-    pure("SimModels", "SimNet/Models", uses: "SimKit", inlines: false),
-    // The permission model and its checker.
-    pure("SimAccess", "SimNet/Access", uses: "SimKit", inlines: false),
+    // What the workloads, models and checkers of all services share.
+    pure("SimKit", "SimNet/Services/Kit", uses: "SimRaft ParleyNode"),
+    // Chat's clients, reference model and checkers.
+    pure("SimChat", "SimNet/Services/Chat", uses: "SimKit", inlines: false),
+    // The workloads, reference model and checkers of queues.
+    pure("SimQueues", "SimNet/Services/Queues", uses: "SimKit", inlines: false),
+    // The client, reference model and checker of images.
+    pure("SimImages", "SimNet/Services/Images", uses: "SimKit", inlines: false),
+    // The workload, reference model and checker of locks.
+    pure("SimLocks", "SimNet/Services/Locks", uses: "SimKit", inlines: false),
+    // The cache's workloads, reference model and checkers.
+    pure("SimCache", "SimNet/Services/Cache", uses: "SimKit", inlines: false),
+    // The workload, reference model and checker of registers.
+    pure("SimRegisters", "SimNet/Services/Registers", uses: "SimKit", inlines: false),
+    // What spans services: the list of workloads and checkers, `SimClient`, batches, membership.
+    pure("SimServices", "SimNet/Services/Combined", uses: "SimChat SimQueues SimImages SimLocks SimCache SimRegisters", inlines: false),
+    // The checkers of a node, its disk and access, and the frame of the reference model.
+    pure("SimChecks", "SimNet/Checks", uses: "SimChat SimQueues SimImages SimLocks SimCache SimRegisters", inlines: false),
     // `World`: drives Parley's nodes and clients; scenarios.
-    pure("SimWorld", "SimNet/Cluster", uses: "SimClients SimServices SimModels SimAccess Protocols"),
+    pure("SimWorld", "SimNet/Cluster", uses: "SimServices SimChecks Protocols"),
     // Shrinking, branching, federated clusters; re-exports the simulator.
     pure("SimNet", "SimNet/Tools", uses: "SimWorld SimExplore"),
     // Fuzzers for single connections: HTTP, WebSocket, transfers, XML-RPC.

@@ -83,11 +83,11 @@ import Testing
     @Test("unsafe code stays in the kernel, and in a few files of the simulator")
     func unsafeCode() {
         let allowed = [
-            "Sources/Protocols/Kernel/", "Sources/SimNet/Kit/NodeRef.swift",
+            "Sources/Protocols/Kernel/", "Sources/SimNet/Services/Kit/NodeRef.swift",
             // Threads write their results into one array.
             "Sources/SimNet/UserMachines/Simulation+Check.swift",
             // Compares the memory of values that are not `Equatable`.
-            "Sources/SimNet/Models/StructuralDiff.swift",
+            "Sources/SimNet/Checks/Node/StructuralDiff.swift",
             // A view of one row among millions.
             "Sources/SimNet/Consensus/Explore/Explorer.swift",
             "Sources/SimNet/Consensus/Explore/RowView.swift",
