@@ -1,1 +1,6 @@
-@_exported import SimKit
+@_exported import SimCache
+@_exported import SimChat
+@_exported import SimImages
+@_exported import SimLocks
+@_exported import SimQueues
+@_exported import SimRegisters

@@ -1,5 +1,3 @@
 @_exported import Protocols
-@_exported import SimAccess
-@_exported import SimClients
-@_exported import SimModels
+@_exported import SimChecks
 @_exported import SimServices

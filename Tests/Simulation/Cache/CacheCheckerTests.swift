@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
-@testable import SimServices
+@testable import SimCache
 
 @Suite("Cache checker")
 struct CacheCheckerTests {

@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
-@testable import SimServices
+@testable import SimLocks
 @testable import SimulationSupport
 
 @Suite("Lock checker")

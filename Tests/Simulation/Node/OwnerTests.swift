@@ -2,7 +2,6 @@ import Protocols
 import Testing
 
 @testable import ParleyChatAgent
-@testable import SimAccess
 @testable import SimFuzzers
 @testable import SimulationSupport
 

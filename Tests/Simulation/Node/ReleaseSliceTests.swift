@@ -4,7 +4,7 @@ import Testing
 
 @testable import ParleyChat
 @testable import ParleyNodeBase
-@testable import SimAccess
+@testable import SimChecks
 @testable import SimulationSupport
 
 @Suite("Releasing thousands of waits and memberships")

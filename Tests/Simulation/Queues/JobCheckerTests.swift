@@ -2,7 +2,8 @@ import Protocols
 import SimNet
 import Testing
 
-@testable import SimServices
+@testable import SimCache
+@testable import SimQueues
 
 /// Requests to the queue "a" and their answers, as one checker sees them. Times are in seconds.
 private struct History<Checker: ServiceChecker> {

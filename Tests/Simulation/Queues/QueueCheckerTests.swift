@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
-@testable import SimServices
+@testable import SimQueues
 
 @Suite("Queue checker")
 struct QueueCheckerTests {

@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
-@testable import SimServices
+@testable import SimRegisters
 
 /// Shorthand for building a history and checking it.
 private struct OperationHistory {

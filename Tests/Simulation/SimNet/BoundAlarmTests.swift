@@ -3,7 +3,7 @@ import SimCodecs
 import SimNet
 import Testing
 
-@testable import SimModels
+@testable import SimChecks
 @testable import SimWorld
 @testable import SimulationSupport
 

@@ -4,7 +4,7 @@ import SimNet
 import TestTiers
 import Testing
 
-@testable import SimClients
+@testable import SimChat
 
 /// What a simulated chat client may request when it does not know the outcome of a join.
 @Suite("A simulated chat client")

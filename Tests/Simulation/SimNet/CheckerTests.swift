@@ -3,7 +3,7 @@ import SimNet
 import Testing
 
 @testable import ParleyRaft
-@testable import SimModels
+@testable import SimChecks
 @testable import SimWorld
 
 /// A replica in any state that a test needs, including invalid ones.

@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
-@testable import SimModels
+@testable import SimChat
 
 /// The checker accepts a client that has all changes, and rejects one that lacks some.
 @Suite struct ConversationCheckerTests {

@@ -3,9 +3,10 @@ import SimCodecs
 import SimNet
 import Testing
 
-@testable import SimClients
+@testable import SimCache
+@testable import SimChat
+@testable import SimChecks
 @testable import SimEngine
-@testable import SimModels
 @testable import SimServices
 @testable import SimWorld
 

@@ -2,8 +2,8 @@ import Protocols
 import SimNet
 import Testing
 
+@testable import SimChecks
 @testable import SimKit
-@testable import SimModels
 @testable import SimulationSupport
 
 @Suite("Refusals of a modest caller")

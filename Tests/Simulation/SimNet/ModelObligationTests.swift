@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
-@testable import SimModels
+@testable import SimChecks
 
 @Suite("Reference model: early stops, and what a node owes")
 struct ModelObligationTests {

@@ -2,9 +2,9 @@ import Protocols
 import SimNet
 import Testing
 
-@testable import SimAccess
+@testable import SimChat
+@testable import SimChecks
 @testable import SimFuzzers
-@testable import SimModels
 @testable import SimulationSupport
 
 @Suite("Rare requests for which a correct node must pass")

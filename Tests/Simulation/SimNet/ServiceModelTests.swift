@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
-@testable import SimModels
+@testable import SimChecks
 
 extension ModelHarness {
     /// Two clients use each service once or twice, and query it.

@@ -4,6 +4,8 @@ import TestTiers
 import Testing
 
 @testable import ParleyNodeBase
+@testable import SimChat
+@testable import SimRegisters
 @testable import SimServices
 @testable import SimulationSupport
 

@@ -26,15 +26,3 @@ extension ModelChecker {
         }
     }
 }
-
-extension ServiceMessage {
-    /// The results in the answer to a bulk; nil for other messages.
-    var bulkResults: [Bulk.Item]? {
-        if case .results(let results)? = bulkAnswer { results.items } else { nil }
-    }
-
-    /// True for the answer to a bulk of which no operation was executed.
-    var refusesWholeBulk: Bool {
-        service == Bulk.service && bulkResults?.allSatisfy { $0.message == nil } ?? true
-    }
-}

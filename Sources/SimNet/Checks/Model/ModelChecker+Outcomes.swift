@@ -110,16 +110,6 @@ extension ReplicatedState {
     }
 }
 
-extension ExpectedOutcome<[UInt8]> {
-    /// The answer, if only one is possible.
-    var answer: [UInt8]? {
-        switch self {
-        case .done(let answer), .refused(let answer): answer
-        case .rejected, .waiting, .deadlock: nil
-        }
-    }
-}
-
 extension ServiceMessage {
     fileprivate func text(of outcome: Outcome) -> String {
         if case .answered(let actual) = outcome { "\(answer(actual))" } else { "\(outcome)" }

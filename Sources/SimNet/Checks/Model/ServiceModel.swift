@@ -113,7 +113,7 @@ struct ServiceModel: Sendable {
     }
 
     mutating func giveUp(_ jobs: PayloadUsers) {
-        queues.change(TextKey(jobs.key), &entry) { $0.giveUp(jobs) }
+        queues.giveUp(jobs, &entry)
         recordChange(Queues.number, jobs.key)
     }
 

@@ -52,41 +52,6 @@ extension Command {
     }
 }
 
-/// The decisions of one entry that the model takes from the witness.
-struct EntryChoices: Sendable {
-    fileprivate var reachesWorkLimit = false
-    fileprivate var hasSealedJobs = false
-    fileprivate(set) var callBytes = Int.max
-    /// The jobs in the block that the entry gives up.
-    fileprivate(set) var givenUpJobs: PayloadUsers?
-    /// The witness's early stops, from the first one that the model has not reached or permitted.
-    fileprivate(set) var unexplainedStops: ArraySlice<Int> = []
-    /// The entry's command was refused, but has changed the members. They have no model.
-    fileprivate(set) var hasChangedMembersInVain = false
-    private var stopPointCount = 0
-
-    /// An answer ends once its jobs are in this many blocks (decision 0040).
-    static let blocksPerAnswer = 17
-
-    /// Whether the entry stops at this point. Each call matches one of `AppliedEntry.stops(if:)`.
-    mutating func stops(isPermitted: Bool) -> Bool {
-        defer { stopPointCount += 1 }
-        guard isPermitted, unexplainedStops.first == stopPointCount else { return false }
-        unexplainedStops.removeFirst()
-        return true
-    }
-
-    mutating func isWorkSpent() -> Bool { stops(isPermitted: reachesWorkLimit) }
-
-    mutating func isNextJobUnread() -> Bool { stops(isPermitted: hasSealedJobs) }
-
-    /// True if a `receive` gets no more than these jobs, because they are in too many blocks.
-    mutating func endsAnswer(afterJobs count: Int, bytes: Int) -> Bool {
-        let blocks = count + bytes / maximumSnapshotChunk
-        return stops(isPermitted: hasSealedJobs && blocks >= Self.blocksPerAnswer)
-    }
-}
-
 extension Outcome {
     var answer: [UInt8]? { if case .answered(let answer) = self { answer } else { nil } }
 

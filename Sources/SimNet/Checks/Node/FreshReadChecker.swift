@@ -83,16 +83,6 @@ package struct FreshReadChecker: Checker {
     }
 }
 
-extension ServerMessage {
-    /// True for a list of rooms, which a node may send to several clients at once.
-    package var isRoomList: Bool {
-        switch self {
-        case .chat(.roomsList), .chat(.roomsPage), .chat(.globalRoomsList): true
-        default: false
-        }
-    }
-}
-
 extension ClientRequest {
     fileprivate var isRead: Bool {
         switch self {

@@ -2,12 +2,12 @@
 ///
 /// Versions order all writes to the cache, so each answer is compared with the highest version that
 /// any client had received when the request began.
-struct CacheChecker: RequestChecker {
-    static let name = "freshness"
+package struct CacheChecker: RequestChecker {
+    package static let name = "freshness"
     /// How many answers were compared.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
-    struct PendingRequest: Sendable {
+    package struct PendingRequest: Sendable {
         var key: String
         /// Nil for a read.
         var command: CacheCommand?
@@ -31,12 +31,14 @@ struct CacheChecker: RequestChecker {
         var lastRemoval: UInt64 = 0
     }
 
-    var pendingRequests: [OperationID: PendingRequest] = [:]
+    package var pendingRequests: [OperationID: PendingRequest] = [:]
     private var keys: [String: KeyState] = [:]
 
-    mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> PendingRequest? {
+    package init() {}
+
+    package mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> PendingRequest? {
         // `ModelChecker` covers the keys that batches write.
-        guard request.service == Cache.number, !BatchWorkload.pairKeys.contains(request.key) else {
+        guard request.service == Cache.number, !BatchKeys.pair.contains(request.key) else {
             return nil
         }
         let command = request.command(to: Cache.self)
@@ -51,7 +53,7 @@ struct CacheChecker: RequestChecker {
             key: request.key, command: command, knownVersion: keys[request.key]?.knownVersion ?? 0)
     }
 
-    mutating func onAnswer(
+    package mutating func onAnswer(
         _ answer: ServiceMessage?, to pending: PendingRequest, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         if pending.command?.removesValue == true { keys[pending.key]?.pendingRemovals -= 1 }

@@ -1,5 +1,5 @@
 /// A read-heavy workload, as is typical for a cache.
-struct CacheWorkload: ServiceWorkload {
+package struct CacheWorkload: ServiceWorkload {
     private let keys: [String]
     /// The prefix of its values.
     private let tag: String
@@ -14,16 +14,18 @@ struct CacheWorkload: ServiceWorkload {
     /// It has also read a value since then.
     private var hasRead = false
 
-    init(_ options: WorkloadOptions, _ id: ClientID) {
+    package init(_ options: WorkloadOptions, _ id: ClientID) {
         keys = options.keys
         tag = options.tag ?? "c\(id.rawValue)"
         versions = Array(repeating: 0, count: options.keys.count)
         self.options = options
     }
 
-    var isSatisfied: Bool { hasWritten && hasRead }
+    package var isSatisfied: Bool { hasWritten && hasRead }
 
-    mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
+    package mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng)
+        -> ServiceMessage
+    {
         let index = prng.int(in: 0..<keys.count)
         let value = options.value("\(tag).\(operation)")
         if isQuiescing, !hasWritten {
@@ -134,7 +136,7 @@ struct CacheWorkload: ServiceWorkload {
         }
     }
 
-    mutating func accept(
+    package mutating func accept(
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
         let version: UInt64

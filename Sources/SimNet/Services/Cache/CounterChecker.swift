@@ -1,13 +1,13 @@
 /// No increment of a counter is lost or applied twice.
 ///
 /// It covers the keys with `suffix`, to which clients only add positive amounts.
-struct CounterChecker: RequestChecker {
-    static let name = "counters"
-    static let suffix = ".count"
+package struct CounterChecker: RequestChecker {
+    package static let name = "counters"
+    package static let suffix = ".count"
     /// How many sums were checked.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
-    struct PendingRequest: Sendable {
+    package struct PendingRequest: Sendable {
         let key: String
         let amount: Int
         /// The highest sum that a client had received when the request began.
@@ -21,10 +21,12 @@ struct CounterChecker: RequestChecker {
         var ranges = OrderedMap<Int, Int>()
     }
 
-    var pendingRequests: [OperationID: PendingRequest] = [:]
+    package var pendingRequests: [OperationID: PendingRequest] = [:]
     private var counters: [String: Counter] = [:]
 
-    mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> PendingRequest? {
+    package init() {}
+
+    package mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> PendingRequest? {
         guard case .increment(let amount, _)? = request.command(to: Cache.self),
             request.key.hasSuffix(Self.suffix)
         else { return nil }
@@ -33,7 +35,7 @@ struct CounterChecker: RequestChecker {
         return PendingRequest(key: request.key, amount: amount, known: known)
     }
 
-    mutating func onAnswer(
+    package mutating func onAnswer(
         _ answer: ServiceMessage?, to pending: PendingRequest, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         guard let answer else {

@@ -2,12 +2,12 @@
 ///
 /// A change that began after a miss was answered, and ended before the value was sent, happened while
 /// the loader ran. Whether it left a value, removed one or found none makes no difference.
-struct LoadChecker: RequestChecker {
-    static let name = "loads"
+package struct LoadChecker: RequestChecker {
+    package static let name = "loads"
     /// How many loads were overtaken by a change.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
-    struct PendingRequest: Sendable {
+    package struct PendingRequest: Sendable {
         let key: String
         /// Nil for a read.
         let command: CacheCommand?
@@ -24,11 +24,13 @@ struct LoadChecker: RequestChecker {
         var lastChange: PendingRequest?
     }
 
-    var pendingRequests: [OperationID: PendingRequest] = [:]
+    package var pendingRequests: [OperationID: PendingRequest] = [:]
     private var keys: [String: KeyState] = [:]
     private var requestCount = 0
 
-    mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> PendingRequest? {
+    package init() {}
+
+    package mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> PendingRequest? {
         guard request.service == Cache.number else { return nil }
         requestCount += 1
         var pending = PendingRequest(
@@ -42,7 +44,7 @@ struct LoadChecker: RequestChecker {
         return pending
     }
 
-    mutating func onAnswer(
+    package mutating func onAnswer(
         _ answer: ServiceMessage?, to pending: PendingRequest, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         guard let answer = answer?.answer(of: Cache.self) else { return }

@@ -55,7 +55,7 @@ public struct Answers: Equatable, Sendable {
             return nil
         case .returned(let operation, let answer):
             let isAccepted = answer?.answer(of: Members.self) == .accepted
-            let word = isAccepted ? Answers.done : answer.map { RegisterWorkload.word(for: $0) }
+            let word = isAccepted ? Answers.done : answer.map { Answers.word(for: $0) }
             return finish(client, "\(operation)", word ?? Answers.failed)
         case .abandoned(let operation): return finish(client, "\(operation)", Answers.unknown)
         case .submitted(_, let name):
@@ -89,5 +89,16 @@ public struct Answers: Equatable, Sendable {
         let answer = answers[position]
         let what = answer.question == .says ? " \(name)" : ""
         return "client\(client) \(answer.question) \(answer.about)\(what): \(word)"
+    }
+
+    /// The word for a register's answer in a scenario's expectations.
+    private static func word(for answer: ServiceMessage) -> String {
+        switch answer.answer(of: Registers.self) {
+        case .value(let content)?:
+            content.version == 0
+                ? Answers.nothing : String(decoding: content.value, as: UTF8.self)
+        case .written?: Answers.done
+        case .mismatch?, nil: Answers.failed
+        }
     }
 }

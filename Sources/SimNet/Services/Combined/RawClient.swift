@@ -44,7 +44,7 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
     /// When it disconnects for good.
     private let endsAt: Instant
     private var hasEnded = false
-    private(set) var isSatisfied = false
+    package private(set) var isSatisfied = false
     private var node = NodeID(1)
     private var connection = Connection.closed
     private(set) var user: String
@@ -62,7 +62,7 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
     /// The highest number that it has used in its session.
     private var lastSequence: UInt64 = 0
     /// The first order that is not a valid request.
-    private(set) var unexpectedAnswer: String?
+    package private(set) var unexpectedAnswer: String?
 
     package init(id: ClientID, codec: RequestNotation.Codec, endsAt: Instant) {
         notation = RequestNotation(codec)
@@ -70,9 +70,9 @@ public struct RawClient: ClientMachine, Equatable, Sendable {
         self.endsAt = endsAt
     }
 
-    var answerCount: Int { 0 }
-    var deadline: Instant? { isSatisfied ? nil : hasEnded ? endsAt + Self.linger : endsAt }
-    var statusDescription: String { "the end of its orders" }
+    package var answerCount: Int { 0 }
+    package var deadline: Instant? { isSatisfied ? nil : hasEnded ? endsAt + Self.linger : endsAt }
+    package var statusDescription: String { "the end of its orders" }
 
     /// Handles one event and returns the next deadline.
     mutating func step(

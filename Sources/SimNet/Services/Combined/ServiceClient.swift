@@ -71,8 +71,8 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     /// Orders that have not been executed yet, oldest first.
     var orders: [ClientOrder] = []
     /// The first answer that violated the protocol.
-    private(set) var unexpectedAnswer: String?
-    private(set) var answerCount = 0
+    package private(set) var unexpectedAnswer: String?
+    package private(set) var answerCount = 0
 
     /// The client starts at a random time within the first second.
     package init(
@@ -116,9 +116,9 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     package var needsCalls: Bool { pending?.named != nil }
 
     /// True when all goals after `quiesce` are reached.
-    var isSatisfied: Bool { isQuiescing && workload.isSatisfied }
+    package var isSatisfied: Bool { isQuiescing && workload.isSatisfied }
 
-    var deadline: Instant? {
+    package var deadline: Instant? {
         if isSatisfied { return nil }
         guard dialer.isOpen else { return dialer.deadline }
         return timeoutAt ?? (isIdle ? nil : nextActionAt)
@@ -130,7 +130,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         return options.isScripted ? orders.isEmpty : nextOperation >= options.maxOperations
     }
 
-    var statusDescription: String {
+    package var statusDescription: String {
         "client \(id.rawValue) of a service: \(workload), connection \(dialer.state), pending "
             + (pending.map { "\($0.request)" } ?? "nothing")
     }

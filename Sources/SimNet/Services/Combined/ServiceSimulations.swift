@@ -27,13 +27,3 @@ package func makeServiceCheckers() -> [any ServiceChecker] {
         LoadChecker(),
     ]
 }
-
-extension ServiceSimulation {
-    /// A further workload, which the checkers of `makeServiceCheckers` judge. The `WaiterChecker()` is
-    /// only a placeholder: `makeChecker` is called only for the entries of `serviceSimulations`.
-    package init(
-        _ service: UInt8, _ workload: (some ServiceWorkload).Type
-    ) {
-        self.init(service, workload) { WaiterChecker() }
-    }
-}

@@ -17,6 +17,8 @@ package struct ImageChecker: ServiceChecker {
     /// How many bytes of each image were added by a valid coordinator.
     private var added: [String: UInt64] = [:]
 
+    package init() {}
+
     package mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation) {
         let applied = node.state.applied.index
         var touched: [String] = []

@@ -72,10 +72,10 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         case probing(Probe)
     }
 
-    let id: ClientID
-    let settings: Settings
-    var dialer: Dialer
-    var prng: Prng
+    package let id: ClientID
+    package let settings: Settings
+    package var dialer: Dialer
+    package var prng: Prng
     /// The time of the event being handled.
     var now = Instant.zero
     /// The effects of the event being handled.
@@ -106,8 +106,8 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     /// What the last event has shown.
     package internal(set) var confirmations: [Confirmation] = []
     /// The first answer that did not match its request.
-    private(set) var unexpectedAnswer: String?
-    private(set) var answerCount = 0
+    package private(set) var unexpectedAnswer: String?
+    package private(set) var answerCount = 0
 
     /// After this many refusals the client reconnects, because its node may have left the cluster.
     private static let maxRefusals = 20
@@ -121,9 +121,9 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         dialer = Dialer(nodes: nodes, firstAttemptAt: nextActionAt, prng: &self.prng)
     }
 
-    var isSatisfied: Bool { hasVerifiedFinalImage }
+    package var isSatisfied: Bool { hasVerifiedFinalImage }
 
-    var deadline: Instant? {
+    package var deadline: Instant? {
         if isSatisfied { return nil }
         guard dialer.isOpen else { return dialer.deadline }
         return sentAt.map { $0 + settings.timeout } ?? (mayAct ? nextActionAt : nil)
@@ -131,13 +131,13 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
 
     private var mayAct: Bool { phase != .idle || isQuiescing || taskCount < settings.maxTasks }
 
-    var statusDescription: String {
+    package var statusDescription: String {
         "client \(id.rawValue) of images: \(phase) of \(current.id), \(current.length) bytes, "
             + "connection \(dialer.state)"
     }
 
     @discardableResult
-    mutating func step(
+    package mutating func step(
         _ event: ClientEvent, at now: Instant, into out: inout Outbox<ClientEffect>
     ) -> Instant? {
         self.now = now

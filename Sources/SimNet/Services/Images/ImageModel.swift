@@ -1,9 +1,9 @@
 /// The reference model of the replicated metadata of images.
-struct ImageModel: Sendable {
-    struct Image: Sendable {
-        let properties: NewImage
-        let owner: String?
-        var room: UniqueID?
+package struct ImageModel: Sendable {
+    package struct Image: Sendable {
+        package let properties: NewImage
+        package let owner: String?
+        package var room: UniqueID?
         /// When its room was deleted. Clients no longer see it.
         var hiddenAt: ClusterTime?
         /// The bytes that count against the quota.
@@ -16,22 +16,24 @@ struct ImageModel: Sendable {
         var progressAt: ClusterTime
 
         var offset: UInt64 { pieces.reduce(0) { $0 + $1.length } }
-        var isComplete: Bool { offset == properties.length }
+        package var isComplete: Bool { offset == properties.length }
     }
 
-    private(set) var images = SortedMap<TextKey, Image>()
+    package private(set) var images = SortedMap<TextKey, Image>()
     private var coordinator: Coordinator?
     /// The voting members.
-    var voters: [NodeID] = []
+    package var voters: [NodeID] = []
     /// The caller of the command that is being applied.
-    var caller: String?
-    var limits = StateLimits()
+    package var caller: String?
+    package var limits = StateLimits()
     /// The cluster version.
-    var version: UInt32 = 0
+    package var version: UInt32 = 0
+
+    package init() {}
 
     // MARK: Commands
 
-    mutating func apply(
+    package mutating func apply(
         _ command: ImageCommand, to id: TextKey, _ entry: ModelEntry
     ) -> ExpectedOutcome<ImageAnswer> {
         switch (command, images[id]) {
@@ -149,9 +151,11 @@ struct ImageModel: Sendable {
     }
 
     /// When each unfinished upload is removed.
-    var expiries: [(ClusterTime?, TextKey)] { images.map { (expiry(of: $0.value), $0.key) } }
+    package var expiries: [(ClusterTime?, TextKey)] {
+        images.map { (expiry(of: $0.value), $0.key) }
+    }
 
-    var nextExpiry: ClusterTime? {
+    package var nextExpiry: ClusterTime? {
         earliest(
             images.values.compactMap(expiry).min(), hidden.first.flatMap { images[$0]?.hiddenAt })
     }
@@ -163,13 +167,15 @@ struct ImageModel: Sendable {
         }.sorted().map(\.second)
     }
 
-    mutating func expire(stalled: [TextKey]) {
+    package mutating func expire(stalled: [TextKey]) {
         for id in stalled { images[id] = nil }
         for id in hidden.prefix(limits.expiriesPerEntry - stalled.count) { images[id] = nil }
     }
 
     /// Hides and returns the images whose room has just been deleted.
-    mutating func hide(at stamp: ClusterTime, unless exists: (UniqueID) -> Bool) -> [TextKey] {
+    package mutating func hide(at stamp: ClusterTime, unless exists: (UniqueID) -> Bool)
+        -> [TextKey]
+    {
         let ids = images.filter { $0.value.hiddenAt == nil && $0.value.room.map(exists) == false }
             .map(\.key)
         for id in ids { images[id]?.hiddenAt = stamp }
@@ -178,7 +184,7 @@ struct ImageModel: Sendable {
 
     // MARK: Queries
 
-    func answer(_ lookup: ImageLookup, of id: TextKey, at now: ClusterTime) -> ImageAnswer {
+    package func answer(_ lookup: ImageLookup, of id: TextKey, at now: ClusterTime) -> ImageAnswer {
         let query = lookup.query
         guard query != .state else {
             guard let image = images[id], image.hiddenAt == nil else { return .absent }
@@ -209,7 +215,9 @@ struct ImageModel: Sendable {
     }
 
     /// The cluster time that an answer reveals by the time that an upload has left.
-    func time(of answer: ImageAnswer, about id: String, since stamp: ClusterTime) -> ClusterTime? {
+    package func time(of answer: ImageAnswer, about id: String, since stamp: ClusterTime)
+        -> ClusterTime?
+    {
         let views: [(id: String, view: ImageView)] =
             switch answer {
             case .state(let view): [(id, view)]

@@ -1,6 +1,6 @@
 /// Manages a client's single connection: the choice of node, the connect timeout and the backoff.
-struct Dialer: Equatable, Sendable {
-    enum State: Equatable, Sendable {
+public struct Dialer: Equatable, Sendable {
+    public enum State: Equatable, Sendable {
         /// Disconnected until the next attempt begins. Can transition to `opening`.
         case down(until: Instant)
         /// Connecting, with a timeout. Can transition to `open` or `down`.
@@ -9,25 +9,25 @@ struct Dialer: Equatable, Sendable {
         case open
     }
 
-    private(set) var state: State
+    public private(set) var state: State
     private let nodes: [NodeID]
     private var next: Int
     private var failures = 0
     /// Reconnect to the same node after every failure.
-    var isPinned = false
+    public var isPinned = false
 
     static let connectTimeout = Interval.seconds(2)
 
-    init(nodes: [NodeID], firstAttemptAt: Instant, prng: inout Prng) {
+    public init(nodes: [NodeID], firstAttemptAt: Instant, prng: inout Prng) {
         precondition(!nodes.isEmpty, "a client needs a node to call")
         self.nodes = nodes
         next = prng.int(in: 0..<nodes.count)
         state = .down(until: firstAttemptAt)
     }
 
-    var isOpen: Bool { state == .open }
+    public var isOpen: Bool { state == .open }
 
-    var deadline: Instant? {
+    public var deadline: Instant? {
         switch state {
         case .down(let until), .opening(let until): until
         case .open: nil
@@ -35,7 +35,7 @@ struct Dialer: Equatable, Sendable {
     }
 
     /// Starts or times out a connection attempt when due. Clients call this in every step.
-    mutating func advance(
+    public mutating func advance(
         _ now: Instant, _ prng: inout Prng, into out: inout Outbox<ClientEffect>
     ) {
         switch state {
@@ -51,14 +51,14 @@ struct Dialer: Equatable, Sendable {
         }
     }
 
-    mutating func connected() {
+    public mutating func connected() {
         state = .open
         failures = 0
     }
 
     /// The connection was lost or refused. After a backoff, the next attempt goes to a random node,
     /// which may be the same one.
-    mutating func connectionLost(_ now: Instant, _ prng: inout Prng) {
+    public mutating func connectionLost(_ now: Instant, _ prng: inout Prng) {
         if case .down = state { return }
         failures = min(failures + 1, 6)
         if !isPinned { next = prng.int(in: 0..<nodes.count) }
@@ -67,7 +67,7 @@ struct Dialer: Equatable, Sendable {
     }
 
     /// Connects to this node immediately, and to no other while `isPinned` is set.
-    mutating func pin(
+    public mutating func pin(
         to node: NodeID, _ now: Instant, into out: inout Outbox<ClientEffect>
     ) {
         if case .down = state {} else { out.emit(.disconnect) }
@@ -77,7 +77,7 @@ struct Dialer: Equatable, Sendable {
     }
 
     /// Closes the connection or cancels the attempt.
-    mutating func disconnect(
+    public mutating func disconnect(
         _ now: Instant, _ prng: inout Prng, into out: inout Outbox<ClientEffect>
     ) {
         if case .down = state { return }

@@ -52,6 +52,14 @@ extension ServerMessage {
         case .chat, .sessionOpened, .answered, .images, .positionRequired: nil
         }
     }
+
+    /// True for a list of rooms, which a node may send to several clients at once.
+    package var isRoomList: Bool {
+        switch self {
+        case .chat(.roomsList), .chat(.roomsPage), .chat(.globalRoomsList): true
+        default: false
+        }
+    }
 }
 
 extension ServiceMessage {
@@ -77,5 +85,15 @@ extension ServiceMessage {
     package var asksForRetry: Bool {
         if case .stopped(_, let cause)? = batchAnswer { return cause.asksForRetry }
         return answer(of: Queues.self) == .unread
+    }
+
+    /// The results in the answer to a bulk; nil for other messages.
+    package var bulkResults: [Bulk.Item]? {
+        if case .results(let results)? = bulkAnswer { results.items } else { nil }
+    }
+
+    /// True for the answer to a bulk of which no operation was executed.
+    package var refusesWholeBulk: Bool {
+        service == Bulk.service && bulkResults?.allSatisfy { $0.message == nil } ?? true
     }
 }

@@ -1,34 +1,42 @@
 /// Identifies a command by the session of its client or node and its sequence number.
-struct CommandID: Hashable, Sendable {
-    let session: SessionID
-    let sequence: UInt64
+public struct CommandID: Hashable, Sendable {
+    public let session: SessionID
+    public let sequence: UInt64
+
+    public init(session: SessionID, sequence: UInt64) {
+        self.session = session
+        self.sequence = sequence
+    }
 }
 
 /// The entry that the service models are applying, and the deferred answers that it produces.
-struct ModelEntry: Sendable {
-    var index = LogIndex.zero
-    var stamp = ClusterTime.zero
-    var downtime = Interval.zero
-    var calendarTime: ClusterTime { stamp + downtime }
-    var limits = StateLimits()
+public struct ModelEntry: Sendable {
+    public var index = LogIndex.zero
+    public var stamp = ClusterTime.zero
+    public var downtime = Interval.zero
+    public var calendarTime: ClusterTime { stamp + downtime }
+    public var limits = StateLimits()
     /// The cluster version, which decides the rules.
-    var version = NodeConfiguration.newestVersion
+    public var version = NodeConfiguration.newestVersion
     /// Answers to commands that were waiting.
-    var settled: [(commandID: CommandID, answer: [UInt8])] = []
-    var choices = EntryChoices()
+    public var settled: [(commandID: CommandID, answer: [UInt8])] = []
+    public var choices = EntryChoices()
+
+    public init() {}
 
     /// A number that exceeds those of all earlier entries. A new cluster starts at 1.
-    var fence: UInt64 { index.rawValue }
-    func number(after last: UInt64) -> UInt64 { last + 1 }
+    public var fence: UInt64 { index.rawValue }
+    public func number(after last: UInt64) -> UInt64 { last + 1 }
 
-    mutating func settle<S: Service>(_ commandID: CommandID?, _: S.Type, _ answer: S.Answer) {
+    public mutating func settle<S: Service>(_ commandID: CommandID?, _: S.Type, _ answer: S.Answer)
+    {
         guard let commandID else { return }
         settled.append((commandID, answer.encoded()))
     }
 }
 
 /// The expected outcome of a command.
-enum ExpectedOutcome<Answer: Sendable>: Sendable {
+public enum ExpectedOutcome<Answer: Sendable>: Sendable {
     case done(Answer)
     /// The answer reports that the command had no effect.
     case refused(Answer)
@@ -42,7 +50,7 @@ enum ExpectedOutcome<Answer: Sendable>: Sendable {
 }
 
 extension ExpectedOutcome where Answer: Wire {
-    var encoded: ExpectedOutcome<[UInt8]> {
+    public var encoded: ExpectedOutcome<[UInt8]> {
         switch self {
         case .done(let answer): .done(answer.encoded())
         case .refused(let answer): .refused(answer.encoded())
@@ -54,5 +62,15 @@ extension ExpectedOutcome where Answer: Wire {
 }
 
 extension Command {
-    var id: CommandID { CommandID(session: session, sequence: sequence) }
+    public var id: CommandID { CommandID(session: session, sequence: sequence) }
+}
+
+extension ExpectedOutcome<[UInt8]> {
+    /// The answer, if only one is possible.
+    public var answer: [UInt8]? {
+        switch self {
+        case .done(let answer), .refused(let answer): answer
+        case .rejected, .waiting, .deadlock: nil
+        }
+    }
 }

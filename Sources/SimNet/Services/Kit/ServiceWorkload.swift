@@ -17,6 +17,12 @@ package struct ServiceSimulation: Sendable {
         self.workload = workload
         self.makeChecker = makeChecker
     }
+
+    /// A further workload, which the checkers of `makeServiceCheckers` judge. It has none of its own:
+    /// `makeChecker` is called only for the entries of `serviceSimulations`.
+    package init(_ service: UInt8, _ workload: (some ServiceWorkload).Type) {
+        self.init(service, workload) { preconditionFailure("this workload has no checker") }
+    }
 }
 
 /// Generates one simulated client's requests to a service. `ServiceClient` sends and retries them,

@@ -5,12 +5,12 @@
 /// The lease began after the request was sent, and cluster time runs at most slightly faster than
 /// virtual time. Only a renewal that asks for it may shorten the lease, and no answer may promise a
 /// longer one than the log records.
-struct LockChecker: RequestChecker {
-    static let name = "exclusion"
+package struct LockChecker: RequestChecker {
+    package static let name = "exclusion"
     /// How many grants were compared with others.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
-    struct PendingRequest: Sendable {
+    package struct PendingRequest: Sendable {
         var at: Instant
         /// The lock commands in the request. A batch may have several.
         var parts: [Part] = []
@@ -32,7 +32,7 @@ struct LockChecker: RequestChecker {
         var until: Instant
     }
 
-    var pendingRequests: [OperationID: PendingRequest] = [:]
+    package var pendingRequests: [OperationID: PendingRequest] = [:]
     private var holds: [String: [Hold]] = [:]
     private var fences: [String: UInt64] = [:]
     /// The number of unanswered renewals that may shorten a lease, by fence. An abandoned renewal
@@ -49,14 +49,16 @@ struct LockChecker: RequestChecker {
     /// How far the cluster time of two idle nodes may differ.
     private static let slack = Interval.milliseconds(500)
 
-    mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation) {
+    package init() {}
+
+    package mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation) {
         latestStamp = max(latestStamp, node.state.stamp)
         if !node.state.effectiveVersion.supports(.repeatedLeases), !node.state.needsRaise {
             hasServedOldVersion = true
         }
     }
 
-    mutating func answered(
+    package mutating func answered(
         _ id: NodeID, _ answer: ServiceMessage, _ node: Node
     ) throws(Violation) {
         guard case .granted(let grant)? = answer.answer(of: Locks.self),
@@ -72,7 +74,7 @@ struct LockChecker: RequestChecker {
         )
     }
 
-    mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> PendingRequest? {
+    package mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> PendingRequest? {
         var pending = PendingRequest(at: now)
         for part in request.parts(for: Locks.self) {
             guard let command = part.command(to: Locks.self) else { continue }
@@ -101,7 +103,7 @@ struct LockChecker: RequestChecker {
         return part
     }
 
-    mutating func onAnswer(
+    package mutating func onAnswer(
         _ answer: ServiceMessage?, to pending: PendingRequest, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         let answers = answer?.parts(for: Locks.self) ?? []

@@ -1,16 +1,16 @@
 /// A simple reference model of locks, as described in `docs/building/Locks.md`.
 ///
 /// Each lock is two short lists: its holders, and its waiters in order of arrival.
-struct LockModel: Sendable {
-    struct Claim: Sendable {
+package struct LockModel: Sendable {
+    package struct Claim: Sendable {
         /// The fence of a holder.
         var number: UInt64 = 0
         /// Its lease is the one that a renewal repeats.
         var options: AcquireOptions
         /// The command that requested the lock; nil after a renewal.
-        var commandID: CommandID?
+        package var commandID: CommandID?
         /// When the lease or the wait expires.
-        var expiresAt: ClusterTime
+        package var expiresAt: ClusterTime
 
         func grant(at now: ClusterTime) -> LockGrant {
             LockGrant(
@@ -22,26 +22,28 @@ struct LockModel: Sendable {
         func isCompatible(with other: Claim) -> Bool { options.isShared && other.options.isShared }
     }
 
-    struct Lock: Sendable {
-        var holders: [Claim] = []
-        var waiters: [Claim] = []
+    package struct Lock: Sendable {
+        package var holders: [Claim] = []
+        package var waiters: [Claim] = []
 
         /// The next waiter, if it may have the lock.
-        var next: Claim? {
+        package var next: Claim? {
             waiters.first.flatMap { holders.allSatisfy($0.isCompatible) ? $0 : nil }
         }
     }
 
-    private(set) var locks = SortedMap<TextKey, Lock>()
+    package private(set) var locks = SortedMap<TextKey, Lock>()
     /// The longest lease that a renewal has given each fence.
-    private(set) var longestRenewals = SortedMap<UInt64, Interval>()
+    package private(set) var longestRenewals = SortedMap<UInt64, Interval>()
     private var lastNumber: UInt64 = 0
-    var limits = StateLimits()
-    var version: UInt32 = 0
+    package var limits = StateLimits()
+    package var version: UInt32 = 0
+
+    package init() {}
 
     // MARK: Commands
 
-    mutating func apply(
+    package mutating func apply(
         _ command: LockCommand, to name: String, by commandID: CommandID, _ entry: inout ModelEntry
     ) -> ExpectedOutcome<LockAnswer> {
         let key = TextKey(name)
@@ -144,7 +146,8 @@ struct LockModel: Sendable {
     // MARK: Cancellation and expiry
 
     /// Cancels a wait, or revokes the lock of a client that disconnected before it got its answer.
-    mutating func cancel(_ commandID: CommandID, of name: String, _ entry: inout ModelEntry) {
+    package mutating func cancel(_ commandID: CommandID, of name: String, _ entry: inout ModelEntry)
+    {
         let key = TextKey(name)
         guard let lock = locks[key],
             (lock.holders + lock.waiters).contains(where: { $0.commandID == commandID })
@@ -160,7 +163,7 @@ struct LockModel: Sendable {
     }
 
     /// When the next lease or wait expires.
-    var nextExpiry: ClusterTime? {
+    package var nextExpiry: ClusterTime? {
         locks.values.contains { $0.next != nil } ? .zero : firstExpiry?.time
     }
 
@@ -179,7 +182,7 @@ struct LockModel: Sendable {
     }
 
     /// Expires leases and waits in time order, up to the limit for one entry.
-    mutating func expire(_ entry: inout ModelEntry) {
+    package mutating func expire(_ entry: inout ModelEntry) {
         for key in locks.keys { _ = grantToWaiters(key, &entry) }
         for _ in 0..<limits.expiriesPerEntry {
             guard let expiry = firstExpiry, expiry.time <= entry.stamp else { return }
@@ -199,13 +202,13 @@ struct LockModel: Sendable {
 
     // MARK: Queries
 
-    func isHeld(_ name: String, with fence: UInt64) -> Bool {
+    package func isHeld(_ name: String, with fence: UInt64) -> Bool {
         locks[TextKey(name)]?.holders.contains { $0.number == fence } ?? false
     }
 
     /// The cluster time of an answer, derived from its remaining leases. If all of them have
     /// expired, this is the later of the last expiry and `stamp`.
-    func time(of list: [NamedLock], since stamp: ClusterTime) -> ClusterTime {
+    package func time(of list: [NamedLock], since stamp: ClusterTime) -> ClusterTime {
         var latest = stamp
         for lock in list {
             let holders = locks[TextKey(lock.name)]?.holders ?? []
@@ -221,7 +224,7 @@ struct LockModel: Sendable {
         return latest
     }
 
-    func answer(_ query: LockQuery, of name: String, at now: ClusterTime) -> LockAnswer {
+    package func answer(_ query: LockQuery, of name: String, at now: ClusterTime) -> LockAnswer {
         switch query {
         case .state:
             return .state(view(of: TextKey(name), at: now, naming: limits.lockOwnersPerQuery))

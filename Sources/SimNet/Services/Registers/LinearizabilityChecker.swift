@@ -3,12 +3,12 @@
 ///
 /// An unanswered operation may take effect at any later time, or never. A failed one definitely has
 /// no effect. Histories are checked at the end of the run.
-struct LinearizabilityChecker: ServiceChecker {
-    static let name = "linearizability"
+package struct LinearizabilityChecker: ServiceChecker {
+    package static let name = "linearizability"
     /// How many answered operations were checked.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
     /// How many histories exceeded the search limit.
-    private(set) var undecided = 0
+    package private(set) var undecided = 0
 
     private struct Location: Sendable {
         var register: Int
@@ -19,7 +19,9 @@ struct LinearizabilityChecker: ServiceChecker {
     private var registerIndexes: [String: Int] = [:]
     private var open: [OperationID: Location] = [:]
 
-    mutating func observed(
+    package init() {}
+
+    package mutating func observed(
         _ client: ClientID, _ observation: Observation, at now: Instant
     ) throws(Violation) {
         switch observation {
@@ -48,7 +50,7 @@ struct LinearizabilityChecker: ServiceChecker {
         }
     }
 
-    mutating func finished(_ state: ReplicatedState) throws(Violation) { try search() }
+    package mutating func finished(_ state: ReplicatedState) throws(Violation) { try search() }
 
     /// Searches each history for a linearization.
     mutating func search() throws(Violation) {

@@ -1,5 +1,5 @@
 /// Sends reads, writes and compare-and-set operations to a few registers.
-struct RegisterWorkload: ServiceWorkload {
+package struct RegisterWorkload: ServiceWorkload {
     /// The next operation to try after faults have stopped.
     private enum Goal: Equatable, Sendable {
         case set
@@ -16,16 +16,18 @@ struct RegisterWorkload: ServiceWorkload {
     private var goal = Goal.set
     private let options: WorkloadOptions
 
-    init(_ options: WorkloadOptions, _ id: ClientID) {
+    package init(_ options: WorkloadOptions, _ id: ClientID) {
         keys = options.keys
         tag = options.tag ?? "c\(id.rawValue)"
         versions = Array(repeating: 0, count: options.keys.count)
         self.options = options
     }
 
-    var isSatisfied: Bool { goal == .done }
+    package var isSatisfied: Bool { goal == .done }
 
-    mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
+    package mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng)
+        -> ServiceMessage
+    {
         let index = prng.int(in: 0..<keys.count)
         let value = Array("\(tag).\(operation)".utf8)
         var write: RegisterOperation?
@@ -64,18 +66,7 @@ struct RegisterWorkload: ServiceWorkload {
         prng.chance(1, in: 8) ? versions[index] + prng.below(3) : versions[index]
     }
 
-    /// The word for an answer in a scenario's expectations.
-    static func word(for answer: ServiceMessage) -> String {
-        switch answer.answer(of: Registers.self) {
-        case .value(let content)?:
-            content.version == 0
-                ? Answers.nothing : String(decoding: content.value, as: UTF8.self)
-        case .written?: Answers.done
-        case .mismatch?, nil: Answers.failed
-        }
-    }
-
-    func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage? {
+    package func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage? {
         switch order {
         case .go, .join, .say, .leave, .remove, .raw: nil
         case .write(let key, let value):
@@ -89,7 +80,7 @@ struct RegisterWorkload: ServiceWorkload {
         return ServiceMessage(Registers.self, key, command: write)
     }
 
-    mutating func accept(
+    package mutating func accept(
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
         let write = request.command(to: Registers.self)

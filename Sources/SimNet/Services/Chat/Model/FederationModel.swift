@@ -1,5 +1,5 @@
 /// What the log says about other clusters.
-struct FederationModel: Sendable {
+package struct FederationModel: Sendable {
     struct Peer: Sendable {
         let name: ClusterName
         /// The session of the peer's users in rooms hosted here.
@@ -55,7 +55,7 @@ struct FederationModel: Sendable {
     /// The wall time of the entry's first event.
     var eventTime: WallTime?
     /// A full outbox has dropped calls about these rooms, so the clusters may never agree on them.
-    var roomsWithDroppedCalls: [UniqueID] = []
+    package var roomsWithDroppedCalls: [UniqueID] = []
     private var visits: UInt64 = 0
 
     mutating func newVisit() -> SessionID {

@@ -2,7 +2,7 @@
 ///
 /// Messages are dropped in blocks: the oldest block goes once the others reach the count or the
 /// size limit, or once its newest message is too old.
-struct HistoryModel: Sendable {
+package struct HistoryModel: Sendable {
 
     private struct Block: Sendable {
         /// The encoded size of each.
@@ -84,7 +84,7 @@ struct HistoryModel: Sendable {
     }
 
     /// Returns false unless a block begins with the range.
-    mutating func giveUp(_ range: Range<UInt64>, _ limits: StateLimits) -> Bool {
+    package mutating func giveUp(_ range: Range<UInt64>, _ limits: StateLimits) -> Bool {
         guard !range.isEmpty, range.lowerBound >= first, range.upperBound <= last + 1,
             case (let block, 0) = position(of: range.lowerBound), range.count <= blocks[block].count
         else { return false }

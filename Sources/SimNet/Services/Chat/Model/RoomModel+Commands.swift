@@ -2,7 +2,7 @@
 // positions, the lists of private rooms, and the subscriptions of public ones.
 extension RoomModel {
     /// `key` is the room's ID, or the name of a new room.
-    mutating func execute(
+    package mutating func execute(
         _ command: RoomCommand, for key: String, in session: SessionID, caller: String?
     ) -> RoomAnswer {
         let answer: RoomAnswer
@@ -129,7 +129,7 @@ extension RoomModel {
         self[number].isPersonal = false
     }
 
-    mutating func noteAttachment(_ image: NewImage, to number: Int, by caller: String?) {
+    package mutating func noteAttachment(_ image: NewImage, to number: Int, by caller: String?) {
         let creator = self[number].creation.creator
         let isOwn =
             caller.map { $0.hasSuffix("/" + creator) && self[number].owner == TextKey($0) } ?? false
@@ -210,7 +210,7 @@ extension RoomModel {
         self[number].history.replace(with: new, limits)
     }
 
-    mutating func markUnreadable(_ sequences: Range<UInt64>, in number: Int) {
+    package mutating func markUnreadable(_ sequences: Range<UInt64>, in number: Int) {
         for sequence in sequences { self[number].unreadable.insertSorted(sequence) }
     }
 

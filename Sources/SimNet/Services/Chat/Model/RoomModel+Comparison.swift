@@ -2,7 +2,7 @@
 // have applied the same entries.
 extension RoomModel {
     /// The first difference in what has changed since the last call; nil if there is none.
-    mutating func recentDifference(from node: Node) -> String? {
+    package mutating func recentDifference(from node: Node) -> String? {
         defer {
             changed.removeAll(keepingCapacity: true)
             comparedExecutions = executions.count
@@ -27,7 +27,7 @@ extension RoomModel {
     }
 
     /// The first difference in these rooms, or in the number of all rooms.
-    func difference(from rooms: Rooms, in numbers: [Int]) -> String? {
+    package func difference(from rooms: Rooms, in numbers: [Int]) -> String? {
         for number in numbers {
             if let found = difference(from: rooms, number) {
                 return "room \(self[number].creation.name) has \(found)"

@@ -2,7 +2,7 @@
 extension RoomModel {
     /// A replaced text or JSON value that a snapshot of the state still has. Only the most recent
     /// ones are searched for.
-    func erasedText(in state: ReplicatedState) -> String? {
+    package func erasedText(in state: ReplicatedState) -> String? {
         var erased = replaced.suffix(12).flatMap(\.payloads)
         guard !erased.isEmpty else { return nil }
         // An edit may keep a part, and a client may send a message again.

@@ -1,6 +1,6 @@
 // Federation in the model: outboxes, unreachable clusters, and the guests of rooms hosted here.
 extension RoomModel {
-    mutating func execute(
+    package mutating func execute(
         _ operation: FederationOperation, via connection: MemberConnection
     ) throws(Refusal) -> ChatAnswer {
         switch operation {

@@ -38,7 +38,7 @@ extension RoomModel {
     }
 
     /// The ends of the restrictions in force, in the order in which they are handled.
-    var restrictionEnds: [(time: ClusterTime, room: UniqueID, user: TextKey)] {
+    package var restrictionEnds: [(time: ClusterTime, room: UniqueID, user: TextKey)] {
         var ends: [(time: ClusterTime, room: UniqueID, user: TextKey)] = []
         for number in existing where !self[number].restrictions.isEmpty {
             for user in self[number].restrictions.keys {
@@ -49,7 +49,7 @@ extension RoomModel {
         return ends.sorted(by: <)
     }
 
-    mutating func expireRestrictions() {
+    package mutating func expireRestrictions() {
         for _ in 0..<limits.expiriesPerEntry {
             guard let (time, room, user) = restrictionEnds.first, time <= calendarTime,
                 let number = find(room)

@@ -3,7 +3,7 @@
 ///
 /// It uses arrays and linear searches, and keeps the past, so that an answer can be compared with
 /// the state at the answering node's applied index.
-struct RoomModel: Sendable {
+package struct RoomModel: Sendable {
     /// An executed command and its outcome.
     struct Execution: Sendable {
         let index: LogIndex
@@ -23,10 +23,10 @@ struct RoomModel: Sendable {
     private(set) var calendarTime = ClusterTime.zero
     private(set) var limits: StateLimits
     /// The cluster version.
-    var version = NodeConfiguration.foundingVersion
+    package var version = NodeConfiguration.foundingVersion
 
     /// In order of first appearance, including deleted rooms.
-    var records: [RoomRecord] = []
+    package var records: [RoomRecord] = []
     private var numbers: [UniqueID: Int] = [:]
     /// The positions in `records` of the existing rooms, ascending by room ID.
     private(set) var existing: [Int] = []
@@ -35,19 +35,19 @@ struct RoomModel: Sendable {
     var executions: [Execution] = []
     /// How many executions have been compared with a node.
     var comparedExecutions = 0
-    var federation = FederationModel()
+    package var federation = FederationModel()
     /// The states of messages that edits and deletions have replaced, oldest first.
     var replaced: [ChatMessage] = []
     /// Whether any source exists, and the events that sources have not seen yet.
-    var isFollowed = false
-    var reported: [RoomChange] = []
+    package var isFollowed = false
+    package var reported: [RoomChange] = []
 
     /// The room at which the next search for old messages begins.
     private var sweepCursor = UniqueID.minimum
     private var sessionNodes: [UInt64: NodeID] = [:]
     private let connectionIDs: ConnectionIDMap
 
-    init(limits: StateLimits, connectionIDs: ConnectionIDMap) {
+    package init(limits: StateLimits, connectionIDs: ConnectionIDMap) {
         self.limits = limits
         self.connectionIDs = connectionIDs
     }
@@ -62,7 +62,7 @@ struct RoomModel: Sendable {
     }
 
     /// The rooms after an entry, including mirrors. Those hosted here are in order of creation.
-    func rooms(at index: LogIndex) -> [RoomRecord.State] {
+    package func rooms(at index: LogIndex) -> [RoomRecord.State] {
         records.compactMap { $0.state(at: index) }
     }
 
@@ -81,12 +81,12 @@ struct RoomModel: Sendable {
     }
 
     /// The position of a room in `records`, if it exists now.
-    func find(_ room: UniqueID) -> Int? {
+    package func find(_ room: UniqueID) -> Int? {
         numbers[room].flatMap { self[$0].exists ? $0 : nil }
     }
 
     /// The current state of a room. Changing it keeps the earlier states.
-    subscript(number: Int) -> RoomRecord.State {
+    package subscript(number: Int) -> RoomRecord.State {
         _read { yield records[number].states[records[number].states.count - 1] }
         _modify {
             var last = records[number].states.count - 1
@@ -107,20 +107,20 @@ struct RoomModel: Sendable {
 
     // MARK: Entries
 
-    mutating func begin(_ index: LogIndex, _ stamp: ClusterTime, downtime: Interval) {
+    package mutating func begin(_ index: LogIndex, _ stamp: ClusterTime, downtime: Interval) {
         self.index = index
         self.stamp = stamp
         calendarTime = stamp + downtime
     }
 
     /// Every entry ends with the calls to other clusters and with a little cleanup.
-    mutating func finish() {
+    package mutating func finish() {
         queueCalls()
         if limits.historyAge > .zero, !existing.isEmpty { sweepHistories() }
     }
 
     /// `node` owns the command's session.
-    mutating func execute(_ chat: ChatCommand, of command: Command, node: NodeID?) {
+    package mutating func execute(_ chat: ChatCommand, of command: Command, node: NodeID?) {
         sessionNodes[command.session.rawValue] = node
         let connection = MemberConnection(
             session: command.session, connection: chat.connection ?? .guest)
@@ -172,7 +172,7 @@ struct RoomModel: Sendable {
     }
 
     /// Returns false if the session has further memberships.
-    mutating func endNodeSession(_ session: SessionID, _ at: WallTime) -> Bool {
+    package mutating func endNodeSession(_ session: SessionID, _ at: WallTime) -> Bool {
         forgetRequesters { $2.session == session }
         _ = removeSlice(.nodeUnreachable, at) { $0.session == session }
         return !existing.contains { self[$0].seats.contains { $0.connection.session == session } }
@@ -193,7 +193,7 @@ struct RoomModel: Sendable {
     }
 
     /// `sequence` is that of the message, if the event is about one.
-    mutating func report(
+    package mutating func report(
         _ kind: RoomChange.Kind, in number: Int, user: String, sequence: UInt64? = nil,
         by initiator: String? = nil
     ) {

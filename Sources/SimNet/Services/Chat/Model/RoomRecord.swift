@@ -1,5 +1,5 @@
 /// Everything that the log has done to one room. It can tell the room's state after any entry.
-struct RoomRecord: Sendable {
+package struct RoomRecord: Sendable {
     /// A user's membership through one connection.
     struct Seat: Sendable {
         let connection: MemberConnection
@@ -9,7 +9,7 @@ struct RoomRecord: Sendable {
     }
 
     /// The state of the room from the entry `index` on.
-    struct State: Sendable {
+    package struct State: Sendable {
         var index: LogIndex
         var exists = true
         /// With the current description.
@@ -19,13 +19,13 @@ struct RoomRecord: Sendable {
         /// The caller that has created it.
         var owner: TextKey?
         /// The cluster that hosts the room, if it is a mirror.
-        var host: ClusterName?
+        package var host: ClusterName?
         var seats: [Seat] = []
         /// Ascending. A mirror also lists users without a seat, as its host has reported them.
         var members: [TextKey] = []
         /// The local users of a mirror whose leave the host has not yet reported.
         var leaving: [TextKey] = []
-        var history = HistoryModel()
+        package var history = HistoryModel()
         /// The position after the newest message in `RoomRecord.messages`.
         var messageCount = 0
         /// The newest sequence number that the host of a mirror has reported.
@@ -41,7 +41,7 @@ struct RoomRecord: Sendable {
         var subscribers: [TextKey] = []
         /// All that were imposed, and have been neither replaced nor ended, oldest first.
         var restrictions = SortedMap<TextKey, [RestrictionRecord]>()
-        var isClosed = false
+        package var isClosed = false
         /// Nobody but its creator has sent, attached or been restricted there.
         var isPersonal = false
         var readPositions = SortedMap<TextKey, UInt64>()
@@ -50,7 +50,7 @@ struct RoomRecord: Sendable {
         /// Their positions in `RoomRecord.revisions`. A mirror skips some, and may start afresh.
         var changes = 0..<0
         /// The messages that an operator has given up.
-        var lost: [Range<UInt64>] = []
+        package var lost: [Range<UInt64>] = []
         /// The messages that were deleted or given up since the cluster has badges, ascending.
         var unreadable: [UInt64] = []
 
@@ -210,9 +210,4 @@ extension Array {
         }
         return low
     }
-}
-
-extension String {
-    /// Compares the bytes, whereas `==` treats canonically equivalent strings as equal.
-    func hasSameBytes(_ other: String) -> Bool { TextKey(self) == TextKey(other) }
 }

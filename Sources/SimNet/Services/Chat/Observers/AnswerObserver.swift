@@ -1,5 +1,5 @@
 /// Each chat request gets one answer, and is refused as malformed if and only if `ChatRules` says so.
-struct AnswerObserver: Sendable {
+package struct AnswerObserver: Sendable {
     private struct Client: Sendable {
         /// Its requests since it last had an answer to all of them, each with the error in its format.
         /// An answer does not name its request, so it must fit one of these.
@@ -13,7 +13,7 @@ struct AnswerObserver: Sendable {
 
     private var clients = PerConnection(Client())
     /// How many requests of its open connections each node has yet to answer.
-    private(set) var unanswered = PerNode(0)
+    package private(set) var unanswered = PerNode(0)
 
     mutating func restarted(_ id: NodeID) {
         clients.removeAll(of: id)

@@ -2,7 +2,7 @@
 /// public one no user who is banned from it.
 ///
 /// It does not predict what a node sends or when.
-struct ChatObserver: Sendable {
+package struct ChatObserver: Sendable {
     /// A request to join or watch a room.
     struct Subscription: Equatable, Sendable {
         let room: UniqueID
@@ -23,15 +23,17 @@ struct ChatObserver: Sendable {
 
     private var clients = PerConnection(Client())
     private var positions = PositionObserver()
-    private(set) var inboxes = InboxObserver()
-    private(set) var answers = AnswerObserver()
+    package private(set) var inboxes = InboxObserver()
+    package private(set) var answers = AnswerObserver()
     private var replies = ReplyObserver()
     private var notices = NoticeObserver()
     private var requested = RequestedCommands()
     /// The last entry that any node had applied when each signal was first sent.
     private var signals: [[UInt8]: LogIndex] = [:]
 
-    mutating func restarted(_ id: NodeID) {
+    package init() {}
+
+    package mutating func restarted(_ id: NodeID) {
         clients.removeAll(of: id)
         positions.restarted(id)
         inboxes.restarted(id)
@@ -41,7 +43,7 @@ struct ChatObserver: Sendable {
     }
 
     /// Checks a step, and returns the number of messages that it has judged.
-    mutating func check(
+    package mutating func check(
         _ step: ChatStep, _ event: NodeEvent, _ effects: [NodeEffect]
     ) throws(Violation) -> Int {
         switch event {

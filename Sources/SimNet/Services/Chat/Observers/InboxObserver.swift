@@ -1,6 +1,6 @@
 /// Keeps each listener's inbox as a client would, from the notices alone. It must equal a fresh query
 /// once the node has no notice left to send, and may never learn of a room that such a query omits.
-struct InboxObserver: Sendable {
+package struct InboxObserver: Sendable {
     private struct Listener: Sendable {
         let connection: ConnectionID
         let user: TextKey
@@ -26,7 +26,7 @@ struct InboxObserver: Sendable {
     mutating func restarted(_ id: NodeID) { nodes[id] = [] }
 
     /// How many entries are out of date in the inboxes of a node's clients.
-    func staleCount(at id: NodeID) -> Int { nodes[id].reduce(0) { $0 + $1.stale.count } }
+    package func staleCount(at id: NodeID) -> Int { nodes[id].reduce(0) { $0 + $1.stale.count } }
 
     /// Returns the number of comparisons.
     mutating func check(

@@ -61,10 +61,10 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         package init() {}
     }
 
-    struct Room: Equatable, Sendable {
+    package struct Room: Equatable, Sendable {
         let name: String
-        var id: UniqueID?
-        var isJoined = false
+        package var id: UniqueID?
+        package var isJoined = false
         /// A join on this connection had an unknown outcome and may still take effect.
         var mayBeJoined = false
         /// The last sequence number seen; nil if the client was never in the room.
@@ -130,15 +130,15 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
     }
 
     let id: ClientID
-    let user: String
-    let settings: Settings
-    var prng: Prng
+    package let user: String
+    package let settings: Settings
+    package var prng: Prng
     /// The time of the event being handled.
     var now = Instant.zero
     /// The effects of the event being handled.
     var out = Outbox<ClientEffect>()
-    var dialer: Dialer
-    var rooms: [Room]
+    package var dialer: Dialer
+    package var rooms: [Room]
     var control: ControlRequest?
     var controlTimeoutAt: Instant?
     var controlRetryAt = Instant.zero
@@ -161,8 +161,8 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
     /// Orders that have not been executed yet, oldest first.
     var orders: [ClientOrder] = []
     /// The first answer that violated the protocol.
-    var unexpectedAnswer: String?
-    var answerCount = 0
+    package var unexpectedAnswer: String?
+    package var answerCount = 0
     var erratic = ErraticState()
     var follower = FollowerState()
 

@@ -7,7 +7,7 @@ package let roomSimulation = ServiceSimulation(Chat.number, RoomWorkload.self)
 /// rooms, it subscribes, mutes and bans users.
 ///
 /// The `keys` of its options are the users of the chat clients, beginning with a follower.
-struct RoomWorkload: ServiceWorkload {
+package struct RoomWorkload: ServiceWorkload {
     private let tag: String
     private let options: WorkloadOptions
     /// The rooms of the last list, and those created since.
@@ -28,16 +28,18 @@ struct RoomWorkload: ServiceWorkload {
     /// The name of the current operation, and the number of texts made for it.
     private var name = ""
     private var textCount = 0
-    private(set) var isSatisfied = false
+    package private(set) var isSatisfied = false
 
-    init(_ options: WorkloadOptions, _ id: ClientID) {
+    package init(_ options: WorkloadOptions, _ id: ClientID) {
         tag = options.tag ?? "c\(id.rawValue)"
         self.options = options
     }
 
-    var hasFollowUp: Bool { changedRoom != nil }
+    package var hasFollowUp: Bool { changedRoom != nil }
 
-    mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
+    package mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng)
+        -> ServiceMessage
+    {
         name = "\(tag)-\(operation)"
         textCount = 0
         if let room = changedRoom.take(), !isQuiescing {
@@ -310,7 +312,7 @@ struct RoomWorkload: ServiceWorkload {
         return .room(room.creation.id.description, query: ChatQuery(subject, by: user))
     }
 
-    mutating func accept(
+    package mutating func accept(
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
         if case .done(let answers)? = answer.batchAnswer { answers.forEach { learn(from: $0) } }

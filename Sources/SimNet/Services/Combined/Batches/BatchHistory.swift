@@ -37,7 +37,7 @@ struct BatchHistory: Sendable {
 
     /// `BatchWorkload` repeats batches on purpose; `ModelChecker` covers its keys.
     private static func covers(_ command: ServiceMessage) -> Bool {
-        BulkHistory.unwrapsKey(of: command) && !BatchWorkload.pairKeys.contains(command.key)
-            && !BatchWorkload.sharedNames.contains { command.key.hasPrefix($0) }
+        BulkHistory.unwrapsKey(of: command) && !BatchKeys.pair.contains(command.key)
+            && !BatchKeys.shared.contains { command.key.hasPrefix($0) }
     }
 }

@@ -2,11 +2,6 @@
 ///
 /// Sometimes the second write has a condition that fails, so that the whole batch must fail.
 struct BatchWorkload: ServiceWorkload {
-    /// Two cache keys that are always written together.
-    static let pairKeys = ["left half", "right half"]
-    /// Names of locks, queues and registers that some batches also change.
-    static let sharedNames = ["left lot", "right lot"]
-
     private let tag: String
     private let options: WorkloadOptions
     /// The fences and receipts that the client holds, by name.
@@ -38,7 +33,7 @@ struct BatchWorkload: ServiceWorkload {
         }
         // No write produces version `.max`, so that condition always fails.
         var commands = write(name, ifVersion: prng.chance(1, in: 3) ? .max : nil)
-        for resource in Self.sharedNames {
+        for resource in BatchKeys.shared {
             for command in [
                 lock(resource, &prng), queue(resource, name, &prng),
                 register(resource, name, &prng),
@@ -69,7 +64,7 @@ struct BatchWorkload: ServiceWorkload {
         case 0:
             return commands.map { command in
                 var command = command
-                for names in [Self.pairKeys, Self.sharedNames] where names.contains(command.key) {
+                for names in [BatchKeys.pair, BatchKeys.shared] where names.contains(command.key) {
                     command.key = names[command.key == names[0] ? 1 : 0]
                 }
                 return command
@@ -107,7 +102,7 @@ struct BatchWorkload: ServiceWorkload {
 
     /// A few commands, mostly to the same keys, so that one decides whether the next succeeds.
     private func dependentCommands(_ name: String, _ prng: inout Prng) -> [ServiceMessage] {
-        let resource = prng.pick(Self.sharedNames)
+        let resource = prng.pick(BatchKeys.shared)
         let value = options.value(name)
         let kind = prng.below(3)
         return (0..<prng.int(in: 1..<4)).map { _ in
@@ -130,7 +125,7 @@ struct BatchWorkload: ServiceWorkload {
     }
 
     private func invalidBatch(_ name: String, _ prng: inout Prng) -> Batch {
-        let resource = prng.pick(Self.sharedNames)
+        let resource = prng.pick(BatchKeys.shared)
         func set(_ key: String, _ value: [UInt8]) -> Batch {
             let command = ServiceMessage(Registers.self, key, command: .set(value: value))
             return Batch(write(name) + [command])
@@ -161,29 +156,29 @@ struct BatchWorkload: ServiceWorkload {
     private func sets(_ count: Int) -> [ServiceMessage] {
         (0..<count).map {
             ServiceMessage(
-                Registers.self, "\(Self.sharedNames[0]) \($0 * 7 % 12)", command: .set(value: []))
+                Registers.self, "\(BatchKeys.shared[0]) \($0 * 7 % 12)", command: .set(value: []))
         }
     }
 
     /// Acquires two shared locks, each several times.
     private func acquires(_ count: Int) -> [ServiceMessage] {
         let acquire = AcquireOptions(owner: tag, isShared: true, lease: .seconds(1), wait: .zero)
-        return (0..<count).map { .lock("\(Self.sharedNames[$0 % 2]) shared", .acquire(acquire)) }
+        return (0..<count).map { .lock("\(BatchKeys.shared[$0 % 2]) shared", .acquire(acquire)) }
     }
 
     /// Reads something that batches change.
     private func query(_ prng: inout Prng) -> ServiceMessage {
-        let resource = Self.sharedNames[prng.int(in: 0..<2)]
+        let resource = BatchKeys.shared[prng.int(in: 0..<2)]
         return switch prng.below(4) {
         case 0: .locks(.state, resource)
         case 1: .queues(.state, resource)
-        default: .cached(Self.pairKeys[prng.int(in: 0..<2)])
+        default: .cached(BatchKeys.pair[prng.int(in: 0..<2)])
         }
     }
 
     /// Waits for a lock or a message that a batch may release.
     private func blockingRequest(_ prng: inout Prng) -> ServiceMessage {
-        let resource = Self.sharedNames[prng.int(in: 0..<2)]
+        let resource = BatchKeys.shared[prng.int(in: 0..<2)]
         let time = options.randomDuration(100..<4_000, &prng)
         if prng.chance(1, in: 2) {
             let lease = options.randomDuration(500..<4_000, &prng)
@@ -198,7 +193,7 @@ struct BatchWorkload: ServiceWorkload {
     }
 
     private func write(_ text: String, ifVersion expected: UInt64? = nil) -> [ServiceMessage] {
-        zip(Self.pairKeys, [nil, expected]).map { key, expected in
+        zip(BatchKeys.pair, [nil, expected]).map { key, expected in
             ServiceMessage(
                 Cache.self, key,
                 command: CacheCommand.put(options.value(text), ifVersion: expected, life: nil))
@@ -315,7 +310,7 @@ struct BatchAtomicityChecker: ServiceChecker {
 
     mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation) {
         guard let cache = node.state.services.state(of: Cache.self) else { return }
-        let values = BatchWorkload.pairKeys.map { cache[$0] }
+        let values = BatchKeys.pair.map { cache[$0] }
         guard values[0] != nil || values[1] != nil else { return }
         exercised += 1
         try Self.require(

@@ -139,7 +139,7 @@ struct BulkWorkload: ServiceWorkload {
     private func unusual(_ text: String, _ prng: inout Prng) -> [ServiceMessage] {
         switch prng.below(options.sendsInvalidRequests ? 7 : 4) {
         case 0, 1:
-            let writes = zip(BatchWorkload.pairKeys, [nil, prng.pick([nil, UInt64.max])]).map {
+            let writes = zip(BatchKeys.pair, [nil, prng.pick([nil, UInt64.max])]).map {
                 ServiceMessage.cache($0, .put(options.value(text), ifVersion: $1, life: nil))
             }
             return [ServiceMessage(Batch(writes))]

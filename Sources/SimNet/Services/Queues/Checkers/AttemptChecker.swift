@@ -1,11 +1,11 @@
 /// A provisional delivery costs an attempt once it is confirmed, and none if its worker never
 /// responds. Only a worker that asked for one gets one.
-struct AttemptChecker: QueueHistoryChecker {
-    static let name = "attempts"
+package struct AttemptChecker: QueueHistoryChecker {
+    package static let name = "attempts"
     /// How many deliveries were checked.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
-    var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    package var pendingRequests: [OperationID: [QueueRequest]] = [:]
     /// The deliveries of each job that clients have received.
     private var deliveries: [UInt64: [Delivery]] = [:]
     /// The receipts that a worker has sent, and those that it has extended successfully.
@@ -15,7 +15,9 @@ struct AttemptChecker: QueueHistoryChecker {
     private var refundedJobs: Set<UInt64> = []
     private var revivedQueues: Set<String> = []
 
-    mutating func began(_ request: QueueRequest) {
+    package init() {}
+
+    package mutating func began(_ request: QueueRequest) {
         used.formUnion(request.command?.receipts ?? [])
         switch request.command {
         case .refund(let receipt, _)?: refundedJobs.insert(receipt.message)
@@ -25,7 +27,7 @@ struct AttemptChecker: QueueHistoryChecker {
         }
     }
 
-    mutating func ended(
+    package mutating func ended(
         _ request: QueueRequest, _ answer: QueueAnswer?, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         switch (request.command, answer) {

@@ -1,16 +1,16 @@
 /// The jobs of a group are delivered in order, and no two of them are leased at once, even if the
 /// first is canceled or purged while its worker runs.
-struct GroupChecker: QueueHistoryChecker {
-    static let name = "groups"
+package struct GroupChecker: QueueHistoryChecker {
+    package static let name = "groups"
     /// How many deliveries of grouped jobs were checked.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
     private struct Group: Hashable, Sendable {
         let queue: String
         let name: String
     }
 
-    var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    package var pendingRequests: [OperationID: [QueueRequest]] = [:]
     private var lostJobs: Set<UInt64> = []
     private var leases = DeliveryLeases<Group>(extensionMayEnd: true)
     /// The most recent deliveries of each group.
@@ -23,9 +23,11 @@ struct GroupChecker: QueueHistoryChecker {
 
     private static let maxDeliveries = 16
 
-    mutating func lost(jobs: [UInt64]) { lostJobs.formUnion(jobs) }
+    package init() {}
 
-    mutating func began(_ request: QueueRequest) {
+    package mutating func lost(jobs: [UInt64]) { lostJobs.formUnion(jobs) }
+
+    package mutating func began(_ request: QueueRequest) {
         leases.began(request)
         switch request.command {
         case .retryJob(let id)?: retried.insert(id)
@@ -34,7 +36,7 @@ struct GroupChecker: QueueHistoryChecker {
         }
     }
 
-    mutating func ended(
+    package mutating func ended(
         _ request: QueueRequest, _ answer: QueueAnswer?, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         leases.ended(request, answer)

@@ -2,10 +2,10 @@
 ///
 /// A canceled job is gone. A kept job has its result. A failed job waits for its delay or backoff.
 /// No lease outlasts a time limit. A lookup that waits ends with its job, or not before its time.
-struct JobChecker: QueueHistoryChecker {
-    static let name = "jobs"
+package struct JobChecker: QueueHistoryChecker {
+    package static let name = "jobs"
     /// How many jobs in answers were checked.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
     private struct Job: Sendable {
         /// Nil unless its sender got a confirmation.
@@ -44,20 +44,22 @@ struct JobChecker: QueueHistoryChecker {
         }
     }
 
-    var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    package var pendingRequests: [OperationID: [QueueRequest]] = [:]
     private var jobs: [UInt64: Job] = [:]
     private var purges: [String: RequestSpan] = [:]
     /// The queue of each job that a client has been told about.
     private var queueOfJob: [UInt64: String] = [:]
 
-    mutating func lost(jobs ids: [UInt64]) {
+    package init() {}
+
+    package mutating func lost(jobs ids: [UInt64]) {
         for id in ids where jobs[id]?.isLost != true {
             jobs[id, default: Job()].isLost = true
             jobs[id]?.payloads.append(Array(Queues.lostError.utf8))
         }
     }
 
-    mutating func began(_ request: QueueRequest) {
+    package mutating func began(_ request: QueueRequest) {
         switch request.command {
         case .complete(let receipt, let payload?)?, .report(let receipt, _, let payload)?:
             jobs[receipt.message, default: Job()].payloads.append(payload)
@@ -76,7 +78,7 @@ struct JobChecker: QueueHistoryChecker {
         }
     }
 
-    mutating func ended(
+    package mutating func ended(
         _ request: QueueRequest, _ answer: QueueAnswer?, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         if request.command == .purge { purges[request.queue]?.end(request, at: now) }

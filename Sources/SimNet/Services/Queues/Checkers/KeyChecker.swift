@@ -1,9 +1,9 @@
 /// A key names one job at a time, and at most one successor, which waits for it. A job that was
 /// replaced or canceled is never found again, and one that has not ended is always found.
-struct KeyChecker: QueueHistoryChecker {
-    static let name = "keys"
+package struct KeyChecker: QueueHistoryChecker {
+    package static let name = "keys"
     /// How many answers about keys were checked.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
     private struct Job: Sendable {
         /// When a client first heard of it.
@@ -20,27 +20,29 @@ struct KeyChecker: QueueHistoryChecker {
         var lastSend: (from: Instant, to: Instant)?
     }
 
-    var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    package var pendingRequests: [OperationID: [QueueRequest]] = [:]
     private var lostJobs: Set<UInt64> = []
     private var keys: [String: Key] = [:]
     private var keyOfJob: [UInt64: String] = [:]
     private var leases = DeliveryLeases<[String]>(extensionMayEnd: true)
 
-    static func covers(_ queue: String) -> Bool { queue == KeyWorkload.queue }
+    package init() {}
+
+    package static func covers(_ queue: String) -> Bool { queue == KeyWorkload.queue }
 
     private func keyEnded(by request: QueueRequest) -> String? {
         if case .cancelNamed(let key)? = request.command { return key }
         return request.command?.receipts.first.flatMap { keyOfJob[$0.message] }
     }
 
-    mutating func lost(jobs: [UInt64]) { lostJobs.formUnion(jobs) }
+    package mutating func lost(jobs: [UInt64]) { lostJobs.formUnion(jobs) }
 
-    mutating func began(_ request: QueueRequest) {
+    package mutating func began(_ request: QueueRequest) {
         leases.began(request)
         if let key = keyEnded(by: request) { keys[key, default: Key()].endings.begin() }
     }
 
-    mutating func ended(
+    package mutating func ended(
         _ request: QueueRequest, _ answer: QueueAnswer?, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         if let key = keyEnded(by: request) { keys[key]?.endings.end(request, at: now) }

@@ -1,8 +1,8 @@
 /// No message is lost, redelivered after its acknowledgement, or held by two workers at once.
-struct QueueChecker: QueueHistoryChecker {
-    static let name = "custody"
+package struct QueueChecker: QueueHistoryChecker {
+    package static let name = "custody"
     /// How many deliveries were checked, plus how many messages were looked up at the end.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
     private struct Message: Sendable {
         var queue: String
@@ -12,7 +12,7 @@ struct QueueChecker: QueueHistoryChecker {
         var acknowledgedBy: UInt64?
     }
 
-    var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    package var pendingRequests: [OperationID: [QueueRequest]] = [:]
     private var lostJobs: Set<UInt64> = []
     /// From then on, `ack=auto` may remove a job that it cannot deliver.
     private var hasLostJobs = false
@@ -30,17 +30,19 @@ struct QueueChecker: QueueHistoryChecker {
     /// Clients cannot know which messages are dead letters, so both kinds of purges count.
     private var purges: [String: RequestSpan] = [:]
 
-    mutating func stepped(_ id: NodeID, _ node: Node) {
+    package init() {}
+
+    package mutating func stepped(_ id: NodeID, _ node: Node) {
         deduplicationWindow = node.configuration.state.deduplicationWindow
         leases.version.observe(node)
     }
 
-    mutating func lost(jobs: [UInt64]) {
+    package mutating func lost(jobs: [UInt64]) {
         lostJobs.formUnion(jobs)
         hasLostJobs = true
     }
 
-    mutating func began(_ request: QueueRequest) {
+    package mutating func began(_ request: QueueRequest) {
         leases.began(request)
         switch request.command {
         case .send(let message)?: bodies.insert(Self.digest(message.body))
@@ -57,7 +59,7 @@ struct QueueChecker: QueueHistoryChecker {
         }
     }
 
-    mutating func ended(
+    package mutating func ended(
         _ request: QueueRequest, _ answer: QueueAnswer?, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         leases.ended(request, answer)
@@ -139,7 +141,7 @@ struct QueueChecker: QueueHistoryChecker {
     }
 
     /// Every message that no client can have removed must still be in its queue.
-    mutating func finished(_ state: ReplicatedState) throws(Violation) {
+    package mutating func finished(_ state: ReplicatedState) throws(Violation) {
         guard let queues = state.services.state(of: Queues.self) else { return }
         var missing: [String: Int] = [:]
         for (number, message) in messages {

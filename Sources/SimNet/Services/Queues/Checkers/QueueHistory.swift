@@ -1,5 +1,5 @@
 /// A command or query to a queue, as a client sent it.
-struct QueueRequest: Sendable {
+package struct QueueRequest: Sendable {
     let queue: String
     var command: QueueCommand?
     let query: QueueQuery?
@@ -34,7 +34,7 @@ struct QueueRequest: Sendable {
 
 /// A checker of what the clients of queues send and receive. It sees the commands of a batch and
 /// the receipts of a list one by one, and needs no access to the nodes.
-protocol QueueHistoryChecker: RequestChecker where PendingRequest == [QueueRequest] {
+package protocol QueueHistoryChecker: RequestChecker where PendingRequest == [QueueRequest] {
     /// By default, all queues but that of `KeyWorkload`, whose jobs may be replaced.
     static func covers(_ queue: String) -> Bool
     /// The request may take effect at any time from now on.
@@ -46,9 +46,9 @@ protocol QueueHistoryChecker: RequestChecker where PendingRequest == [QueueReque
 }
 
 extension QueueHistoryChecker {
-    static func covers(_ queue: String) -> Bool { queue != KeyWorkload.queue }
+    package static func covers(_ queue: String) -> Bool { queue != KeyWorkload.queue }
 
-    mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> [QueueRequest]? {
+    package mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> [QueueRequest]? {
         guard request.service == Queues.number || request.service == Batch.service else {
             return nil
         }
@@ -56,7 +56,7 @@ extension QueueHistoryChecker {
         var requests: [QueueRequest] = []
         // `ModelChecker` covers the queues of `BatchWorkload`, which may predate the run.
         for (position, part) in (batch?.commands ?? [request]).enumerated()
-        where part.service == Queues.number && !BatchWorkload.sharedNames.contains(part.key)
+        where part.service == Queues.number && !BatchKeys.shared.contains(part.key)
             && Self.covers(part.key)
         {
             requests +=
@@ -70,7 +70,7 @@ extension QueueHistoryChecker {
         return requests.isEmpty ? nil : requests
     }
 
-    mutating func onAnswer(
+    package mutating func onAnswer(
         _ answer: ServiceMessage?, to pending: [QueueRequest], _ client: ClientID, at now: Instant
     ) throws(Violation) {
         for request in pending {

@@ -2,10 +2,10 @@
 ///
 /// This holds whether its worker has reported the failure or its lease has expired. A job that was
 /// sent without `attempts` has 25. No wall clock has any influence on that.
-struct RetryChecker: QueueHistoryChecker {
-    static let name = "retries"
+package struct RetryChecker: QueueHistoryChecker {
+    package static let name = "retries"
     /// How many pauses were checked.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
     private struct Attempt: Sendable {
         let delivery: Delivery
@@ -20,19 +20,21 @@ struct RetryChecker: QueueHistoryChecker {
         var isExempt = false
     }
 
-    var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    package var pendingRequests: [OperationID: [QueueRequest]] = [:]
     private var jobs: [UInt64: Job] = [:]
     /// Cluster version 28 has neither default.
     private var version = VersionWitness()
     private var revivedQueues: Set<String> = []
 
-    mutating func stepped(_ id: NodeID, _ node: Node) { version.observe(node) }
+    package init() {}
 
-    mutating func lost(jobs ids: [UInt64]) {
+    package mutating func stepped(_ id: NodeID, _ node: Node) { version.observe(node) }
+
+    package mutating func lost(jobs ids: [UInt64]) {
         for id in ids { jobs[id, default: Job()].isExempt = true }
     }
 
-    mutating func began(_ request: QueueRequest) {
+    package mutating func began(_ request: QueueRequest) {
         guard let command = request.command else { return }
         switch command {
         case .giveBack(let receipt, let delay) where delay > .zero: exempt(receipt.message)
@@ -51,7 +53,7 @@ struct RetryChecker: QueueHistoryChecker {
 
     private mutating func exempt(_ id: UInt64) { jobs[id, default: Job()].isExempt = true }
 
-    mutating func ended(
+    package mutating func ended(
         _ request: QueueRequest, _ answer: QueueAnswer?, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         guard let answer, !version.mayLack(.retryPauses) else { return }

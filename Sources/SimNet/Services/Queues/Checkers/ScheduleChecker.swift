@@ -1,9 +1,9 @@
 /// A schedule creates at most one job per due time, in order and at no other times. Every due time
 /// that it has passed either got a job or is reported as skipped.
-struct ScheduleChecker: QueueHistoryChecker {
-    static let name = "schedules"
+package struct ScheduleChecker: QueueHistoryChecker {
+    package static let name = "schedules"
     /// How many scheduled jobs and states of schedules were checked.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
     private struct Schedule: Sendable {
         /// Everything that clients have asked for under this ID.
@@ -21,12 +21,14 @@ struct ScheduleChecker: QueueHistoryChecker {
         let id: String
     }
 
-    var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    package var pendingRequests: [OperationID: [QueueRequest]] = [:]
     private var schedules: [Name: Schedule] = [:]
     /// The bodies of definitions that may take effect twice.
     private var mayRepeat: Set<[UInt8]> = []
 
-    mutating func began(_ request: QueueRequest) {
+    package init() {}
+
+    package mutating func began(_ request: QueueRequest) {
         switch request.command {
         case .schedule(let id, var definition, _, _)?:
             guard RequestRules.isValid(.queue(request.queue, .schedule(id, definition))) != false
@@ -46,7 +48,7 @@ struct ScheduleChecker: QueueHistoryChecker {
         }
     }
 
-    mutating func ended(
+    package mutating func ended(
         _ request: QueueRequest, _ answer: QueueAnswer?, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         switch answer {

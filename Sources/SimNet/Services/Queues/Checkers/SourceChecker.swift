@@ -3,10 +3,10 @@
 ///
 /// At the end, the jobs that workers have seen and those still in the queue must add up to the rooms.
 /// `GroupChecker` checks that they were delivered in the order of their IDs.
-struct SourceChecker: QueueHistoryChecker {
-    static let name = "sources"
+package struct SourceChecker: QueueHistoryChecker {
+    package static let name = "sources"
     /// How many jobs and rooms were checked.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
     private struct Job: Sendable {
         let kind: String
@@ -26,7 +26,7 @@ struct SourceChecker: QueueHistoryChecker {
         var jobs: [Job] = []
     }
 
-    var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    package var pendingRequests: [OperationID: [QueueRequest]] = [:]
     private var lostJobs: Set<UInt64> = []
     private var hasUnreadableJob = false
     /// Those of `SourceWorkload.source`, by ID.
@@ -34,9 +34,11 @@ struct SourceChecker: QueueHistoryChecker {
     /// The rooms when a node first had the source. Their jobs start there at the latest.
     private var start: OrderedMap<UniqueID, Position>?
 
-    static func covers(_ queue: String) -> Bool { queue == SourceWorkload.queue }
+    package init() {}
 
-    mutating func stepped(_ id: NodeID, _ node: Node) {
+    package static func covers(_ queue: String) -> Bool { queue == SourceWorkload.queue }
+
+    package mutating func stepped(_ id: NodeID, _ node: Node) {
         guard start == nil, node.base.state.services.followsRooms,
             Self.source(in: node.state) != nil
         else { return }
@@ -48,11 +50,11 @@ struct SourceChecker: QueueHistoryChecker {
         start = rooms
     }
 
-    mutating func lost(jobs: [UInt64]) { lostJobs.formUnion(jobs) }
+    package mutating func lost(jobs: [UInt64]) { lostJobs.formUnion(jobs) }
 
-    mutating func began(_ request: QueueRequest) {}
+    package mutating func began(_ request: QueueRequest) {}
 
-    mutating func ended(
+    package mutating func ended(
         _ request: QueueRequest, _ answer: QueueAnswer?, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         guard case .received(let deliveries)? = answer else { return }
@@ -77,7 +79,7 @@ struct SourceChecker: QueueHistoryChecker {
 
     // MARK: The end of a run
 
-    mutating func finished(_ state: ReplicatedState) throws(Violation) {
+    package mutating func finished(_ state: ReplicatedState) throws(Violation) {
         guard let source = Self.source(in: state), var rooms = start else { return }
         for job in state.jobs(in: SourceWorkload.queue) {
             try add(job.id, job.body, group: job.group)

@@ -2,10 +2,10 @@
 ///
 /// It judges only while clients know the settings. `ModelChecker` reads them from the log, and judges
 /// every delivery.
-struct ThrottleChecker: QueueHistoryChecker {
-    static let name = "throttle"
+package struct ThrottleChecker: QueueHistoryChecker {
+    package static let name = "throttle"
     /// How many answers to receive requests were checked.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
     private struct Queue: Sendable {
         var changes = RequestSpan()
@@ -15,17 +15,19 @@ struct ThrottleChecker: QueueHistoryChecker {
         var deliveries: [(requestedAt: Instant, count: Int)] = []
     }
 
-    var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    package var pendingRequests: [OperationID: [QueueRequest]] = [:]
     private var queues: [String: Queue] = [:]
 
-    mutating func began(_ request: QueueRequest) {
+    package init() {}
+
+    package mutating func began(_ request: QueueRequest) {
         guard case .configure? = request.command else { return }
         var changes = queues[request.queue]?.changes ?? RequestSpan()
         changes.begin()
         queues[request.queue] = Queue(changes: changes)
     }
 
-    mutating func ended(
+    package mutating func ended(
         _ request: QueueRequest, _ answer: QueueAnswer?, _ client: ClientID, at now: Instant
     ) throws(Violation) {
         guard var queue = queues[request.queue] else { return }

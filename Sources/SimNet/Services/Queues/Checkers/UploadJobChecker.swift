@@ -3,10 +3,10 @@
 ///
 /// At the end, the jobs that workers have seen and those still in the queue must add up to the images
 /// that became complete while the source existed.
-struct UploadJobChecker: QueueHistoryChecker {
-    static let name = "upload-jobs"
+package struct UploadJobChecker: QueueHistoryChecker {
+    package static let name = "upload-jobs"
     /// How many uploads were checked.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
     private struct Upload: Sendable {
         let room: UniqueID?
@@ -15,7 +15,7 @@ struct UploadJobChecker: QueueHistoryChecker {
         var completions = 0
     }
 
-    var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    package var pendingRequests: [OperationID: [QueueRequest]] = [:]
     private var index = LogIndex.zero
     /// The complete images at `index`; nil until the source exists.
     private var complete: Set<String>?
@@ -23,9 +23,11 @@ struct UploadJobChecker: QueueHistoryChecker {
     private var jobs = OrderedMap<UInt64, SourceJob>()
     private var hasLostJobs = false
 
-    static func covers(_ queue: String) -> Bool { queue == UploadJobWorkload.queue }
+    package init() {}
 
-    mutating func stepped(_ id: NodeID, _ node: Node) {
+    package static func covers(_ queue: String) -> Bool { queue == UploadJobWorkload.queue }
+
+    package mutating func stepped(_ id: NodeID, _ node: Node) {
         guard node.base.state.services.followsRooms,
             node.base.state.applied.index > index,
             Self.source(in: node.state) != nil
@@ -40,18 +42,18 @@ struct UploadJobChecker: QueueHistoryChecker {
         complete = Set(images.map(\.key.text))
     }
 
-    mutating func lost(jobs: [UInt64]) { hasLostJobs = true }
+    package mutating func lost(jobs: [UInt64]) { hasLostJobs = true }
 
-    mutating func began(_ request: QueueRequest) {}
+    package mutating func began(_ request: QueueRequest) {}
 
-    mutating func ended(
+    package mutating func ended(
         _ request: QueueRequest, _ answer: QueueAnswer?, _ client: ClientID, at now: Instant
     ) {
         guard case .received(let deliveries)? = answer else { return }
         for delivery in deliveries { jobs[delivery.receipt.message] = SourceJob(delivery.body) }
     }
 
-    mutating func finished(_ state: ReplicatedState) throws(Violation) {
+    package mutating func finished(_ state: ReplicatedState) throws(Violation) {
         // Nothing tells which upload a lost job was about. `ModelChecker` knows.
         guard let source = Self.source(in: state), !hasLostJobs else { return }
         for job in state.jobs(in: UploadJobWorkload.queue) { jobs[job.id] = SourceJob(job.body) }

@@ -1,11 +1,11 @@
 // What lookups, lists and statistics must show.
 extension QueueModel {
-    func job(_ id: UInt64, in name: String) -> Job? {
+    package func job(_ id: UInt64, in name: String) -> Job? {
         queues.read(TextKey(name)) { queue in queue.index(of: id).map { queue.jobs[$0] } } ?? nil
     }
 
     /// The job that a worker holds with this receipt.
-    func job(heldWith receipt: QueueReceipt, in name: String) -> Job? {
+    package func job(heldWith receipt: QueueReceipt, in name: String) -> Job? {
         job(receipt.message, in: name).flatMap {
             $0.view.state == .active && $0.delivery == receipt.delivery ? $0 : nil
         }
@@ -13,11 +13,11 @@ extension QueueModel {
 
     /// The cluster time of an answer, derived from the age of the oldest message. Nil if the queue
     /// has no messages.
-    func time(of name: String, _ view: QueueView) -> ClusterTime? {
+    package func time(of name: String, _ view: QueueView) -> ClusterTime? {
         queues[TextKey(name)]?.oldest.map { $0 + view.oldest }
     }
 
-    func answer(_ query: QueueQuery, of name: String, at now: ClusterTime) -> QueueAnswer {
+    package func answer(_ query: QueueQuery, of name: String, at now: ClusterTime) -> QueueAnswer {
         let queue = queues[TextKey(name)] ?? Queue()
         switch query {
         case .state: return .state(queue.view(at: now))
@@ -72,7 +72,7 @@ extension QueueModel {
 }
 
 extension QueueModel.Queue {
-    func count(_ state: JobState) -> Int { jobs.count { $0.view.state == state } }
+    package func count(_ state: JobState) -> Int { jobs.count { $0.view.state == state } }
 
     /// When the oldest job that is not done was sent.
     fileprivate var oldest: ClusterTime? { jobs.first { $0.view.state != .done }?.view.sentAt }

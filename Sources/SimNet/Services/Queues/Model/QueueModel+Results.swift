@@ -1,5 +1,5 @@
 /// The results of jobs without `keep`, as one list.
-struct RecentResultsModel: Sendable {
+package struct RecentResultsModel: Sendable {
     private struct Result: Sendable {
         let queue: TextKey
         let job: JobView
@@ -9,13 +9,13 @@ struct RecentResultsModel: Sendable {
     /// In the order in which they finished.
     private var results: [Result] = []
 
-    var expiries: [ClusterTime] { results.compactMap(\.job.dueAt) }
+    package var expiries: [ClusterTime] { results.compactMap(\.job.dueAt) }
 
     func job(_ id: UInt64, in queue: TextKey) -> JobView? {
         results.first { $0.job.id == id && $0.queue == queue }?.job
     }
 
-    func queue(expiringAt time: ClusterTime) -> TextKey? {
+    package func queue(expiringAt time: ClusterTime) -> TextKey? {
         results.first { $0.job.dueAt == time }?.queue
     }
 
@@ -70,7 +70,7 @@ struct RecentResultsModel: Sendable {
 
 extension QueueModel {
     /// A job without `keep` that is done and has left its queue.
-    func recentResult(_ id: UInt64, in name: String) -> JobView? {
+    package func recentResult(_ id: UInt64, in name: String) -> JobView? {
         job(id, in: name) == nil ? recent.job(id, in: TextKey(name)) : nil
     }
 

@@ -1,6 +1,6 @@
 // Sources, as in "Jobs from rooms" of docs/building/Queues.md.
 extension QueueModel {
-    struct Source: Sendable {
+    package struct Source: Sendable {
         var progress: JobSource
         /// The events that each room has had since the source began to skip it, and whether the
         /// source had selected each of them.
@@ -39,7 +39,7 @@ extension QueueModel {
         }
     }
 
-    var hasSources: Bool { queues.values.contains { !$0.sources.isEmpty } }
+    package var hasSources: Bool { queues.values.contains { !$0.sources.isEmpty } }
 
     private var sources: [(queue: TextKey, id: TextKey, source: Source)] {
         queues.flatMap { name, queue in queue.sources.map { (name, $0.key, $0.value) } }
@@ -66,7 +66,7 @@ extension QueueModel {
     }
 
     /// Passes an event to its sources, those with the longest prefix first. Returns their queues.
-    mutating func react(
+    package mutating func react(
         to event: RoomChange, _ revocations: RevocationModel, _ entry: inout ModelEntry
     ) -> [TextKey] {
         let matching = sources.filter { $0.source.matches(event.roomName) }
@@ -212,11 +212,13 @@ extension QueueStep {
 }
 
 /// The revoked callers, whose sources skip events.
-struct RevocationModel: Sendable {
+package struct RevocationModel: Sendable {
     /// The latest issue time that is revoked, by issuer or caller.
-    private(set) var revoked = SortedMap<TextKey, WallTime>()
+    package private(set) var revoked = SortedMap<TextKey, WallTime>()
 
-    mutating func apply(_ command: RevocationCommand, to name: TextKey) {
+    package init() {}
+
+    package mutating func apply(_ command: RevocationCommand, to name: TextKey) {
         switch command {
         case .revoke: revoked[name] = WallTime(milliseconds: .max)
         case .revokeIssued(let time): revoked[name] = max(revoked[name] ?? time, time)

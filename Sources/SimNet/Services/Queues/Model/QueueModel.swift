@@ -1,16 +1,16 @@
 /// A simple reference model of queues, as described in `docs/building/Queues.md`.
 ///
 /// A queue is a few short lists without indexes. Every question is answered by scanning them.
-struct QueueModel: Sendable {
-    struct Job: Sendable {
+package struct QueueModel: Sendable {
+    package struct Job: Sendable {
         /// What a lookup shows.
-        var view: JobView
+        package var view: JobView
         let options: JobOptions
         var readySince: ClusterTime
         /// The number of the latest delivery.
         var delivery: UInt64 = 0
         /// The command that received it. Nil once the worker has extended the visibility timeout.
-        var receiver: CommandID?
+        package var receiver: CommandID?
         /// The latest delivery was provisional, and is not confirmed.
         var isProvisional = false
         /// The last duration of its lease that took effect.
@@ -30,7 +30,7 @@ struct QueueModel: Sendable {
 
         var isFinished: Bool { view.state == .dead || view.state == .done }
 
-        var details: DeliveryDetails {
+        package var details: DeliveryDetails {
             var details = DeliveryDetails(
                 attempts: view.attempts, options: options, origin: view.origin)
             details.name = view.name
@@ -46,10 +46,10 @@ struct QueueModel: Sendable {
         var expiresAt: ClusterTime
     }
 
-    struct Key: Sendable {
+    package struct Key: Sendable {
         let text: String
         let message: UInt64
-        let expiresAt: ClusterTime
+        package let expiresAt: ClusterTime
     }
 
     /// Blocks the group of a canceled job whose worker may still be running.
@@ -59,22 +59,22 @@ struct QueueModel: Sendable {
         let expiresAt: ClusterTime
     }
 
-    struct Queue: Sendable {
+    package struct Queue: Sendable {
         /// In order of ID.
-        var jobs: [Job] = []
+        package var jobs: [Job] = []
         var consumers: [Waiter<ReceiveOptions>] = []
         var watchers: [Waiter<UInt64>] = []
-        var keys: [Key] = []
+        package var keys: [Key] = []
         var holds: [Hold] = []
-        var schedules = SortedMap<TextKey, JobSchedule>()
-        var sources = SortedMap<TextKey, Source>()
+        package var schedules = SortedMap<TextKey, JobSchedule>()
+        package var sources = SortedMap<TextKey, Source>()
         var settings = QueueSettings()
         /// The deliveries that count against the rate, each slot as of its last delivery.
         var window: [(last: ClusterTime, count: Int)] = []
         var totals = QueueTotals()
         /// When a queue with nothing but totals disappears.
         var idleUntil: ClusterTime?
-        var nextExpiry: ClusterTime?
+        package var nextExpiry: ClusterTime?
 
         var isIdle: Bool {
             jobs.isEmpty && consumers.isEmpty && keys.isEmpty && holds.isEmpty && schedules.isEmpty
@@ -99,12 +99,14 @@ struct QueueModel: Sendable {
         }
     }
 
-    private(set) var queues = SortedMap<TextKey, Queue>()
-    var recent = RecentResultsModel()
+    package private(set) var queues = SortedMap<TextKey, Queue>()
+    package var recent = RecentResultsModel()
     private var lastNumber: UInt64 = 0
     private var sourceAllowance: UInt64?
 
-    mutating func apply(
+    package init() {}
+
+    package mutating func apply(
         _ command: QueueCommand, to name: String, by commandID: CommandID, _ entry: inout ModelEntry
     ) -> ExpectedOutcome<QueueAnswer> {
         if case .putSource(let id, let definition, _, let moderated) = command,
@@ -134,16 +136,21 @@ struct QueueModel: Sendable {
 
     /// Cancels a wait, or returns the messages of a worker that disconnected before it got its
     /// answer. Such a delivery does not count as an attempt.
-    mutating func cancel(_ commandID: CommandID, of name: String, _ entry: inout ModelEntry) {
+    package mutating func cancel(_ commandID: CommandID, of name: String, _ entry: inout ModelEntry)
+    {
         change(TextKey(name), &entry) { $0.cancel(commandID) }
     }
 
+    package mutating func giveUp(_ jobs: PayloadUsers, _ entry: inout ModelEntry) {
+        change(TextKey(jobs.key), &entry) { $0.giveUp(jobs) }
+    }
+
     /// When the next delay, delivery, wait, key, kept job or result expires, or a rate limit opens.
-    var nextExpiry: ClusterTime? { earliest(nextExpiryInQueues, recent.expiries.min()) }
+    package var nextExpiry: ClusterTime? { earliest(nextExpiryInQueues, recent.expiries.min()) }
     private var nextExpiryInQueues: ClusterTime? { queues.values.compactMap(\.nextExpiry).min() }
 
     /// Expires what is due, one queue at a time, until the entry has done its share of work.
-    mutating func expire(_ entry: inout ModelEntry) {
+    package mutating func expire(_ entry: inout ModelEntry) {
         var expiries = entry.limits.queueWorkPerEntry
         var deliveries = entry.limits.queueWorkPerEntry
         while expiries > 0, deliveries > 0, let time = nextExpiryInQueues, time <= entry.stamp,

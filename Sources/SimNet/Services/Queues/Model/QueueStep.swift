@@ -482,7 +482,7 @@ extension QueueModel.Job {
 
 extension JobView {
     /// The job as sessions store it.
-    var withoutBody: JobView {
+    package var withoutBody: JobView {
         var view = self
         view.body = nil
         return view

@@ -11,7 +11,7 @@ struct MixedQueueWorkload: ServiceWorkload {
 
     init(_ options: WorkloadOptions, _ id: ClientID) {
         var options = options
-        options.keys = [0, 0, 1].map { BatchWorkload.sharedNames[$0] }
+        options.keys = [0, 0, 1].map { BatchKeys.shared[$0] }
         base = QueueWorkload(options, id)
     }
 

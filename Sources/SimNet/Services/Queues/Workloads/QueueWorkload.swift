@@ -1,6 +1,6 @@
 /// Sends jobs to a few queues and processes those that it receives, sometimes badly. It also acts as
 /// an operator, who looks jobs up, cancels and retries them, throttles queues and keeps schedules.
-struct QueueWorkload: ServiceWorkload {
+package struct QueueWorkload: ServiceWorkload {
     /// Something that belongs to a queue.
     struct Item<Value: Equatable & Sendable>: Equatable, Sendable {
         let queue: String
@@ -33,18 +33,20 @@ struct QueueWorkload: ServiceWorkload {
     /// It has also received and acknowledged a message.
     private var hasAcknowledged = false
 
-    init(_ options: WorkloadOptions, _ id: ClientID) {
+    package init(_ options: WorkloadOptions, _ id: ClientID) {
         tag = options.tag ?? "c\(id.rawValue)"
         self.options = options
         sendsReceiptLists = id.rawValue % 2 == 0 && !options.mayMeetOldNodes
     }
 
     /// Shows that a message can be sent, received and acknowledged.
-    var isSatisfied: Bool { hasSent && hasAcknowledged }
+    package var isSatisfied: Bool { hasSent && hasAcknowledged }
 
     // MARK: Requests
 
-    mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
+    package mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng)
+        -> ServiceMessage
+    {
         let text = "\(tag).\(operation)"
         if isQuiescing { return finalRequest(text) }
         if let request = followUp.take(), prng.chance(2, in: 3) { return request }
@@ -227,7 +229,7 @@ struct QueueWorkload: ServiceWorkload {
 
     // MARK: Answers
 
-    mutating func accept(
+    package mutating func accept(
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
         if request.isQuery {

@@ -1,0 +1,4 @@
+extension String {
+    /// Compares the bytes, whereas `==` treats canonically equivalent strings as equal.
+    public func hasSameBytes(_ other: String) -> Bool { TextKey(self) == TextKey(other) }
+}
