@@ -145,7 +145,7 @@ def write_sources(folder: pathlib.Path, mutants: dict[int, Site], count: int, li
         for attribute, generics, left, right in OPERANDS
     )
     changed["Sources/Protocols/Kernel/Mutant.swift"] = RUNTIME % (limit + 1) + comparisons + "}\n"
-    changed["Sources/bins/parley-sim/MutantSwitch.swift"] = SWITCH % "\n".join(
+    changed["Sources/bins/parley-sim/Planted/MutantSwitch.swift"] = SWITCH % "\n".join(
         f"        MutantSite(number: {number}, location: {literal(f'{site.file}:{site.line()}')}, "
         f"change: {literal(site.change())}),"
         for number, site in list(mutants.items())[:count]

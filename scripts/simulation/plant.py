@@ -175,7 +175,7 @@ def replaced_files(bugs: list[Bug]) -> dict[str, str]:
         )
         for bug in bugs
     )
-    return planted_sources(bugs) | {"Sources/bins/parley-sim/Plant.swift": PLANT % rows}
+    return planted_sources(bugs) | {"Sources/bins/parley-sim/Planted/Plant.swift": PLANT % rows}
 
 
 def copy(bugs: list[Bug], folder: pathlib.Path) -> None:
