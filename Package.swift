@@ -5,7 +5,7 @@ import PackageDescription
 enum DebugBuild {
     /// The pure modules, so that plain `swift test` can run thousands of seeds.
     case optimized
-    /// Only the base: the kernel, Raft, the log and the simulator's engine. For `make up` and `make test`.
+    /// The low layers: the kernel, Raft, the log and the simulator's engine. For `make up` and `make test`.
     case quick
     /// Nothing, and there is full debug information. For a debugger.
     case plain
@@ -21,11 +21,11 @@ let wholeModule = ["-wmo", "-disable-batch-mode", "-num-threads", "2"]
 let lineTables = ["-Xfrontend", "-gline-tables-only"]
 
 /// The flags for a debug build of a module that seeds or nodes spend much of their time in.
-func debugOptimization(_ flags: [String] = [], isBase: Bool = false) -> SwiftSetting {
+func debugOptimization(_ flags: [String] = [], isLowLayer: Bool = false) -> SwiftSetting {
     let optimization =
         switch debugBuild {
         case .optimized: ["-O"] + lineTables + wholeModule + flags
-        case .quick where isBase: ["-O"] + flags
+        case .quick where isLowLayer: ["-O"] + flags
         case .quick, .plain: [String]()
         }
     return .unsafeFlags(optimization, .when(configuration: .debug))
@@ -78,17 +78,17 @@ func location(_ folder: String, services: String) -> (path: String, sources: [St
 /// - Parameters:
 ///   - inlines: Other modules may inline and specialize this module's functions. Without that, no
 ///     edit of a function body recompiles another module.
-///   - isBase: The quick build optimizes it too.
+///   - isLowLayer: The quick build optimizes it too.
 func pure(
     _ name: String, _ folder: String, uses: String = "", services: String = "",
-    inlines: Bool = true, isBase: Bool = false
+    inlines: Bool = true, isLowLayer: Bool = false
 ) -> Target {
     let (path, sources) = location(folder, services: services)
     let flags = [inlines ? "-cross-module-optimization" : "-disable-cmo"]
     return .target(
         name: name, dependencies: targets(uses), path: path, sources: sources,
         swiftSettings: [
-            debugOptimization(flags, isBase: isBase),
+            debugOptimization(flags, isLowLayer: isLowLayer),
             .unsafeFlags(flags, .when(configuration: .release)),
         ])
 }
@@ -149,15 +149,15 @@ func c(_ name: String, _ path: String, uses: String = "", links: [String] = []) 
 // swift-format-ignore
 var modules: [Target] = [
     // `Machine`, time, IDs, binary encoding, the JSON writer, collections.
-    pure("ParleyKernel", "Protocols/Kernel", isBase: true),
+    pure("ParleyKernel", "Protocols/Kernel", isLowLayer: true),
     // `HostMachine`: the contract between a user's machine and its host.
-    pure("ParleyHost", "Protocols/UserMachines/HostMachine", uses: "ParleyKernel", isBase: true),
+    pure("ParleyHost", "Protocols/UserMachines/HostMachine", uses: "ParleyKernel", isLowLayer: true),
     // Consensus and its messages.
-    pure("ParleyRaft", "Protocols/Consensus/Raft", uses: "ParleyKernel", isBase: true),
+    pure("ParleyRaft", "Protocols/Consensus/Raft", uses: "ParleyKernel", isLowLayer: true),
     // Log and snapshot files, recovery.
-    pure("ParleyLog", "Protocols/Consensus/Log", uses: "ParleyRaft", isBase: true),
+    pure("ParleyLog", "Protocols/Consensus/Log", uses: "ParleyRaft", isLowLayer: true),
     // `Replicated`: Raft and its log around a user's state machine.
-    pure("ParleyReplication", "Protocols/UserMachines/Replicated", uses: "ParleyHost ParleyLog", isBase: true),
+    pure("ParleyReplication", "Protocols/UserMachines/Replicated", uses: "ParleyHost ParleyLog", isLowLayer: true),
     // HTTP/1.1, WebSocket, the state of a client connection.
     pure("ParleyWeb", "Protocols/Edge/Web", uses: "ParleyKernel"),
     // XML-RPC values.
@@ -194,11 +194,11 @@ var modules: [Target] = [
     pure("Protocols", "Protocols/Exports", uses: "ParleyEdge"),
 
     // The engine: event queue, hosts, links, disks, clocks, fault plans, shrinking, report data.
-    pure("SimEngine", "SimNet/Engine", uses: "ParleyKernel", isBase: true),
+    pure("SimEngine", "SimNet/Engine", uses: "ParleyKernel", isLowLayer: true),
     // `Simulation`: runs and checks any `HostMachine`.
-    pure("SimHost", "SimNet/UserMachines", uses: "SimEngine ParleyHost", isBase: true),
+    pure("SimHost", "SimNet/UserMachines", uses: "SimEngine ParleyHost", isLowLayer: true),
     // Consensus checkers.
-    pure("SimRaft", "SimNet/Consensus/Checkers", uses: "SimEngine ParleyRaft", isBase: true),
+    pure("SimRaft", "SimNet/Consensus/Checkers", uses: "SimEngine ParleyRaft", isLowLayer: true),
     // Exhaustive search.
     pure("SimExplore", "SimNet/Consensus/Explore", uses: "SimRaft", inlines: false),
     // What the workloads, models and checkers of all services share.

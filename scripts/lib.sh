@@ -182,7 +182,7 @@ plan_debug_build() {
     fi
 }
 
-# build_quick OPTION...: runs `swift build` for $quick, in which only the base is optimized. That takes a
+# build_quick OPTION...: runs `swift build` for $quick, in which only the low layers are optimized. That takes a
 # fraction of the time, but the programs are slow. SwiftPM never has a terminal here, so its options stay the
 # same and all callers share the objects.
 build_quick() {
