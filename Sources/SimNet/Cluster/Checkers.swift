@@ -28,7 +28,7 @@ public struct Checkers: Sendable {
     private var services: [any ServiceChecker] = makeServiceCheckers()
     private var bulks = BulkHistory()
     /// The world sets its `limits`, which determine how long message IDs are remembered.
-    var chat = ChatChecker()
+    var chat = FanOutChecker()
     private var conversation = ConversationChecker()
     private var clusterTime: ClusterTimeChecker
     var calendar: CalendarChecker
@@ -96,7 +96,7 @@ public struct Checkers: Sendable {
             snapshotTransfer, calendar,
         ]
         return first.map { (type(of: $0).name, $0.exercised) } + [
-            (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
+            (ModelChecker.name, modelChecker?.exercised ?? 0), (FanOutChecker.name, chat.exercised),
             ("answers", answersChecked),
         ]
     }

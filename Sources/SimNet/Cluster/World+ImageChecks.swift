@@ -27,7 +27,7 @@ struct ImageChecks: Sendable {
 // Compares the image files with the log, and with what clients were told. The expected bytes follow
 // from an image's ID, and from which of its two files a client has sent; see `imageContent`.
 extension World {
-    mutating func failImages(_ message: String) { fail(ImageChecker.name, message) }
+    mutating func failImages(_ message: String) { fail(UploadChecker.name, message) }
 
     // MARK: Files
 
@@ -218,14 +218,14 @@ extension World {
         if let host = core.first, options.keysOutlastRun {
             let ids = nodes[host].base.state.images.table.values.map(\.key.text).filter(
                 isSimulatedImage)
-            try ImageChecker.require(
+            try UploadChecker.require(
                 Set(ids.map(uploadName)).count == ids.count,
                 "a repeated POST has made two of \(ids)")
         }
         for case .images(let client) in clients where !core.isEmpty {
             for image in client.images
             where image.isComplete && !image.isShared && !imageChecks.givenUp.contains(image.id) {
-                try ImageChecker.require(
+                try UploadChecker.require(
                     nodes[core[0]].state.images[image.id]?.isComplete == true
                         && core.contains { hasHad(image.length, of: image.id, $0) },
                     "image \(image.id) was complete, but no node has it any more")

@@ -144,7 +144,7 @@ extension World {
     }
 
     private func imageWork(_ core: [Int]) -> [RemainingWork] {
-        guard !checkers.isMuted(ImageChecker.name) else { return [] }
+        guard !checkers.isMuted(UploadChecker.name) else { return [] }
         let members = core.filter { nodes[$0].members.contains(hosts[$0].id) }
         let missing = members.flatMap { host in
             nodes[host].base.state.images.missing(at: hosts[host].id)

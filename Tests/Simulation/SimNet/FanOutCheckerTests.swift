@@ -32,7 +32,7 @@ private func acknowledged(_ sequence: UInt64, _ name: String, id: UInt64? = nil)
 
 /// True if the checker accepts what the clients saw, in this order.
 private func passes(_ history: [(Int, Observation)]) -> Bool {
-    var chat = ChatChecker()
+    var chat = FanOutChecker()
     do {
         for (client, observation) in history {
             try chat.observed(ClientID(client), observation, at: .zero)
@@ -49,7 +49,7 @@ private let opening: [(Int, Observation)] = [
 ]
 
 @Suite("The chat checker")
-struct ChatCheckerTests {
+struct FanOutCheckerTests {
     @Test("a single order seen by all clients, across a reconnect, is not a violation")
     func goodHistory() {
         #expect(
@@ -122,7 +122,7 @@ struct ChatCheckerTests {
 
     @Test("a history that lost an acknowledged message is detected, but a trimmed one is not")
     func lostAtTheEnd() throws {
-        var chat = ChatChecker()
+        var chat = FanOutChecker()
         for (client, observation) in opening
             + [(0, received(1, "a")), (0, received(2, "b")), (0, acknowledged(2, "b"))]
         {

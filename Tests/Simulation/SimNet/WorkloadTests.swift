@@ -42,7 +42,7 @@ private struct WorkloadHarness {
     /// Every delivery takes the same time, so the queue stays sorted.
     var queue: [(at: Instant, Delivery)] = []
     var delivered = 0
-    var chat = ChatChecker()
+    var chat = FanOutChecker()
     var registers = LinearizabilityChecker()
     var kinds: [String: Int] = [:]
     var isCalm = false

@@ -1,3 +1,4 @@
+// Tries a run's requests with other tokens. It steps only a copy of the node.
 extension AccessChecker {
     private static let connection = ConnectionID(slot: 1 << 20, generation: 1)
 

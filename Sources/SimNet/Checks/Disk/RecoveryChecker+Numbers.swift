@@ -1,4 +1,5 @@
-// Judges the fences and versions that clients receive from any of the clusters of a run.
+// Judges the fences and versions that clients receive from any of the clusters of a run. It changes
+// only what the checker remembers of clusters and clients.
 extension RecoveryChecker {
     /// A sequence of numbers that must rise: the fences of a lock, or the versions of a key.
     struct Counter: Hashable, Sendable {

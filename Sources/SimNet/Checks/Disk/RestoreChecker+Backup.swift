@@ -1,4 +1,4 @@
-// Founding a new cluster from a backup.
+// Founding a new cluster from a backup. It works on copies of the state.
 extension RestoreChecker {
     /// The new cluster must have all data of the old one. Every number that it issues, such as a
     /// fence, must exceed any that the old cluster could have issued after the backup.

@@ -1,4 +1,5 @@
-// Each request gets exactly one answer, of the right kind and with correct content.
+// Each request gets exactly one answer, of the right kind and with correct content. It removes the
+// answered requests, and records `issuedSessions`.
 extension ModelChecker {
     /// Checks a message that a node sends to one connection.
     mutating func answer(

@@ -1,5 +1,6 @@
 // A command is executed at most once for each time that a client sent it, and never if the node
-// said that nothing was done.
+// said that nothing was done. It keeps `openAttempts`, and empties the model's lists of executed
+// and canceled commands.
 extension ModelChecker {
     mutating func recordAttempt(_ request: ClientRequest) {
         guard case .service(let message, _) = request else { return }

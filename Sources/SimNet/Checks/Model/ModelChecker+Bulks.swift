@@ -1,4 +1,5 @@
-// Each operation of a bulk is judged like a separate request.
+// Each operation of a bulk is judged like a separate request. It closes the attempts of refused
+// operations.
 extension ModelChecker {
     /// Checks which operations were refused as invalid, and records that refused ones must never be
     /// executed. `AccessChecker` judges errors about tokens when they are decided.

@@ -1,4 +1,4 @@
-// Passes a step to chat's observers, and compares the rooms with the `RoomModel`.
+// Passes a step to chat's observers, and compares the rooms with the `RoomModel`. It keeps `chat`.
 extension ModelChecker {
     /// What the checker knows about chat on all nodes.
     struct ChatState: Sendable {

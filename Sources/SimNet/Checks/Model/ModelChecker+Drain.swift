@@ -1,4 +1,4 @@
-// The obligations of a draining node toward its clients.
+// The obligations of a draining node toward its clients. It changes nothing.
 extension ModelChecker {
     /// How long a draining node waits for pending requests after it has visited all connections
     /// (docs/operating/Upgrading.md).

@@ -1,4 +1,5 @@
-// A block of which no copy is left costs the jobs or messages in it, and nothing else.
+// A block of which no copy is left costs the jobs or messages in it, and nothing else. It records
+// the losses in the model.
 extension ModelChecker {
     /// What the checkers of clients' observations must know about such a block.
     package enum Loss: Sendable {

@@ -1,4 +1,5 @@
-// Compares the answers and the state of services with the model.
+// Compares the answers and the state of services with the model. It empties the model's list of
+// expected answers.
 extension ModelChecker {
     /// Checks the outcomes that the state recorded for the commands applied in this step, including
     /// those without a waiting client.
@@ -40,8 +41,8 @@ extension ModelChecker {
         queries += queueQueries + [.images(.list, ""), .images(.uploads, "")]
         queries += model.services.images.images.keys.map { .images(.state, $0.text) }
         queries.append(ServiceMessage(Cache.self, "", query: CacheQuery.list))
-        queries += model.services.cache.keys.map { .cached($0.text) }
-        queries += model.services.registers.keys.map {
+        queries += model.services.cache.contents.values.keys.map { .cached($0.text) }
+        queries += model.services.registers.values.keys.map {
             ServiceMessage(Registers.self, $0.text, query: Nothing())
         }
         let tables = model.services.tables

@@ -1,4 +1,4 @@
-// Compares queues with the `QueueModel`.
+// Compares queues with the `QueueModel`. It changes nothing.
 extension ModelChecker {
     /// Queries that together show everything in the model's queues.
     var queueQueries: [ServiceMessage] {

@@ -1,3 +1,4 @@
+// Tells the check of liveness what the model still waits for. It changes nothing.
 extension ModelChecker {
     /// What these nodes still owe their clients, and what has expired but is still there.
     package func remainingWork(of nodes: [NodeID]) -> [RemainingWork] {

@@ -1,4 +1,5 @@
-// Answers to service clients must agree with the outcomes of their commands and with the log.
+// Answers to service clients must agree with the outcomes of their commands and with the log. It
+// keeps `outcomes`.
 extension ModelChecker {
     /// The outcome of a command, according to the log.
     struct CommandOutcome: Sendable {

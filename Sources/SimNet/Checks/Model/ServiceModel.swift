@@ -1,17 +1,14 @@
-/// The reference model of locks, queues, the cache, registers and batches. It computes the expected
-/// answer to each command in the log.
+/// Computes the expected answer to each command in the log, from the models of the single services.
+///
+/// It has the rules that span services: batches, bulks, calls, waits and the order of expiry.
 struct ServiceModel: Sendable {
     var locks = LockModel()
     private(set) var queues = QueueModel()
     var images = ImageModel()
     /// It is here because a batch may roll it back.
     var rooms: RoomModel
-    private(set) var cache = SortedMap<TextKey, CachedValue>()
-    /// The values that have ended, but are not removed yet. They count as absent.
-    private(set) var endedValues = SortedMap<TextKey, CachedValue>()
-    private var lastCacheVersion: UInt64 = 0
-    private var removals = RemovalModel()
-    private(set) var registers = SortedMap<TextKey, RegisterValue>()
+    private(set) var cache = CacheModel()
+    private(set) var registers = RegisterModel()
     /// The answers to batches with an idempotency key.
     private var keyedBatches = SortedMap<TextKey, KeyedBatch>()
     private var calls = CallModel()
@@ -68,12 +65,7 @@ struct ServiceModel: Sendable {
         entry.version = images.version
         entry.downtime = downtime
         entry.settled = []
-        guard hidesEndedValues else { return }
-        for (key, value) in cache where value.end.map({ $0 <= entry.calendarTime }) == true {
-            endedValues[key] = value
-            cache[key] = nil
-            lastExpiry = index
-        }
+        if hidesEndedValues, cache.hideEndedValues(at: entry.calendarTime) { lastExpiry = index }
     }
 
     /// Finishes an entry by recording the answers that it produced for waiting commands.
@@ -240,12 +232,11 @@ struct ServiceModel: Sendable {
             return if case .failed = answer { .refused(bytes) } else { .done(bytes) }
         }
         if let change = command.command(to: Cache.self) {
-            let key = TextKey(command.key)
-            defer { if cache.contains(key) { endedValues[key] = nil } }
-            return apply(change, to: key).encoded
+            return cache.apply(change, to: TextKey(command.key), entry, version: images.version)
+                .encoded
         }
         if let change = command.command(to: Registers.self) {
-            return apply(change, to: TextKey(command.key)).encoded
+            return registers.apply(change, to: TextKey(command.key), entry).encoded
         }
         return .waiting
     }
@@ -260,77 +251,6 @@ struct ServiceModel: Sendable {
         }
         rooms.report(.attachment, in: number, user: "")
         rooms.reported[rooms.reported.count - 1].upload = upload
-    }
-
-    /// Each write gets a version that is higher than all earlier ones in the whole cache.
-    private mutating func apply(
-        _ command: CacheCommand, to key: TextKey
-    ) -> ExpectedOutcome<CacheAnswer> {
-        let current = cache[key]?.version ?? 0
-        switch command {
-        case .put(let value, let expected, let lifetime):
-            guard expected ?? current == current else {
-                return .refused(.changed(version: current))
-            }
-            let version = nextCacheVersion()
-            cache[key] = CachedValue(
-                value, version: version, end: lifetime.map { entry.calendarTime + $0 })
-            return .done(.written(version: version))
-        case .remove(let expected):
-            guard expected ?? current == current else {
-                return .refused(.changed(version: current))
-            }
-            let isRecorded = images.version.supports(.recentRemovals)
-            guard current > 0 || isRecorded else { return .refused(.absent) }
-            cache[key] = nil
-            endedValues[key] = nil
-            let version = nextCacheVersion()
-            if isRecorded { removals.versions[key] = version }
-            return current > 0 ? .done(.removed(version: version)) : .refused(.absent)
-        case .fill(let value, let miss, let lifetime):
-            let isOutdated =
-                miss > lastCacheVersion || endedValues[key]?.version ?? 0 > miss
-                || removals.outdates(key, missedAt: miss, limit: entry.limits.cacheRemovals)
-            guard current > 0 || !isOutdated else { return .refused(.outdated) }
-            return apply(.put(value, ifVersion: 0, life: lifetime), to: key)
-        case .increment(let amount, let lifetime):
-            // A value whose time is up counts as missing, even if no entry has removed it yet.
-            let value = cache[key].flatMap {
-                $0.end ?? .init(nanoseconds: .max) > entry.calendarTime ? $0 : nil
-            }
-            guard let old = value.map({ Int(String(decoding: $0.bytes, as: UTF8.self)) }) ?? 0
-            else {
-                return .refused(.notInteger)
-            }
-            let (sum, isOverflow) = old.addingReportingOverflow(amount)
-            guard !isOverflow else { return .refused(.overflow) }
-            let takesLifetime = value == nil || images.version.supports(.lifetimeByIncrement)
-            let end = value?.end ?? (takesLifetime ? lifetime.map { entry.calendarTime + $0 } : nil)
-            let version = nextCacheVersion()
-            cache[key] = CachedValue(Array("\(sum)".utf8), version: version, end: end)
-            return .done(
-                .incremented(sum, version: version, life: end.map { $0 - entry.calendarTime }))
-        }
-    }
-
-    private mutating func nextCacheVersion() -> UInt64 {
-        lastCacheVersion = max(lastCacheVersion + 1, entry.fence)
-        return lastCacheVersion
-    }
-
-    /// A register's version counts its writes.
-    private mutating func apply(
-        _ command: RegisterOperation, to key: TextKey
-    ) -> ExpectedOutcome<RegisterAnswer> {
-        let current = registers[key] ?? RegisterValue()
-        let next = entry.number(after: current.version)
-        switch command {
-        case .set(let value): registers[key] = RegisterValue(value: value, version: next)
-        case .compareAndSet(let expected, let value):
-            guard expected == current.version else { return .refused(.mismatch(current)) }
-            registers[key] = RegisterValue(value: value, version: next)
-        }
-        return .done(.written(version: next))
     }
 
     /// Executes all commands or none. A batch with an idempotency key is executed once. The key is
@@ -462,16 +382,11 @@ struct ServiceModel: Sendable {
 
     /// When the next lease, wait, cache value or idempotency key expires.
     var nextExpiry: ClusterTime? {
-        let dates = valueEnds.map(\.0) + [images.nextExpiry, rooms.restrictionEnds.first?.time]
+        let dates = cache.ends.map(\.0) + [images.nextExpiry, rooms.restrictionEnds.first?.time]
         let expiries = [
             locks.nextExpiry, queues.nextExpiry, keyedBatches.map(\.value.expiresAt).min(),
         ]
         return (expiries + dates.map(clusterTime)).compactMap { $0 }.min()
-    }
-
-    /// The calendar times at which values are to be removed.
-    private var valueEnds: [(ClusterTime?, TextKey)] {
-        (Array(cache) + Array(endedValues)).map { ($0.value.end, $0.key) }
     }
 
     private func clusterTime(of calendarTime: ClusterTime?) -> ClusterTime? {
@@ -487,7 +402,7 @@ struct ServiceModel: Sendable {
             (Locks.name, lock?.key),
             (Queues.name, queues.queues.first { $0.value.nextExpiry == time }?.key),
             (Queues.name, queues.recent.queue(expiringAt: time)),
-            (Cache.name, valueEnds.first { clusterTime(of: $0.0) == time }?.1),
+            (Cache.name, cache.ends.first { clusterTime(of: $0.0) == time }?.1),
             ("the idempotency key", keyedBatches.first { $0.value.expiresAt == time }?.key),
             (Images.name, images.expiries.first { clusterTime(of: $0.0) == time }?.1),
         ]
@@ -508,12 +423,8 @@ struct ServiceModel: Sendable {
             }
         }
         images.expire(stalled: due(images.expiries, at: entry.calendarTime))
-        for key in due(valueEnds, at: entry.calendarTime) {
-            if images.version.supports(.recentRemovals) {
-                removals.versions[key] = (cache[key] ?? endedValues[key])?.version
-            }
-            cache[key] = nil
-            endedValues[key] = nil
+        for key in due(cache.ends, at: entry.calendarTime) {
+            cache.expire(key, version: images.version)
         }
         rooms.expireRestrictions()
         runSources()
@@ -522,7 +433,7 @@ struct ServiceModel: Sendable {
     /// How many leases, waits, delays, values and keys have expired, but are not removed yet.
     var overdueCount: Int {
         guard let next = nextExpiry, next <= entry.stamp else { return 0 }
-        var times = (images.expiries + valueEnds).map { clusterTime(of: $0.0) }
+        var times = (images.expiries + cache.ends).map { clusterTime(of: $0.0) }
         times += keyedBatches.values.map(\.expiresAt)
         times += queues.recent.expiries
         times += rooms.restrictionEnds.map { clusterTime(of: $0.time) }
@@ -570,9 +481,8 @@ struct ServiceModel: Sendable {
 
     var tables: ServiceTables {
         ServiceTables(
-            locks: locks, queues: queues, images: images, cache: cache,
-            lastCacheVersion: lastCacheVersion, endedValues: endedValues, registers: registers,
-            downtime: entry.downtime)
+            locks: locks, queues: queues, images: images, cache: cache.contents,
+            registers: registers, downtime: entry.downtime)
     }
 
     /// Those of `answers` that no later one has replaced, as the end of a wait or a bulk does.

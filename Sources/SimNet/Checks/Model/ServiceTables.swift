@@ -3,10 +3,8 @@ struct ServiceTables: Sendable {
     let locks: LockModel
     let queues: QueueModel
     let images: ImageModel
-    let cache: SortedMap<TextKey, CachedValue>
-    let lastCacheVersion: UInt64
-    let endedValues: SortedMap<TextKey, CachedValue>
-    let registers: SortedMap<TextKey, RegisterValue>
+    let cache: CacheModel.Contents
+    let registers: RegisterModel
     let downtime: Interval
 
     /// The cluster time at which a query was answered, if the answer reveals it. It is known to be
@@ -48,25 +46,19 @@ struct ServiceTables: Sendable {
             return request.answer(
                 images.answer(query, of: TextKey(request.key), at: now + downtime).encoded())
         case Cache.number where request.isListQuery:
-            // A page is shorter by the values that have ended.
-            let keys = (cache.keys + endedValues.keys).filter { $0 >= TextKey(request.key) }
-                .sorted()
-            let limit = locks.limits.cacheKeysPerPage
-            let page = keys.prefix(limit).compactMap { key in
-                cache[key].map { CachedKey(key.text, $0) }
-            }
-            let next = keys.dropFirst(limit).first?.text
-            return request.answer(CacheAnswer.list(page, next: next, at: now + downtime).encoded())
+            let page = cache.list(
+                from: TextKey(request.key), limit: locks.limits.cacheKeysPerPage, at: now + downtime
+            )
+            return request.answer(page.encoded())
         case Cache.number where request.body == CacheQuery.invalidation.encoded():
             return request.answer(CacheAnswer.current.encoded())
         case Cache.number:
             guard (try? CacheQuery(decoding: request.body)) != nil else { return nil }
             let hasVersion = request.isLoadQuery && images.version.supports(.recentRemovals)
-            let miss: CacheAnswer = hasVersion ? .missed(version: lastCacheVersion) : .absent
-            let value = cache[TextKey(request.key)].map { CacheAnswer.value($0) }
-            return request.answer((value ?? miss).encoded())
+            let value = cache.value(of: TextKey(request.key), hasVersion: hasVersion)
+            return request.answer(value.encoded())
         case Registers.number:
-            let value = registers[TextKey(request.key)] ?? RegisterValue()
+            let value = registers.values[TextKey(request.key)] ?? RegisterValue()
             return request.answer(RegisterAnswer.value(value).encoded())
         default: return nil
         }

@@ -1,4 +1,5 @@
-// Sessions ensure that each command is executed at most once.
+// Sessions ensure that each command is executed at most once. This file opens and ends the model's
+// sessions, and releases what they hold in the services.
 extension StateModel {
     struct OpenSession: Sendable {
         let id: SessionID

@@ -15,7 +15,7 @@ public struct ClusterCheckers: Sendable {
     package var isClosed: [Bool]
     /// The most advanced state of each cluster.
     private(set) var states: [ReplicatedState]
-    private var chat = ChatChecker()
+    private var chat = FanOutChecker()
     private var conversation = ConversationChecker()
     /// The messages of each room by number, as its host has them.
     private var originals: [UniqueID: [UInt64: ChatMessage]] = [:]
@@ -38,7 +38,7 @@ public struct ClusterCheckers: Sendable {
 
     /// The number of client observations that were compared with others.
     package var observationCounts: [(name: String, count: Int)] {
-        [(ChatChecker.name, chat.exercised), (ConversationChecker.name, conversation.exercised)]
+        [(FanOutChecker.name, chat.exercised), (ConversationChecker.name, conversation.exercised)]
     }
 
     // MARK: Mirrors

@@ -21,7 +21,7 @@ package let serviceSimulations = [
 /// `ImageClient`.
 package func makeServiceCheckers() -> [any ServiceChecker] {
     serviceSimulations.map { $0.makeChecker() } + [
-        ImageChecker(), WaiterChecker(), JobChecker(), GroupChecker(), ThrottleChecker(),
+        UploadChecker(), WaiterChecker(), JobChecker(), GroupChecker(), ThrottleChecker(),
         AttemptChecker(), RetryChecker(),
         ScheduleChecker(), SourceChecker(), KeyChecker(), CounterChecker(), UploadJobChecker(),
         LoadChecker(),

@@ -1,3 +1,5 @@
+// The bytes of simulated images, as pure functions of their IDs.
+
 /// A stand-in for SHA-256, because the simulator does not link a cryptography library.
 package func imageHash(of bytes: [UInt8]) -> [UInt8] {
     var writer = ByteWriter(capacity: 32)

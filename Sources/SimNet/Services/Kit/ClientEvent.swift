@@ -1,3 +1,5 @@
+// What a simulated client gets from the world, what it asks of it, and what it tells the checkers.
+
 /// Identifies a simulated client within a world, counting from 0.
 public struct ClientID: Hashable, Comparable, Sendable {
     public let rawValue: Int

@@ -1,14 +1,3 @@
-/// Identifies a command by the session of its client or node and its sequence number.
-public struct CommandID: Hashable, Sendable {
-    public let session: SessionID
-    public let sequence: UInt64
-
-    public init(session: SessionID, sequence: UInt64) {
-        self.session = session
-        self.sequence = sequence
-    }
-}
-
 /// The entry that the service models are applying, and the deferred answers that it produces.
 public struct ModelEntry: Sendable {
     public var index = LogIndex.zero
@@ -72,5 +61,16 @@ extension ExpectedOutcome<[UInt8]> {
         case .done(let answer), .refused(let answer): answer
         case .rejected, .waiting, .deadlock: nil
         }
+    }
+}
+
+/// Identifies a command by the session of its client or node and its sequence number.
+public struct CommandID: Hashable, Sendable {
+    public let session: SessionID
+    public let sequence: UInt64
+
+    public init(session: SessionID, sequence: UInt64) {
+        self.session = session
+        self.sequence = sequence
     }
 }

@@ -1,4 +1,6 @@
 /// Checks the answers that a service's clients receive against each other and against node state.
+///
+/// It gets nodes and answers as values, so it can change only its own state.
 public protocol ServiceChecker: Checker {
     /// How many histories the checker gave up on, because a search exceeded its limit.
     var undecided: Int { get }

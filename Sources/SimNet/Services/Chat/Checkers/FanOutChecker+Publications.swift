@@ -1,5 +1,6 @@
-// Messages that are published without joining take part in the same order as all others.
-extension ChatChecker {
+// Messages that are published without joining take part in the same order as all others. This file
+// tracks their requests.
+extension FanOutChecker {
     mutating func invoked(_ request: ServiceMessage, as operation: OperationID) {
         var hasPublications = false
         for command in request.operations.flatMap({ $0.batch?.commands ?? [$0] }) {
@@ -50,7 +51,7 @@ extension ServiceMessage {
     /// The room and the name of the message, if this command publishes one.
     fileprivate var publication: (room: UniqueID, name: String)? {
         guard case .publish(let draft)? = roomCommand?.action else { return nil }
-        return UniqueID(key).map { ($0, ChatChecker.clientMessageID(in: draft.content)) }
+        return UniqueID(key).map { ($0, FanOutChecker.clientMessageID(in: draft.content)) }
     }
 
     /// The room that this command deletes, if any.

@@ -1,10 +1,13 @@
 /// All clients see a room's messages in the same order, without gaps or duplicates, and an
 /// acknowledged message is never lost (total order broadcast, Hadzilacos & Toueg 1994).
 ///
+/// It judges the fan-out by what clients receive; `ChatObserver` compares what each node sends with
+/// the model.
+///
 /// Each message's content starts with its client message ID, up to the first space. Any client that
 /// receives a message twice therefore reveals the duplicate. A message that was edited or deleted
 /// keeps its place, ID, user and time. `RoleChecker` sees the same observations.
-package struct ChatChecker: Checker {
+package struct FanOutChecker: Checker {
     package static let name = "chat"
     /// How many deliveries and acknowledgements were compared with an earlier one.
     package private(set) var exercised = 0
@@ -220,7 +223,7 @@ package struct ChatChecker: Checker {
     /// Records a message that no client has received before, or only after it was changed.
     private mutating func recordMessage(_ message: ChatMessage, in room: Int) throws(Violation) {
         if message.hasOriginalText {
-            let name = ChatChecker.clientMessageID(in: message.content)
+            let name = FanOutChecker.clientMessageID(in: message.content)
             try Self.require(
                 submitted[name]?.room == rooms[room].id,
                 "number \(message.sequence) of room \(rooms[room].id) is \(name), which nobody "
@@ -280,7 +283,7 @@ package struct ChatChecker: Checker {
         try Self.require(
             message.id == answer.id
                 && (!message.hasOriginalText
-                    || ChatChecker.clientMessageID(in: message.content) == answer.clientMessageID),
+                    || FanOutChecker.clientMessageID(in: message.content) == answer.clientMessageID),
             "number \(answer.sequence) of room \(rooms[room].id) was acknowledged as "
                 + "\(answer.clientMessageID) and is \(message.content.prefix(24))")
     }

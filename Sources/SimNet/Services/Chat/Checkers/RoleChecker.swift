@@ -3,7 +3,7 @@
 ///
 /// It knows only what clients observe. A restriction certainly applied to a request if it was
 /// confirmed before that request was first sent, and every request that could lift it had ended
-/// before the restriction was sent, and its duration has not passed since then. It reports under the name of `ChatChecker`.
+/// before the restriction was sent, and its duration has not passed since then. It reports under the name of `FanOutChecker`.
 struct RoleChecker: Sendable {
     /// A command that may change what a user, or without one everybody, may do in a room.
     private struct Change: Sendable {
@@ -78,7 +78,7 @@ struct RoleChecker: Sendable {
         case .setClosed(let isClosed)?:
             change = Change(user: nil, role: isClosed ? .reader : .editor, sentAt: now)
         case .publish(let draft)?:
-            let name = ChatChecker.clientMessageID(in: draft.content)
+            let name = FanOutChecker.clientMessageID(in: draft.content)
             if sentAt[name] == nil { sentAt[name] = now }
         default: break
         }
@@ -148,7 +148,7 @@ struct RoleChecker: Sendable {
     private func checkPost(_ content: String, by user: String, in room: String) throws(Violation)
         -> Int
     {
-        let name = ChatChecker.clientMessageID(in: content)
+        let name = FanOutChecker.clientMessageID(in: content)
         guard let start = sentAt[name] else { return 0 }
         return try require([.poster, .editor], of: user, in: room, since: start, "posts \(name)")
     }
@@ -166,7 +166,7 @@ struct RoleChecker: Sendable {
                 !allowed.contains($0.role) && $0.confirmedAt ?? .max < start && time < $0.end
             }.max { $0.sentAt < $1.sentAt }
             guard let restriction else { continue }
-            try ChatChecker.require(
+            try FanOutChecker.require(
                 relevant.contains {
                     allowed.contains($0.role) && $0.confirmedAt ?? .max >= restriction.sentAt
                 },

@@ -1,5 +1,6 @@
-// The commands that need no membership, as in docs/building/Chat.md: publications, edits, deletions, read
-// positions, the lists of private rooms, and the subscriptions of public ones.
+// The commands that need no membership, as in docs/building/Chat.md: publications, edits,
+// deletions, read positions, the lists of private rooms, and the subscriptions of public ones. They
+// change the rooms, and are recorded in `executions`.
 extension RoomModel {
     /// `key` is the room's ID, or the name of a new room.
     package mutating func execute(

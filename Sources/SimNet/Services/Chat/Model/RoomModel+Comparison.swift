@@ -1,5 +1,5 @@
 // Compares what clients and other clusters can learn from a node's state with the model. Both must
-// have applied the same entries.
+// have applied the same entries. It changes no room, only the record of what is left to compare.
 extension RoomModel {
     /// The first difference in what has changed since the last call; nil if there is none.
     package mutating func recentDifference(from node: Node) -> String? {

@@ -1,4 +1,4 @@
-// What an edit or a deletion has replaced must not be in later snapshots.
+// What an edit or a deletion has replaced must not be in later snapshots. It changes nothing.
 extension RoomModel {
     /// A replaced text or JSON value that a snapshot of the state still has. Only the most recent
     /// ones are searched for.

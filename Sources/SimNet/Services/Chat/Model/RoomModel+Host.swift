@@ -1,4 +1,5 @@
-// Federation in the model: outboxes, unreachable clusters, and the guests of rooms hosted here.
+// Federation in the model: outboxes, unreachable clusters, and the guests of rooms hosted here. It
+// changes `federation` and those rooms.
 extension RoomModel {
     package mutating func execute(
         _ operation: FederationOperation, via connection: MemberConnection

@@ -1,4 +1,5 @@
-// Federation in the model: the mirrors of rooms that other clusters host.
+// Federation in the model: the mirrors of rooms that other clusters host. It changes `federation`
+// and those mirrors.
 extension RoomModel {
     // MARK: Joins
 

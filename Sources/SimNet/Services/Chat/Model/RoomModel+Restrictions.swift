@@ -1,4 +1,4 @@
-// Mutes and bans, as in docs/building/Moderation.md.
+// Mutes and bans, as in docs/building/Moderation.md. It sets and ends them in the rooms.
 extension RoomModel {
     /// Nil lifts all restrictions.
     mutating func restrict(

@@ -1,10 +1,4 @@
-/// Where a page of a list of rooms ended.
-struct PageEnd: Equatable, Sendable {
-    /// The entry that created its last room of this cluster.
-    var created = LogIndex.zero
-}
-
-// The replies to joins and lists, as in docs/reference/WebSocket.md.
+// The replies to joins and lists, as in docs/reference/WebSocket.md. It changes nothing.
 extension ChatStep {
     struct RoomPage {
         var rooms: [RoomSummary]
@@ -68,4 +62,10 @@ extension ChatStep {
         let end = PageEnd(created: listed.last?.created ?? start.created)
         return RoomPage(rooms: listed.map(\.summary), end: listed.count < rest.count ? end : nil)
     }
+}
+
+/// Where a page of a list of rooms ended.
+struct PageEnd: Equatable, Sendable {
+    /// The entry that created its last room of this cluster.
+    var created = LogIndex.zero
 }

@@ -176,7 +176,7 @@ struct ReplyObserver: Sendable {
     }
 
     /// A user who stays in a room learns of the joins and leaves of other users, and of its deletion, in
-    /// the step that applies them. Messages may come later, and `ChatChecker` misses none of them.
+    /// the step that applies them. Messages may come later, and `FanOutChecker` misses none of them.
     private func requireEvents(in effects: [NodeEffect], _ step: ChatStep) throws(Violation) {
         for number in step.model.records.indices
         where step.model.records[number].events.last?.index ?? .zero > step.before {

@@ -194,7 +194,7 @@ package struct ArchiveWorkload: ServiceWorkload {
         switch (command?.action, answer.roomAnswer) {
         case (.create?, .room(let room)?): rooms[index].id = room.creation.id.description
         case (.create?, .failed(.nameTaken(let id))?): rooms[index].id = id?.description
-        // `ChatChecker` knows whether anybody has asked to delete the room.
+        // `FanOutChecker` knows whether anybody has asked to delete the room.
         case (.deleteRoom?, .done?), (_, .failed(.roomNotFound)?):
             rooms[index] = Room(name: rooms[index].name)
         case (.deleteRoom?, .failed(.invalidState)?): break

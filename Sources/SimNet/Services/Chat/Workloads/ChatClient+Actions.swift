@@ -1,4 +1,5 @@
-// The requests that a chat client sends.
+// The requests that a chat client sends. They stay in `control` and `outgoing` until they are
+// answered.
 extension ChatClient {
     // MARK: Control requests
 

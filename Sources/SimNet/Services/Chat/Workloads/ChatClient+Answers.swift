@@ -1,4 +1,4 @@
-// How a chat client handles answers.
+// How a chat client handles answers. They settle `control` and `outgoing`, and update `rooms`.
 extension ChatClient {
     mutating func onMessage(_ message: ServerMessage) {
         answerCount += 1

@@ -261,7 +261,7 @@ extension ChatClient {
         return .findRooms(query)
     }
 
-    /// The content starts with a unique name, by which `ChatChecker` recognizes the message.
+    /// The content starts with a unique name, by which `FanOutChecker` recognizes the message.
     private mutating func drawMessage(_ seat: ErraticState.Seat) -> ChatRequest {
         if let last = erratic.lastMessage, prng.chance(1, in: 6) { return last }
         let name = newName()

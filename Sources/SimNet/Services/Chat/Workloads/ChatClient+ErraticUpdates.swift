@@ -74,7 +74,7 @@ extension ChatClient {
             revision: prng.chance(3, in: 4) ? History.sequence(of: revision, in: epoch) : nil)
     }
 
-    /// The text begins with a bracket, which tells `ChatChecker` that it is not the original.
+    /// The text begins with a bracket, which tells `FanOutChecker` that it is not the original.
     private mutating func drawEdit(_ options: ErraticOptions) -> MessageEdit {
         let name = newName()
         var edit = MessageEdit(

@@ -1,7 +1,3 @@
-/// A backend that uses chat without joining. It is not among `serviceSimulations`, because it needs
-/// chat clients beside it; `ModelChecker` and `ChatChecker` judge its answers.
-package let roomSimulation = ServiceSimulation(Chat.number, RoomWorkload.self)
-
 /// Publishes, edits, deletes and reads messages in all rooms, also in batches and bulks, and keeps
 /// a few rooms of its own, whose users come and go, get roles, and find the room closed. In public
 /// rooms, it subscribes, mutes and bans users.
@@ -369,3 +365,7 @@ extension UInt64 {
         History.sequence(of: History.numberInEpoch(of: self), in: History.currentEpoch)
     }
 }
+
+/// A backend that uses chat without joining. It is not among `serviceSimulations`, because it needs
+/// chat clients beside it; `ModelChecker` and `FanOutChecker` judge its answers.
+package let roomSimulation = ServiceSimulation(Chat.number, RoomWorkload.self)

@@ -4,7 +4,7 @@
 ///
 /// The checker reads coordinator appointments and added pieces directly from the log.
 /// `World.checkImages` verifies at the end of a run that the bytes are on a majority of disks.
-package struct ImageChecker: ServiceChecker {
+package struct UploadChecker: ServiceChecker {
     package static let name = "images"
     /// How many lengths were compared.
     package private(set) var exercised = 0

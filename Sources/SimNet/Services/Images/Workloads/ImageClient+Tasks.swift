@@ -1,4 +1,5 @@
-// Chooses what an image client does next.
+// Chooses what an image client does next. It sets `current` and `phase`, and keeps the list of its
+// images.
 extension ImageClient {
     /// A single request, and what the client expects of it.
     struct Probe: Equatable, Sendable {

@@ -1,4 +1,4 @@
-// Appends and downloads.
+// Appends and downloads. They advance the `phase` of the current task.
 extension ImageClient {
     /// One series of pieces.
     struct Append: Equatable, Sendable {

@@ -1,4 +1,4 @@
-// What lookups, lists and statistics must show.
+// What lookups, lists and statistics must show. It changes nothing.
 extension QueueModel {
     package func job(_ id: UInt64, in name: String) -> Job? {
         queues.read(TextKey(name)) { queue in queue.index(of: id).map { queue.jobs[$0] } } ?? nil

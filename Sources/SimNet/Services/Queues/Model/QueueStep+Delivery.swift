@@ -1,4 +1,5 @@
-// Who gets which job and when: the line for workers, pause and rate, and schedules.
+// Who gets which job and when: the line for workers, pause and rate, and schedules. It changes the
+// step's queue, and spends its `budget`.
 extension QueueStep {
     /// The index of the next job: the highest priority, and then the earliest turn.
     private var next: Int? {

@@ -1,4 +1,5 @@
-// How long a lease lasts, and how long a job pauses after a failure.
+// How long a lease lasts, and how long a job pauses after a failure. It changes only the step's
+// queue.
 extension QueueStep {
     /// The pause after the job's latest attempt.
     func pause(of job: QueueModel.Job, _ reason: FailedDelivery.Reason) -> Interval {

@@ -3,10 +3,10 @@
 ///
 /// Two `QueueCopy` machines run against a `SimRedis`. Each round gives them a newer replicated state,
 /// may inject a fault, and then requires that Redis matches the state.
-struct QueueCopyFuzzer: Checker {
-    static let name = "redis-copy"
+package struct QueueCopyFuzzer: Checker {
+    package static let name = "redis-copy"
     /// How many lists were compared.
-    private(set) var exercised = 0
+    package private(set) var exercised = 0
 
     private enum Fault: CaseIterable {
         /// The connection breaks after a command.
@@ -44,7 +44,7 @@ struct QueueCopyFuzzer: Checker {
     /// How many commands may have changed Redis.
     private var writes = 0
 
-    init(_ prng: Prng) {
+    package init(_ prng: Prng) {
         self.prng = prng
         copies = Self.nodes.map { makeCopy($0) }
     }
@@ -55,7 +55,7 @@ struct QueueCopyFuzzer: Checker {
 
     // MARK: Rounds
 
-    mutating func runRound(_ complete: Queues) throws(Violation) {
+    package mutating func runRound(_ complete: Queues) throws(Violation) {
         var expected = complete.unacknowledgedBodies
         let queues = evicting(complete)
         let known = redis.lists

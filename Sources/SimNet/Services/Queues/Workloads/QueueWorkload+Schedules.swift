@@ -1,4 +1,4 @@
-// Requests about schedules.
+// Requests about schedules. They change nothing in the workload.
 extension QueueWorkload {
     func scheduleRequest(_ queue: String, _ text: String, _ prng: inout Prng) -> ServiceMessage {
         // Every client may define the shared schedule, as the replicas of an application do.

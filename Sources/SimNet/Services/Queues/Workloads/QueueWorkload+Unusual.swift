@@ -1,4 +1,4 @@
-// Boundary values, misbehaving workers, and invalid requests.
+// Boundary values, misbehaving workers, and invalid requests. They change nothing in the workload.
 extension QueueWorkload {
     func unusualRequest(_ queue: String, _ text: String, _ prng: inout Prng) -> ServiceMessage {
         if options.sendsInvalidRequests, prng.chance(1, in: 3) {

@@ -1,11 +1,3 @@
-/// The workloads for sources and for jobs with names. They need chat clients beside them, so they
-/// are not among `serviceSimulations`.
-package let sourceAndKeySimulations = [
-    ServiceSimulation(Queues.number, SourceWorkload.self),
-    ServiceSimulation(Queues.number, KeyWorkload.self),
-    ServiceSimulation(Queues.number, MixedQueueWorkload.self),
-]
-
 /// Subscribes a queue to all rooms, and works on its jobs. It often gives that source a small limit,
 /// so that events are skipped. Other sources come and go.
 struct SourceWorkload: ServiceWorkload {
@@ -73,3 +65,11 @@ struct SourceWorkload: ServiceWorkload {
         return true
     }
 }
+
+/// The workloads for sources and for jobs with names. They need chat clients beside them, so they
+/// are not among `serviceSimulations`.
+package let sourceAndKeySimulations = [
+    ServiceSimulation(Queues.number, SourceWorkload.self),
+    ServiceSimulation(Queues.number, KeyWorkload.self),
+    ServiceSimulation(Queues.number, MixedQueueWorkload.self),
+]

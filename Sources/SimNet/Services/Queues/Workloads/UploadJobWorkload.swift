@@ -1,5 +1,3 @@
-package let uploadJobSimulation = ServiceSimulation(Queues.number, UploadJobWorkload.self)
-
 /// Subscribes a queue to all finished uploads, and works on its jobs. It often gives the source a small
 /// limit, so that uploads are skipped.
 struct UploadJobWorkload: ServiceWorkload {
@@ -45,3 +43,5 @@ struct UploadJobWorkload: ServiceWorkload {
         return true
     }
 }
+
+package let uploadJobSimulation = ServiceSimulation(Queues.number, UploadJobWorkload.self)
