@@ -197,7 +197,7 @@ var modules: [Target] = [
     pure("SimEngine", "SimNet/Engine", uses: "ParleyKernel", isLowLayer: true),
     // `Simulation`: runs and checks any `HostMachine`.
     pure("SimHost", "SimNet/UserMachines", uses: "SimEngine ParleyHost", isLowLayer: true),
-    // Consensus checkers.
+    // The checkers of election, replication and membership.
     pure("SimRaft", "SimNet/Consensus/Checkers", uses: "SimEngine ParleyRaft", isLowLayer: true),
     // Exhaustive search.
     pure("SimExplore", "SimNet/Consensus/Explore", uses: "SimRaft", inlines: false),
@@ -207,7 +207,7 @@ var modules: [Target] = [
     pure("SimChat", "SimNet/Services/Chat", uses: "SimKit", inlines: false),
     // The workloads, reference model and checkers of queues.
     pure("SimQueues", "SimNet/Services/Queues", uses: "SimKit", inlines: false),
-    // The client, reference model and checker of images.
+    // The client, reference model and checkers of images.
     pure("SimImages", "SimNet/Services/Images", uses: "SimKit", inlines: false),
     // The workload, reference model and checker of locks.
     pure("SimLocks", "SimNet/Services/Locks", uses: "SimKit", inlines: false),
@@ -225,7 +225,7 @@ var modules: [Target] = [
     pure("SimNet", "SimNet/Tools", uses: "SimWorld SimExplore"),
     // Fuzzers for single connections: HTTP, WebSocket, transfers, XML-RPC.
     pure("SimEdge", "SimNet/Fuzzers/Edge", uses: "SimEngine ParleyEdge", inlines: false),
-    // Fuzzers for a single node, tokens, pools and the copy in Redis; the list of all fuzzers.
+    // Fuzzers for a single node, tokens and pools; the list of all fuzzers.
     pure("SimFuzzers", "SimNet/Fuzzers/Node", uses: "SimWorld SimEdge", inlines: false),
 
     // JSON parsing, TLS, encryption, compression (simdjson, OpenSSL, zlib).
@@ -265,7 +265,7 @@ var modules: [Target] = [
     tests("Simulation/Locks", uses: "SimulationSupport"),
     tests("Simulation/Members", uses: "SimulationSupport"),
     tests("Simulation/Node", uses: "SimulationSupport SimFuzzers LiveRoutes"),
-    tests("Simulation/Queues", uses: "SimulationSupport SimFuzzers LiveRoutes"),
+    tests("Simulation/Queues", uses: "SimulationSupport LiveRoutes"),
     tests("Simulation/Raft", uses: "SimulationSupport SimCodecs"),
     tests("Simulation/Registers", uses: "SimulationSupport"),
     tests("Simulation/Replicated", uses: "ParleySimulation ParleyReplication", isHot: true),

@@ -1,5 +1,5 @@
 import Protocols
-import SimFuzzers
+import SimQueues
 import TestTiers
 import Testing
 

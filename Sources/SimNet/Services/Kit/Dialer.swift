@@ -1,5 +1,6 @@
 /// Manages a client's single connection: the choice of node, the connect timeout and the backoff.
 public struct Dialer: Equatable, Sendable {
+    /// How far the connection has got.
     public enum State: Equatable, Sendable {
         /// Disconnected until the next attempt begins. Can transition to `opening`.
         case down(until: Instant)
