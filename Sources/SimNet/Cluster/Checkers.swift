@@ -72,11 +72,14 @@ public struct Checkers: Sendable {
     /// majority that does not serve.
     public static let names =
         Checkers().nonServiceCounts.map(\.name) + [
-            "directory", "halt", "peer-fault", "contradiction", "addressing", "edge", "codec",
-            "convergence", World.liveness, "endless", World.backup, World.leftovers,
-            World.diskSpace, World.blocks, World.erasure, World.retention, "redis-copy",
+            DirectoryChecker.name, "halt", "peer-fault", "contradiction", "addressing", "edge",
+            "codec",
+            "convergence", LivenessChecker.name, "endless", BackupChecker.name,
+            LeftoverChecker.name,
+            DiskSpaceChecker.name, BlockChecker.name, ErasureChecker.name, RetentionChecker.name,
+            "redis-copy",
             RecoveryChecker.name,
-            World.verification,
+            VerificationChecker.name,
         ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
 
     func isMuted(_ name: String) -> Bool { muted.contains(name) }

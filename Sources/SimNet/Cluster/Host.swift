@@ -2,8 +2,6 @@
 package struct Host: Sendable {
     /// The node's ID, which changes when the data directory is replaced.
     package var id: NodeID
-    /// The machine's power losses at the last start that found the log complete.
-    var powerLossesAtCleanStart: UInt64?
     /// The highest index that the node has ever written to its log.
     var highestWritten = LogIndex.zero
     /// The identity of the data directory.
@@ -19,7 +17,6 @@ package struct Host: Sendable {
     var isStepping = false
     /// The applied index at the last `shrinkBlocks`.
     var shrunkAt = LogIndex.zero
-    var hasTriedPause = false
     var deferredEvents: [NodeEvent] = []
     /// The host's ends of HTTP connections and WebSockets.
     var http: [ConnectionID: HTTPServerEnd] = [:]
@@ -37,10 +34,6 @@ package struct Host: Sendable {
     var nextWriteFault: Fault?
 
     var filler: DiskFiller?
-    /// Another program or a backup has taken space that the node counted on.
-    var hasLostSpace = false
-    /// The data has been too large for the disk while that did not limit the cluster.
-    var wasOutgrown = false
     var packs = DamagedPacks()
 
     /// When the node goes down next, a bit in the last synced part of the log flips.
@@ -68,11 +61,12 @@ package struct Host: Sendable {
     /// Clients cannot reach it before this time.
     var unreachableUntil: Int64 = 0
 
-    /// Remembers, when the log has begun a segment, which indexes the earlier ones can hold.
-    mutating func recordSegmentBound(before write: LogWrite) {
-        if let segment = storage.logEnd?.segment, segment != storage.segmentBounds.last?.segment {
-            storage.segmentBounds.append((segment, highestWritten))
-        }
+    var imageDisk: ImageDisk { ImageDisk(images, of: id, isWiped: isWiped) }
+
+    /// True if a fault may have destroyed this host's copy of the image.
+    func hasLost(_ id: String) -> Bool { isWiped || images.hasLost(id) }
+
+    mutating func recordWrite(_ write: LogWrite) {
         if let last = write.entries.last?.index { highestWritten = max(highestWritten, last) }
     }
 }
@@ -139,19 +133,10 @@ package struct HostStorage: Sendable {
     /// The file operations of the background job in progress.
     var backgroundOperations: [FileOperation] = []
     var isBackgroundBusy = false
-    /// The completed jobs that have saved a snapshot or removed something.
-    var riskyJobCount = 0
     /// Background jobs, in order. The first one is in progress if `isBackgroundBusy`.
     var backgroundJobs: [StorageJob] = []
-    /// Blocks may have been freed since the packs were last checked.
-    var needsPackCheck = false
-    /// The oldest snapshot that the node kept at its last compaction.
-    var oldestKeptSnapshot = LogIndex.zero
 
-    var repairs = RepairJobs()
-    var claims = StorageClaims()
     var space = HostSpace()
-    var inspection = StorageInspection()
     var backups: [RunningBackup] = []
 
     /// Reads in progress. They complete together, and then wait in `completed`.
@@ -160,11 +145,6 @@ package struct HostStorage: Sendable {
     var completed: [StorageCompletion] = []
     /// The highest index through which the node has asked to delete its log.
     var compactedThrough = LogIndex.zero
-    /// The newest segment that the node has closed, and its highest index.
-    var closed: (segment: UInt64, highest: LogIndex)?
-
-    /// Segments that were begun in this boot, each with a bound on the indexes in all earlier ones.
-    var segmentBounds: [(segment: UInt64, bound: LogIndex)] = []
 
     /// True while a write is not synced.
     var isWriting: Bool {

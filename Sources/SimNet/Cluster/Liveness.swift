@@ -32,9 +32,6 @@ extension World {
         push(.checkConverged, after: .milliseconds(100))
     }
 
-    /// The nodes of the healthy majority ("core"), for which the faults stop.
-    var coreIDs: [NodeID] { coreHosts.map { hosts[$0].id } }
-
     /// Chooses the healthy majority ("core"): the undamaged hosts that the plan names, extended to at
     /// least a majority.
     ///
@@ -81,13 +78,6 @@ extension World {
         for host in hosts.indices { environment.hosts[host].isCore = core.contains(host) }
     }
 
-    /// True if no majority is left, because members were removed while others were damaged.
-    var hasLostQuorum: Bool {
-        let core = coreHosts
-        return core.isEmpty
-            || !core.allSatisfy { isMajority(core, of: nodes[$0].base.raft.quorum.voters) }
-    }
-
     /// A change of the voters may rely on a member that is outside the healthy majority ("core") but
     /// still responds. The faults then stop for that one too.
     private mutating func extendCoreIfNeeded() {
@@ -105,11 +95,6 @@ extension World {
             !hosts[$0].isDamaged && !hosts[$0].isWiped && environment.hosts[$0].status != .lost
                 && recovery?.finalMembers?.contains($0) != false
         }
-    }
-
-    func isMajority(_ core: [Int], of voters: [NodeID]) -> Bool {
-        let present = core.count { voters.contains(hosts[$0].id) }
-        return present > voters.count / 2
     }
 
     private mutating func applyCondition(_ host: Int) {
@@ -158,7 +143,7 @@ extension World {
         guard phase == .leaving || now >= options.duration.nanoseconds else {
             return push(.checkConverged, after: .milliseconds(20))
         }
-        let work = phase == .leaving ? pollLeftovers() : remainingWork
+        let work = phase == .leaving ? pollLeftovers() : LivenessChecker(self).remainingWork
         // A world of several clusters continues until all of them have converged.
         if work.isEmpty, remoteClusters == nil {
             return phase == .leaving ? endLeaving() : finish(coreHosts)
@@ -168,15 +153,12 @@ extension World {
             return push(.checkConverged, after: .milliseconds(phase == .leaving ? 170 : 20))
         }
         phase = .finished
-        verdict = verdict(onStalled: work)
+        verdict = LivenessChecker(self).verdict(onStalled: work)
     }
-
-    /// The indexes of the hosts in the healthy majority ("core").
-    var coreHosts: [Int] { hosts.indices.filter { environment.hosts[$0].isCore } }
 
     /// The hosts of the healthy majority ("core") if they have no work left; otherwise nil.
     package var convergedCore: [Int]? {
-        phase == .settling && remainingWork.isEmpty ? coreHosts : nil
+        phase == .settling && LivenessChecker(self).remainingWork.isEmpty ? coreHosts : nil
     }
 
     /// Compares the states of `core`, the healthy majority, and ends the run.
@@ -209,6 +191,27 @@ extension World {
         }
     }
 
+    /// The last phase of some runs: all clients leave, and the nodes must free everything that belonged
+    /// to them.
+    private mutating func beginLeaving() {
+        phase = .leaving
+        progress = ProgressChecker(period: options.stallPeriod)
+        note { _ in "all clients leave" }
+        for client in clients.indices {
+            disconnect(client)
+            clientLinks[client].isMuted = true
+        }
+        // All sessions must expire first, also those of nodes that are gone.
+        let lifetime = max(options.state.clientSessionLife, options.state.nodeSessionLife)
+        push(.checkConverged, after: lifetime + .seconds(2))
+    }
+
+    private mutating func endLeaving() {
+        leftoverChecker.passed()
+        phase = .finished
+        verdict = .held
+    }
+
     /// Ends a run whose nodes cannot converge any more, through no fault of theirs.
     mutating func finishEarly() {
         phase = .finished
@@ -216,31 +219,4 @@ extension World {
         if verdict == nil { verdict = .held }
     }
 
-    /// The first item whose checker is not muted names the failure.
-    private func verdict(onStalled work: [RemainingWork]) -> Verdict {
-        guard !isExcused(.everything),
-            let first = work.first(where: { !checkers.isMuted($0.checker) })
-        else { return .held }
-        let amounts = work.map { "\($0.subject): \($0.amount)" }
-        var lines = ["no progress for \(options.stallPeriod.text)"] + amounts
-        for host in hosts.indices {
-            let raft = nodes[host].base.raft
-            let leader = raft.leader.map(\.description) ?? "nobody"
-            lines.append(
-                "\(hosts[host].id)\(environment.hosts[host].isCore ? "" : " (not core)") is"
-                    + " \(environment.hosts[host].status) and \(raft.role) in term \(raft.term.rawValue) under"
-                    + " \(leader), log to \(raft.log.lastIndex.rawValue), durable to"
-                    + " \(raft.durableIndex.rawValue), commit \(raft.commitIndex.rawValue), applied"
-                    + " \(nodes[host].base.state.applied.index.rawValue)")
-        }
-        if options.disks.areSmall { lines += coreHosts.map(describeDisk) }
-        let waiting = clients.indices.filter { takesPart($0) && !clients[$0].isSatisfied }
-        lines += waiting.map { "client \($0) waits for \(clients[$0].statusDescription)" }
-        let text = lines.joined(separator: "; ")
-        guard first.checker == World.liveness else {
-            return .violated(Violation(first.checker, text))
-        }
-        let isRecovering = recovery?.finalMembers != nil && !checkers.isMuted(RecoveryChecker.name)
-        return isRecovering ? .violated(Violation(RecoveryChecker.name, text)) : .stuck(text)
-    }
 }

@@ -155,7 +155,7 @@ extension World {
         hosts[host].backup = nil
         hosts[host].diskImage = nil
         hosts[host].images.wipe()
-        if voters.ids.contains(hosts[host].id) { removals.recordLostDisk(at: now) }
+        if voters.ids.contains(hosts[host].id) { removalChecker.recordLostDisk(at: now) }
         hosts[host].incarnation = Incarnation(hosts[host].incarnation.rawValue &* 5 &+ 1)
         if let downtime { push(.restart, after: downtime, host: host) }
     }

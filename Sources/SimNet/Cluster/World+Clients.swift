@@ -122,7 +122,7 @@ extension World {
     mutating func deliver(_ connection: ConnectionID, _ message: ServerMessage, _ host: Int) {
         guard connection.generation > lastInheritedGeneration else { return }
         if case .serviceFailed(Images.number, _, let error) = message {
-            imageChecks.refusal = error
+            quotaChecker.refused(with: error)
         }
         let client = Int(connection.slot)
         guard client < clientLinks.count else {
@@ -247,7 +247,7 @@ extension World {
         swap(&out, &clientOutbox)
         scheduleClientWake(client, deadline)
         // Test the number first, because the pattern match copies the client.
-        if imageChecks.clients.contains(client), case .images(let user) = clients[client] {
+        if imageClients.contains(client), case .images(let user) = clients[client] {
             for stored in user.confirmations { check(stored) }
         }
     }

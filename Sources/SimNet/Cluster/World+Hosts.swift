@@ -18,6 +18,7 @@ extension World: Driver {
         let reading = environment.boot(host)
         hosts[host].boot = recovered.boot
         hosts[host].storage = HostStorage()
+        hostCheckers[host].forgetProcess()
         hosts[host].storage.writer = recovered.writer
         let batchLimit = options.logBatchBytes
         hosts[host].storage.writer?.batchLimit = batchLimit
@@ -112,7 +113,9 @@ extension World: Driver {
             if case .corrupt(let file, let length, .shortened) = error,
                 environment.hosts[host].disk.read(file)?.count != length
             {
-                fail("directory", "\(hosts[host].id) misjudges a length: \(error.description)")
+                fail(
+                    DirectoryChecker.name,
+                    "\(hosts[host].id) misjudges a length: \(error.description)")
             }
             refuse(host, error.description)
             return nil
@@ -128,7 +131,9 @@ extension World: Driver {
             statistics.count(mark: .recoveryRefused)
             return
         }
-        fail("directory", "\(hosts[host].id) refuses a directory that no fault damaged: \(reason)")
+        fail(
+            DirectoryChecker.name,
+            "\(hosts[host].id) refuses a directory that no fault damaged: \(reason)")
     }
 
     private mutating func open(_ host: Int) throws(RecoveryError) -> RecoveryResult? {
@@ -146,7 +151,7 @@ extension World: Driver {
         }
         // Faults damage only content that recovery must verify.
         if let corrupted {
-            fail("directory", "\(hosts[host].id) starts although \(corrupted) is damaged")
+            fail(DirectoryChecker.name, "\(hosts[host].id) starts although \(corrupted) is damaged")
         }
         return recovered
     }
@@ -180,6 +185,7 @@ extension World: Driver {
             rotTail(host, writer)
         }
         hosts[host].storage = HostStorage()
+        hostCheckers[host].forgetProcess()
         hosts[host].packs.noticed = []
         hosts[host].vanishedConnections = []
         hosts[host].http = [:]
@@ -307,7 +313,7 @@ extension World: Driver {
             environment.hosts[host].status == .up
         else { return }
         push(.wallSecond, after: .seconds(1), host: host, epoch: event.epoch)
-        if !imageChecks.clients.isEmpty { inspectImages() }
+        if !imageClients.isEmpty { inspectImages() }
         checkRetention(host)
         if options.makesMistakes { takeDiskImage(host) }
         arrive(.wallClock, host)

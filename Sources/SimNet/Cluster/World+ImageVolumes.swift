@@ -50,7 +50,9 @@ extension World {
     /// Called about once a second.
     mutating func attendToImageVolumes(_ images: Images) {
         for host in hosts.indices where environment.hosts[host].status == .up {
-            checkSharers(host)
+            if options.failingSteps.contains(.imageCopied), !options.sharesImages {
+                report(ImageVolumeChecker.checkSharesNothing(nodes[host], hosts[host].id))
+            }
             copyImageDirectory(to: host)
             let status = nodes[host].imageDirectory
             guard let standIn = hosts[host].images.marks.standIn else {
@@ -91,51 +93,21 @@ extension World {
         for (key, _) in hosts[host].images.files {
             hosts[host].images.delete(key)
             hosts[host].images.lost.insert(key.text)
-            removals.recordDamage(to: key, at: now)
+            removalChecker.recordDamage(to: key, at: now)
         }
     }
 
-    // MARK: Checks
-
-    /// Call it before the step is performed. An empty stand-in is as good as the volume while the node
-    /// should hold nothing.
-    mutating func checkClaim(_ step: ImageFileStep, _ host: Int) {
+    /// Call it before the step is performed. A node that rightly claims an empty stand-in keeps it as
+    /// its volume.
+    mutating func onClaim(_ step: ImageFileStep, _ host: Int) {
         guard case .claim = step, let standIn = hosts[host].images.marks.standIn,
             !hosts[host].images.marks.hasChanged
         else { return }
-        let id = hosts[host].id
-        guard !standIn.isForeign else {
-            return failImages(
-                "\(id) takes another cluster's directory, whose files it then deletes")
-        }
-        let images = latestImages
-        if let held = standIn.held.first(where: { images?[$0]?.holders[id] ?? 0 > 0 }) {
-            return failImages("\(id) takes a mount point for its volume, which has \(held)")
+        if let violation = ImageVolumeChecker.checkClaim(
+            of: standIn, by: hosts[host].id, latest: latestImages)
+        {
+            return fail(violation)
         }
         discardImageVolume(host)
-    }
-
-    /// Call it once the node has the step's result. A volume that returns whole needs no command.
-    mutating func checkInspection(_ step: ImageFileStep, _ host: Int) {
-        let disk = hosts[host].images
-        guard step == .inspect, disk.marks.hasHadStandIn, disk.marks.standIn == nil, !disk.isShared,
-            disk.corrupted.isEmpty, disk.lost.isEmpty, environment.hosts[host].status == .up,
-            nodes[host].base.session != nil,
-            !disk.operations.contains(where: { if case .claim = $0.step { true } else { false } })
-        else { return }
-        failImages("\(hosts[host].id) refuses its own volume")
-    }
-
-    /// The others would give the image up on that answer.
-    mutating func checkLacking(_ id: String, _ host: Int) {
-        guard hosts[host].images.marks.standIn != nil else { return }
-        failImages("\(hosts[host].id) says that it lacks \(id), but has not got its volume")
-    }
-
-    private mutating func checkSharers(_ host: Int) {
-        guard options.failingSteps.contains(.imageCopied), !options.sharesImages,
-            let other = nodes[host].imageReport(limit: 0).sharers.first
-        else { return }
-        failImages("\(hosts[host].id) does not count \(other)'s directory as a copy of its own")
     }
 }

@@ -35,9 +35,9 @@ extension World {
         guard !hosts[host].images.operations.isEmpty else { return }
         let (number, step) = hosts[host].images.operations.removeFirst()
         var result = ImageFileResult.failed
-        let intact = intactPieces(touchedBy: step, host)
+        let repair = ImageRepairChecker(before: step, on: hosts[host].images, latest: latestImages)
         if hosts[host].images.isFull(for: step, at: now) { statistics.count(.diskFull) }
-        checkClaim(step, host)
+        onClaim(step, host)
         if let kind = step.fallibleStep, hosts[host].images.marks.isAttached,
             fails(kind, chance: options.imageFailureChance, host)
         {
@@ -47,27 +47,27 @@ extension World {
             result = hosts[host].images.perform(step, at: now)
         }
         shareImageFiles(of: host)
-        checkPreserved(intact, host)
-        checkFile(after: step, host)
+        checkImageFiles(after: step, repair, host)
         beginImageOperation(host)
         let revealed = damagedImage(revealedBy: step, host)
-        recordDiskHealth(step, result, host)
-        if let revealed { recordRevealed(step, of: revealed, host) }
+        hosts[host].images.recordResult(result, of: step)
         self.step(host, .imageFile(number, result))
-        checkDiskIsReported(host)
-        if let revealed { checkIsReported(revealed, host) }
-        checkInspection(step, host)
+        checkImageReports(after: step, revealed: revealed, host)
     }
 
     /// Applies a crash to the host's image files.
     mutating func crashImageFiles(_ host: Int, _ loss: Loss) {
         let step = hosts[host].images.operations.first?.step
-        let intact = step.flatMap { intactPieces(touchedBy: $0, host) }
+        let repair = step.flatMap {
+            ImageRepairChecker(before: $0, on: hosts[host].images, latest: latestImages)
+        }
         hosts[host].images.crash(loss, at: now, from: &environment.hosts[host].faultStream)
         // A power failure may undo bytes that were never synced, whatever was in progress.
-        if !loss.isPowerLoss || hosts[host].images.isShared { checkPreserved(intact, host) }
+        if !loss.isPowerLoss || hosts[host].images.isShared {
+            report(repair?.check(hosts[host].images, of: hosts[host].id))
+        }
         shareImageFiles(of: host)
-        guard !imageChecks.clients.isEmpty else { return }
+        guard !imageClients.isEmpty else { return }
         if fails(.imageLoss, host) { deleteImageFiles(host) }
         misplaceImageVolume(host, chance: 32_768)
     }
@@ -109,7 +109,7 @@ extension World {
         let (key, bytes) = prng.pick(files)
         hosts[host].images.damage(
             key, at: prng.int(in: bytes.indices), isHidden: options.disks.hideDamage)
-        removals.recordDamage(to: key, at: now)
+        removalChecker.recordDamage(to: key, at: now)
         return true
     }
 
@@ -123,7 +123,7 @@ extension World {
                 isHidden: options.disks.hideDamage)
             if stepFailures.prng.chance(1, in: 2) { offset = stepFailures.prng.int(in: 0..<length) }
         }
-        removals.recordDamage(to: key, at: now)
+        removalChecker.recordDamage(to: key, at: now)
         note { world in "\(key.text) is damaged on \(struck.map { world.hosts[$0].id })" }
     }
 
@@ -131,7 +131,7 @@ extension World {
         let isTotal = stepFailures.prng.chance(1, in: 2)
         for key in fullyReplicatedImages() where isTotal || stepFailures.prng.chance(1, in: 2) {
             hosts[host].images.delete(key)
-            removals.recordDamage(to: key, at: now)
+            removalChecker.recordDamage(to: key, at: now)
         }
     }
 
@@ -145,14 +145,6 @@ extension World {
 }
 
 extension ImageFileStep {
-    var readRange: (id: String, range: Range<UInt64>)? {
-        switch self {
-        case .read(let id, let offset, let count), .hash(let id, let offset, let count):
-            (id, offset..<offset + count)
-        case .readPart(let id, _, let piece, let start): (id, start..<start + piece.length)
-        case .write, .assignName, .remove, .list, .probe, .digest, .testWrite, .inspect, .claim: nil
-        }
-    }
 
     fileprivate var fallibleStep: FallibleStep? {
         switch self {
@@ -161,12 +153,5 @@ extension ImageFileStep {
         case .assignName: .imageName
         case .remove, .list, .probe, .digest, .testWrite, .inspect, .claim: nil
         }
-    }
-}
-
-extension Host {
-    /// True if a fault may have destroyed this host's copy of the image.
-    func hasLost(_ id: String) -> Bool {
-        isWiped || images.corrupted.contains(id) || images.lost.contains(id)
     }
 }

@@ -118,6 +118,16 @@ extension World {
         countMoments(host, out.marks)
     }
 
+    /// Gives the run's block length to whatever the node has created or restored.
+    ///
+    /// The second node keeps the real sizes, so replicas diverge if a result depends on them.
+    private mutating func shrinkBlocks(_ host: Int) {
+        guard options.blockLength > 0, host != 1 else { return }
+        let applied = nodes[host].base.state.applied.index
+        guard exchange(&hosts[host].shrunkAt, with: applied) != applied else { return }
+        nodes[host].shrinkBlocks(to: max(2, options.blockLength))
+    }
+
     /// Steps a node and runs the checkers on it; returns its deadline.
     ///
     /// Works on the node in place, because each access to an element of the array would copy it.
@@ -139,20 +149,13 @@ extension World {
         switch effect {
         case .send(let peer, let message):
             let other = Int(peer.number) - 1
-            if hosts[host].packs.isIncomplete, case .raft(let message) = message {
-                checkAbstention(message, host)
-            }
-            if case .images(.lacking(let id, _)) = message { checkLacking(id, host) }
-            if case .images(.stored(let id, _, let count, _)) = message {
-                checkStored(count, of: id, host)
-            }
+            checkMessage(message, from: host)
             // Messages to an earlier directory of the host are lost.
             if !hosts.indices.contains(other) || hosts[other].id == peer {
                 if !defersUntilRead(message, host, other) { send(message, host, other) }
             }
         case .persist(let write, let token):
             checkRemovals(in: write.entries, host)
-            checkProposers(of: write.entries, host)
             persist(write, token, host)
         case .saveSnapshot(let snapshot, let token): save(snapshot, token, host)
         case .compactLog(let index): perform(.compact(through: index, keeping: []), host)
@@ -199,7 +202,7 @@ extension World {
                     + "\(through.rawValue)")
         case .membersChanged:
             if case let index = nodes[host].base.state.applied.index, index > voters.index {
-                recordVotersOfImages()
+                imageChecker.votersWillChange(from: voters.ids.count, hosts.map(\.imageDisk))
                 voters = (nodes[host].members, index)
             }
             for other in hosts.indices where hosts[other].isWiped {
@@ -209,9 +212,11 @@ extension World {
         case .repaired:
             if hosts[host].isTailDamaged { hosts[host].isDamaged = false }
             hosts[host].isTailDamaged = false
-        case .blockRepaired(let name): onRepairReported(name, host)
+        case .blockRepaired(let name):
+            report(hostCheckers[host].blocks.repairReported(of: name, by: hosts[host].id))
         case .imageRepaired(let id): checkImageIsRepaired(id, host)
-        case .fileDamaged(let name): checkFileMayBeDamaged(name, host)
+        case .fileDamaged(let name):
+            report(VerificationChecker.checkMayBeDamaged(name, directory(host)))
         case .fetchingBlocks: onFetchingBlocks(host)
         case .blocksFetched(let count): onBlocksFetched(unavailable: count, host)
         default: break

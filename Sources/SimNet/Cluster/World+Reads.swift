@@ -8,52 +8,32 @@ enum StorageCompletion: Sendable {
     case failure(RecoveryError)
 }
 
-/// A host's disk, possibly with one bit flipped in whatever is read.
-struct DiskFiles: FileSource {
-    let disk: Disk
-    /// True for the node's reads. Checkers see the medium.
-    var hasCache = false
-    var flippedBit: Int?
-
-    func length(of name: String) -> Int? { disk.read(name)?.count }
-    func allocatedBytes(of name: String) -> Int? { disk.allocatedBytes(of: name) }
-
-    func read(_ name: String, _ range: Range<Int>) -> [UInt8]? { read(name, range, .cached) }
-
-    func read(_ name: String, _ range: Range<Int>, _ mode: ReadMode) -> [UInt8]? {
-        guard let file = disk.read(name), range.upperBound <= file.count else { return nil }
-        let cached = hasCache && mode == .cached ? disk.readCached(name, range) : nil
-        var bytes = cached ?? Array(file[range])
-        if let flippedBit { bytes[flippedBit / 8 % bytes.count] ^= 1 << UInt8(flippedBit % 8) }
-        return bytes
-    }
-}
-
 // The requests of a node that keeps old entries and snapshots only on disk.
 extension World {
     package mutating func perform(_ request: StorageRequest, _ host: Int) {
         let rewritten = rewrittenBlocks(of: request, host)
         guard let work = hosts[host].storage.writer?.plan(request) else { return }
-        if let rewritten { checkCompactionKeeps(rewritten.names, at: rewritten.index, host) }
-        perform(work, host)
-        switch request {
-        case .closeSegment:
-            for case .deliver(.segmentClosed(let highest)) in work {
-                hosts[host].storage.closed = hosts[host].storage.writer.map {
-                    ($0.end.segment, highest)
-                }
-            }
-        case .compact(let index, let kept):
-            hosts[host].storage.compactedThrough = max(hosts[host].storage.compactedThrough, index)
-            hosts[host].storage.needsPackCheck = true
-            let newest = nodes[host].base.raft.snapshot?.point.index ?? .zero
-            hosts[host].storage.oldestKeptSnapshot = kept.reduce(newest, min)
-            checkCompaction(through: index, keeping: kept, host)
-        case .blocks(.write(let blocks, _, true)):
-            let pending = hosts[host].storage.backgroundJobs.count
-            hosts[host].storage.repairs.add(blocks.map(\.name), pendingJobs: pending)
-        default: break
+        if let rewritten {
+            report(
+                BlockChecker.checkCompactionKeeps(
+                    rewritten.names, at: rewritten.index, directory(host)))
         }
+        perform(work, host)
+        if case .compact(let index, _) = request {
+            hosts[host].storage.compactedThrough = max(hosts[host].storage.compactedThrough, index)
+        }
+        checkRequest(request, work, host)
+    }
+
+    /// The blocks of a write that the packs already have; nil if there are none.
+    func rewrittenBlocks(of request: StorageRequest, _ host: Int)
+        -> (names: [BlockName], index: LogIndex)?
+    {
+        guard case .blocks(.write(let written, let index, _)) = request else { return nil }
+        let names = written.map(\.name).filter {
+            hosts[host].storage.writer?.files.packs.contains($0) == true
+        }
+        return names.isEmpty ? nil : (names, index)
     }
 
     /// Does what the writer has planned. The node learns of it in later steps.
@@ -64,7 +44,9 @@ extension World {
             case .job(let job): enqueue(job, host)
             case .readEntries(let read?): begin(read, host) { .result(.entries($0.entries)) }
             case .readEntries(nil):
-                fail("directory", "\(hosts[host].id) must apply entries that it has deleted")
+                fail(
+                    DirectoryChecker.name,
+                    "\(hosts[host].id) must apply entries that it has deleted")
             case .readBlocks(let read): finishRead(.blocks(read), host)
             case .deliver(let result):
                 hosts[host].storage.completed.append(.result(result))
@@ -96,7 +78,9 @@ extension World {
         {
             return true
         }
-        fail("directory", "\(hosts[host].id) cannot find on disk what it must send to a follower")
+        fail(
+            DirectoryChecker.name,
+            "\(hosts[host].id) cannot find on disk what it must send to a follower")
         return true
     }
 
@@ -112,15 +96,16 @@ extension World {
     private mutating func begin(
         _ read: StoredRead, _ host: Int, _ completion: (StoredRead.Content) -> StorageCompletion
     ) {
-        var files = DiskFiles(disk: environment.hosts[host].disk, hasCache: true)
+        let files = DiskFiles(disk: environment.hosts[host].disk, hasCache: true)
         do throws(RecoveryError) {
             let content = try read.perform(on: files)
             finishRead(completion(content), host)
             if stepFailures.prng.chance(1, in: 8) {
-                files.flippedBit = stepFailures.prng.int(in: 0..<1 << 24)
-                if let damaged = try? read.perform(on: files), damaged != content {
-                    fail("directory", "\(hosts[host].id) would not notice damage in what it reads")
-                }
+                let bit = stepFailures.prng.int(in: 0..<1 << 24)
+                report(
+                    DirectoryChecker.checkDamageIsNoticed(
+                        by: read, of: content, flipping: bit, on: environment.hosts[host].disk,
+                        hosts[host].id))
             }
         } catch {
             finishRead(.failure(error), host)
@@ -166,7 +151,8 @@ extension World {
             note { "\($0.hosts[host].id) stops: \(error)" }
             guard hosts[host].isDamaged else {
                 return fail(
-                    "directory", "\(hosts[host].id) cannot read an undamaged file: \(error)")
+                    DirectoryChecker.name,
+                    "\(hosts[host].id) cannot read an undamaged file: \(error)")
             }
             crashAndRestart(host, .nothing)
         }

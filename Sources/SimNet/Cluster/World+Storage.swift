@@ -9,7 +9,9 @@ extension World {
     /// the iteration ends, and none of them reaches the disk before that.
     package mutating func persist(_ write: LogWrite, _ token: PersistToken, _ host: Int) {
         closeBatch(host, ifIterationEndsBefore: now)
-        hosts[host].recordSegmentBound(before: write)
+        hostCheckers[host].compaction.willWrite(
+            to: hosts[host].storage.logEnd?.segment, after: hosts[host].highestWritten)
+        hosts[host].recordWrite(write)
         hosts[host].storage.queued.append(write)
         hosts[host].storage.queuedToken = token.sequence
         if !hosts[host].storage.isLogBusy { beginLogWrite(host) }
@@ -151,7 +153,7 @@ extension World {
     private mutating func finishBackgroundJob(_ host: Int) {
         hosts[host].storage.isBackgroundBusy = false
         let job = hosts[host].storage.backgroundJobs.removeFirst()
-        hosts[host].storage.repairs.finish(job)
+        hostCheckers[host].blocks.finished(job)
         perform(hosts[host].storage.writer?.finished(job.completion) ?? [], host)
         beginBackgroundJob(host)
     }
@@ -174,7 +176,9 @@ extension World {
             guard finishLog(host) else { return }
         }
         hosts[host].storage.isClosed = true
-        if probe == nil { checkLastBatchIsGuarded(host) }
+        if probe == nil {
+            report(DirectoryChecker.checkIsGuarded(hosts[host].storage.lastBatch, directory(host)))
+        }
     }
 
     /// Begins to close the directory: the log write in progress completes, and all queued writes
@@ -272,11 +276,6 @@ extension World {
                 && !hosts[other].packs.needsOtherCopies
         }
         return undamaged > voters.count / 2
-    }
-
-    /// Every node has the first membership on its disk.
-    var isBootstrapped: Bool {
-        nodes.allSatisfy { $0.raft.durableIndex > .zero }
     }
 
     /// Picks a random file, with the length up to which recovery must detect damage to it.

@@ -52,18 +52,16 @@ public struct World: Sendable {
     var stepFailures: StepFailures
     /// The random stream for backups, and for the messages that `inspectTexts` follows.
     var backupStream: Prng
-    /// The blocks that were destroyed on all nodes, and the end of the log when the last one was.
-    var destroyed = (blocks: [BlockName](), index: LogIndex.zero)
-    var removals = RemovalHistory()
-    /// The state of the checks on images.
-    var imageChecks = ImageChecks()
+    var blockLosses = BlockLosses()
+    var imageInspections = ImageInspections()
     /// The voters after the latest change that any node has applied.
     var voters = (ids: [NodeID](), index: LogIndex.zero)
     package var hosts: [Host]
     package var clients: [SimClient]
     package var clientLinks: [ClientLink]
+    /// The numbers of the image clients.
+    let imageClients: [Int]
     let clientClock: ClientClock
-    package var checkers: Checkers
     /// Nil unless a second cluster may arise.
     var recovery: Recovery?
     var messages = Pool<PeerMessage>(
@@ -107,12 +105,16 @@ public struct World: Sendable {
 
     /// False from the first fault, transfer or change of members on.
     package var isCalm = true
+
+    /// The checkers that see the events and effects of nodes, and what clients observe.
+    package var checkers: Checkers
+    /// The checkers that follow one node and its disk, by host.
+    var hostCheckers: [HostCheckers]
+    var imageChecker = ImageFileChecker()
+    var quotaChecker = ImageQuotaChecker()
+    var removalChecker = RemovalChecker()
+    var leftoverChecker = LeftoverChecker()
     var progress: ProgressChecker
-    /// What the healthy majority has held at every poll since all clients left; nil before the first
-    /// poll.
-    var leftovers: [RemainingWork]?
-    /// The number of leftover checks that passed.
-    var leftoverChecks = 0
     /// How many promises the operator's mistakes have put to the test.
     var mistakeChecks = 0
 
@@ -196,6 +198,9 @@ public struct World: Sendable {
         backupStream = Stream.backups.prng(seed)
         self.remoteClusters = remoteClusters
         clients = Workload.draw(options, plan, seed: seed, codecs: codecs) + guests
+        imageClients = clients.enumerated().compactMap { number, client in
+            if case .images = client { number } else { nil }
+        }
         let firstGuest = clients.count - guests.count
         let hasRawClients = plan.hasRawOrders
         clientLinks = clients.indices.map {
@@ -209,6 +214,7 @@ public struct World: Sendable {
                 prng: Stream.clientLink(hasRawClients && number < 0 ? $0 : number).prng(seed))
         }
         checkers = Checkers(drift: options.clockDrift, muted: options.ablation.checkers)
+        hostCheckers = Array(repeating: HostCheckers(), count: environment.hosts.count)
         progress = ProgressChecker(period: options.stallPeriod)
         checkers.chat.limits = options.state
         let clientCount = clients.count
@@ -241,9 +247,6 @@ public struct World: Sendable {
             hosts[host].images.capacity = options.imageCapacity << host
         }
         for host in hosts.indices { hosts[host].images.isShared = options.sharesImages }
-        imageChecks.clients = clients.indices.filter {
-            if case .images = clients[$0] { true } else { false }
-        }
         if options.undersizedStateBytes | options.undersizedRoomLimit
             | options.undersizedMemberLimit > 0
         {
@@ -282,7 +285,7 @@ public struct World: Sendable {
             Statistics.Count(name: $0.name, count: UInt64($0.count))
         }
         statistics.checkers.append(
-            Statistics.Count(name: World.leftovers, count: UInt64(leftoverChecks)))
+            Statistics.Count(name: LeftoverChecker.name, count: UInt64(leftoverChecker.exercised)))
         statistics.checkers.append(
             Statistics.Count(
                 name: RecoveryChecker.name,
@@ -367,6 +370,13 @@ public struct World: Sendable {
         guard !checkers.isMuted(violation.checker) else { return }
         if verdict == nil { verdict = .violated(violation) }
         note { _ in "VIOLATION \(violation.checker): \(violation.message)" }
+    }
+
+    /// Reports what a checker has found.
+    mutating func report(_ violation: Violation?) { if let violation { fail(violation) } }
+
+    mutating func report(_ violations: [Violation]) {
+        for violation in violations { fail(violation) }
     }
 
     /// Adds a line to the trace and to the report, if they are enabled.

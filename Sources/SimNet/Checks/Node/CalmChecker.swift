@@ -5,6 +5,21 @@ package struct CalmChecker: Checker {
     /// How many steps were checked before the first fault.
     package private(set) var exercised = 0
 
+    /// What it needs to know of a node.
+    package struct Status {
+        let id: NodeID
+        let term: Term
+        let hasLeader: Bool
+        let isBehind: Bool
+
+        package init(_ node: Node) {
+            id = node.configuration.id
+            term = node.raft.term
+            hasLeader = node.raft.leader != nil
+            isBehind = node.base.lag.isBehind
+        }
+    }
+
     /// The term in which all nodes first followed one leader.
     private var settledTerm: Term?
     /// The term in which each leadership transfer request was acted on.
@@ -13,17 +28,12 @@ package struct CalmChecker: Checker {
     package init() {}
 
     /// Checks a node that has taken a step, in a run that has had no fault and no transfer yet.
-    /// The nodes do not change; they are `inout` so that none is copied.
-    package mutating func stepped(_ host: Int, of nodes: inout [Node]) throws(Violation) {
-        func view(of host: Int) -> (id: NodeID, term: Term, hasLeader: Bool, isBehind: Bool) {
-            lend(&nodes[host]) {
-                ($0.configuration.id, $0.raft.term, $0.raft.leader != nil, $0.base.lag.isBehind)
-            }
-        }
-        let count = nodes.count
-        let node = view(of: host)
+    /// `all` has the status of every node.
+    package mutating func stepped(_ node: Status, all: @autoclosure () -> [Status])
+        throws(Violation)
+    {
         guard let settledTerm else {
-            let isSettled = (0..<count).map { view(of: $0) }.allSatisfy {
+            let isSettled = all().allSatisfy {
                 $0.hasLeader && $0.term == node.term
             }
             return self.settledTerm = isSettled ? node.term : nil

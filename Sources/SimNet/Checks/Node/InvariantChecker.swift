@@ -18,18 +18,17 @@ package struct InvariantChecker: Checker {
         return steps % 7 == 0 && result.failure == nil
     }
 
-    /// Changes neither argument. They are elements of arrays, which any other call would copy.
-    package mutating func check(_ node: inout Node, _ writer: inout LogWriter?) throws(Violation) {
-        guard lend(&node, to: { $0.halted == nil }) else { return }
-        lend(&node) { $0.checkInvariants(&result) }
+    package mutating func check(_ node: Node, _ writer: @autoclosure () -> LogWriter?) -> Violation?
+    {
+        guard node.halted == nil else { return nil }
+        node.checkInvariants(&result)
         if steps >= nextDataCheck {
             let before = result.count
-            lend(&node) { $0.checkDataInvariants(&result) }
-            writer?.checkInvariants(&result)
+            node.checkDataInvariants(&result)
+            writer()?.checkInvariants(&result)
             nextDataCheck = steps + 64 + (result.count - before) / 2
         }
-        guard let failure = result.failure else { return }
-        let id = lend(&node) { $0.configuration.id }
-        throw Violation(Self.name, "\(id) violates \(failure)")
+        guard let failure = result.failure else { return nil }
+        return Violation(Self.name, "\(node.configuration.id) violates \(failure)")
     }
 }

@@ -97,6 +97,7 @@ extension World {
             incarnation: Incarnation(hosts[host].incarnation.rawValue &* 5 &+ 1),
             connected: hosts[host].connected)
         hosts[host].isReplaced = true
+        hostCheckers[host] = HostCheckers()
         environment.hosts[host].disk = options.disks.emptyDisk(host)
         environment.hosts[host].status = .down
         if let downtime { push(.restart, after: downtime, host: host) }

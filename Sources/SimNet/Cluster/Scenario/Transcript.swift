@@ -20,7 +20,7 @@ extension World {
         }
         // The checkers of images rely on every upload having the right bytes at each offset, which
         // would not hold for a subset of its pieces.
-        guard !imageChecks.clients.contains(client) else { return }
+        guard !imageClients.contains(client) else { return }
         var orders: [ClientOrder] = []
         if case .message(let message) = event { state.notation.received(message) }
         for effect in effects {

@@ -26,8 +26,6 @@ struct RunningBackup: Sendable {
 // Backups take from a millisecond to half a minute. Each reads all of its bytes at its end, when the
 // node has had the most time to remove them. It is then restored, and compared with the node's state.
 extension World {
-    /// The name in reports.
-    static let backup = "backup"
 
     mutating func scheduleBackup(_ host: Int) {
         guard options.disks.backupPeriod > .zero, phase == .chaos else { return }
@@ -55,14 +53,23 @@ extension World {
                     epoch: event.epoch)
             }
         } else if backup.writer?.source.hasFailed == false {
-            restoreAndCompare(backup)
+            let split = backupStream.int(in: 0..<backup.bytes.count + 1)
+            report(
+                BackupChecker.check(
+                    backup.bytes, announcedLength: backup.writer?.length, split: split,
+                    of: backup.node[0].configuration.id,
+                    expected: checkers.blocks.loaded(backup.node[0].state),
+                    erasedTexts: backup.erasedTexts,
+                    checkpointEntries: options.limits.checkpointEntries))
         } else if !hosts[host].isDamaged {
-            fail(World.backup, "\(hosts[host].id) cuts a backup short without waiting for a repair")
+            fail(
+                BackupChecker.name,
+                "\(hosts[host].id) cuts a backup short without waiting for a repair")
         }
         note { "\($0.hosts[host].id) ends a backup" }
         hosts[host].storage.backups.remove(at: position)
         perform(hosts[host].storage.writer?.release(backup.pin) ?? [], host)
-        hosts[host].storage.needsPackCheck = true
+        hostCheckers[host].blocks.backupEnded()
         if slot == 0 { scheduleBackup(host) }
     }
 
@@ -76,12 +83,12 @@ extension World {
             let pin = hosts[host].storage.writer?.pin(snapshot: snapshot, through: applied)
         else { return false }
         note { "\($0.hosts[host].id) begins a backup" }
-        let erased = hosts[host].storage.inspection.samples.filter { $0.erasedAt != nil }
+        let erased = hostCheckers[host].erasure.erasedTexts
         hosts[host].storage.backups.append(
             RunningBackup(
-                pin: pin, slot: slot, node: [node], index: index, erasedTexts: erased.map(\.text)))
+                pin: pin, slot: slot, node: [node], index: index, erasedTexts: erased))
         // What a backup pins is not part of any budget.
-        if options.disks.areSmall { hosts[host].hasLostSpace = true }
+        if options.disks.areSmall { hostCheckers[host].space.spaceTaken() }
         let longest = Interval.milliseconds(backupStream.pick([10, 1_000, 8_000, 30_000]))
         let time =
             backupStream.interval(from: .milliseconds(1), to: longest / options.load.pace)
@@ -119,63 +126,4 @@ extension World {
         }
     }
 
-    /// A backup has the announced length, what the node had applied, and nothing that it had erased.
-    private mutating func restoreAndCompare(_ backup: RunningBackup) {
-        func require(_ condition: Bool, _ problem: @autoclosure () -> String) {
-            if !condition {
-                fail(World.backup, "a backup of \(backup.node[0].configuration.id) \(problem())")
-            }
-        }
-        let expected = checkers.blocks.loaded(backup.node[0].state)
-        var reader = BackupReader(
-            store: MemoryBlockStore(), limits: expected.limits,
-            checkpointEntries: options.limits.checkpointEntries)
-        require(backup.bytes.count == backup.writer?.length, "has another length than announced")
-        require(!backup.erasedTexts.contains(where: backup.bytes.includes), "has an erased text")
-        do {
-            let split = backupStream.int(in: 0..<backup.bytes.count + 1)
-            try reader.add(Array(backup.bytes[..<split]))
-            try reader.add(Array(backup.bytes[split...]))
-            var state = try reader.state()
-            guard state.services.loadAll(reader.store.read) else {
-                return require(false, "lacks a block")
-            }
-            var cleaned = expected
-            _ = cleaned.removeErasedData()
-            require(
-                state.snapshotChunks() == cleaned.snapshotChunks(),
-                "restores another state than the node had")
-            if let defect = state.payloadDefect(comparedWith: expected) { require(false, defect) }
-        } catch {
-            require(false, "\(error)")
-        }
-    }
-}
-
-extension ReplicatedState {
-    /// The blocks of a backup have the payloads of the original's jobs, and otherwise only zeros.
-    fileprivate func payloadDefect(comparedWith original: ReplicatedState) -> String? {
-        guard let queues = services.state(of: Queues.self),
-            let originalQueues = original.services.state(of: Queues.self)
-        else { return nil }
-        for (number, _) in original.services.payloads.blocks {
-            let users = original.services.jobs(inBlock: number)
-            var used = 0
-            for job in users?.all ?? [] {
-                let answer = queues.answer(.job(job), of: users?.key ?? "", at: stamp)
-                guard case .job(let view, _) = answer,
-                    answer == originalQueues.answer(.job(job), of: users?.key ?? "", at: stamp)
-                else { return "has changed job \(job)" }
-                if users?.bodies.contains(job) == true { used += view.body?.count ?? 0 }
-                if users?.results.contains(job) == true { used += view.result?.count ?? 0 }
-            }
-            let length = services.payloads.length(of: number)
-            let span = PayloadSpan(block: number, offset: 0, length: length)
-            let bytes = length > 0 ? services.payloads[span] ?? [] : []
-            if bytes.count(where: { $0 != 0 }) > used {
-                return "has removed jobs in block \(number)"
-            }
-        }
-        return nil
-    }
 }

@@ -1,3 +1,11 @@
+/// What faults have done to all copies of a block, or to all but one.
+struct BlockLosses: Sendable {
+    /// The blocks that were destroyed on all nodes, and the end of the log when the last one was.
+    fileprivate var destroyed = (blocks: [BlockName](), index: LogIndex.zero)
+    /// The blocks that a fault has left with one member.
+    fileprivate var lastCopies: [(name: BlockName, holder: NodeID)] = []
+}
+
 // A block is destroyed on every node, and an operator responds to damage.
 extension World {
     /// Picks a block that every node has only in its packs, and changes a byte in all its copies.
@@ -18,12 +26,13 @@ extension World {
             // A node that could still read the block would propose entries that need it.
             environment.hosts[other].disk.emptyCache()
         }
-        destroyed = (destroyed.blocks + [name], checkers.lastCommitted)
+        blockLosses.destroyed = (blockLosses.destroyed.blocks + [name], checkers.lastCommitted)
     }
 
     /// The blocks that every node has only in its packs, and whose clients expect losses.
     private func expendableBlocks(_ host: Int) -> [BlockReference] {
-        let names = Self.archiveRooms + (0..<options.load.scripted).flatMap(plan.rooms(of:))
+        let names =
+            ErasureChecker.archiveRooms + (0..<options.load.scripted).flatMap(plan.rooms(of:))
         let rooms = names.compactMap(nodes[host].base.state.rooms.room(named:))
         return nodes[host].base.state.storedBlocks.filter { block in
             if case .history(let room) = block.owner, !rooms.contains(room) { return false }
@@ -64,7 +73,7 @@ extension World {
     private mutating func damageCopies(of name: BlockName, except host: Int) {
         statistics.count(.packDamaged)
         note { "only \($0.hosts[host].id) keeps a good copy of the block \(name)" }
-        removals.lastCopies.append((name, hosts[host].id))
+        blockLosses.lastCopies.append((name, hosts[host].id))
         for other in hosts.indices where other != host {
             overwriteCopies(of: name, other) { $0[0] ^= 1 }
             recordDamage(to: [name], other)
@@ -79,7 +88,8 @@ extension World {
                 || !options.load.removesMembers
                     && backupStream.chance(UInt64(min(options.load.pace, 4)), in: 4)
         else { return }
-        let lost = destroyed.blocks + removals.lostBlocks
+        let destroyed = blockLosses.destroyed
+        let lost = destroyed.blocks + removalChecker.lostBlocks
         let reported = nodes[host].base.damagedBlocks(limit: 100)
         for block in reported
         where block.possibleHolders.isEmpty && !lost.contains(block.name) {
@@ -89,13 +99,15 @@ extension World {
                     || hosts.indices.contains(where: { hasGoodCopy(of: block.name, $0) })
             else { continue }
             fail(
-                World.blocks,
+                BlockChecker.name,
                 "\(hosts[host].id) would give up \(block.name), of which a copy is left")
         }
         if let entry = nodes[host].base.stalledEntry, !destroyed.blocks.isEmpty,
             entry > destroyed.index, nodes.allSatisfy({ $0.base.stalledEntry == entry })
         {
-            fail(World.blocks, "entry \(entry.rawValue) was proposed although its block was lost")
+            fail(
+                BlockChecker.name,
+                "entry \(entry.rawValue) was proposed although its block was lost")
         }
         // Giving up needs all members, and they must be able to apply it. Otherwise the operator
         // copies the block from a backup.
@@ -115,7 +127,9 @@ extension World {
             .filter(\.possibleHolders.isEmpty).map(\.loss)
         for case .giveUp(let loss) in operations(after: .giveUpBlocks(names), host)
         where !unrecoverable.contains(loss) {
-            fail(World.blocks, "\(hosts[host].id) gives up \(loss), which a member may still have")
+            fail(
+                BlockChecker.name,
+                "\(hosts[host].id) gives up \(loss), which a member may still have")
         }
     }
 
@@ -127,16 +141,13 @@ extension World {
             .filter { $0.key > last && $0.value.client == nil }.map(\.value.operation)
     }
 
-    /// True if a block has left with a member, and cannot be given up because another member stays away.
-    /// The operator would remove that one too.
-    var awaitsAbsentHolder: Bool {
-        guard options.lastCopyPeriod > .zero, options.load.changesMembers else { return false }
-        let absent = hosts.indices.filter { !environment.hosts[$0].isCore }.map { hosts[$0].id }
-        return !absent.isEmpty
-            && coreHosts.flatMap { nodes[$0].base.damagedBlocks(limit: 100) }.contains { block in
-                block.possibleHolders.contains(where: absent.contains)
-                    && !hosts.indices.contains { hasGoodCopy(of: block.name, $0) }
-            }
+    /// The blocks that a fault has left with a member that is gone, and of which no copy is left. The
+    /// fault may have struck after the removal was appended, or a restart may have undone a repair.
+    private var strandedBlocks: [BlockName] {
+        blockLosses.lastCopies.filter { copy in
+            !hosts.contains { $0.id == copy.holder && !$0.isWiped }
+                && !hosts.indices.contains { hasGoodCopy(of: copy.name, $0) }
+        }.map(\.name)
     }
 
     /// Writes the block's true content, as changed by `change`, wherever the host has stored it.

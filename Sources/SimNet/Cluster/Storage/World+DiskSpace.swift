@@ -6,8 +6,6 @@ struct HostSpace: Sendable {
     /// The size of the node's next snapshot, once it has replayed its log.
     var snapshotBytes: Int?
     var bytesUntilMeasurement = 0
-    /// An eighth of the disk has been free since the node started.
-    var hasBeenRoomy = false
     /// The event of the write that waits for space. All other writes wait behind it.
     var blockedWrite: ScheduledKind?
 }
@@ -55,8 +53,6 @@ extension Disk: Volume {
 
 // Disks are measured and can fill up. A write that finds no space waits for it.
 extension World {
-    /// The name in reports.
-    static let diskSpace = "disk-space"
     private static var measurementPeriod: Interval { .milliseconds(250) }
 
     // MARK: Writing
@@ -115,9 +111,9 @@ extension World {
     /// took the space.
     private mutating func onLackOfSpace(_ host: Int) {
         note { "\($0.hosts[host].id) waits for space" }
-        guard hosts[host].hasLostSpace else {
+        guard hostCheckers[host].space.hasLostSpace else {
             return fail(
-                World.diskSpace, "\(hosts[host].id) runs out of space: \(describeDisk(host))")
+                DiskSpaceChecker.name, "\(hosts[host].id) runs out of space: \(describeDisk(host))")
         }
         if isOperatorAddingSpace { enlargeDisk(host) }
     }
@@ -144,10 +140,10 @@ extension World {
         // In the end even the largest request must fit, but more space would hide a stalled chore.
         let isLate =
             progress.stalledTime(at: Instant(nanoseconds: now)) > options.stallPeriod / 8
-            && coreHosts.allSatisfy { hosts[$0].storage.inspection.remainingWork.isEmpty }
+            && coreHosts.allSatisfy { hostCheckers[$0].chores.isEmpty }
         let mustDrain = options.load.pipelines > 0
         if isOperatorAddingSpace, !mustDrain,
-            percentNeeded(host) > (isLate ? 30 : Self.fittingPercent)
+            percentNeeded(host) > (isLate ? 30 : DiskSpaceChecker.fittingPercent)
         {
             enlargeDisk(host)
         }
@@ -179,26 +175,6 @@ extension World {
         hosts[host].storage.space.snapshotBytes = bytes
     }
 
-    /// A node that reports a full disk leaves its load balancer. Admission control must prevent that,
-    /// unless something that it does not control took the space. A node that starts with little free
-    /// space cannot know who took it.
-    private mutating func checkFullIsTrue(_ usage: DiskUsage, _ host: Int) {
-        if usage.free >= usage.capacity / 8 { hosts[host].storage.space.hasBeenRoomy = true }
-        if mayBeOutgrown(host), percentNeeded(host) > 100 { hosts[host].wasOutgrown = true }
-        guard hosts[host].storage.space.hasBeenRoomy, nodes[host].base.storage.disk.isFull,
-            !hosts[host].hasLostSpace, !hosts[host].wasOutgrown,
-            !options.disks.endFull || phase == .chaos, percentNeeded(host) <= 100
-        else { return }
-        fail(World.diskSpace, "\(hosts[host].id) reports a full disk: \(describeDisk(host))")
-    }
-
-    /// Larger disks go on without a learner, which restarts to get its ID. If they are a majority, they
-    /// also go on without an absent voter.
-    private func mayBeOutgrown(_ host: Int) -> Bool {
-        let large = options.disks.largeCount
-        return large > options.nodes / 2 || large > 0 && hosts[host].id.formerDirectory != nil
-    }
-
     // MARK: Other programs
 
     mutating func fillDisk(_ host: Int, for time: Interval?) {
@@ -208,7 +184,7 @@ extension World {
         hosts[host].filler = DiskFiller(
             until: time.map { now + $0.nanoseconds } ?? .max,
             takesBallast: environment.hosts[host].faultStream.chance(1, in: 3))
-        hosts[host].hasLostSpace = true
+        hostCheckers[host].space.spaceTaken()
         runOtherProgram(host)
     }
 
@@ -244,27 +220,6 @@ extension World {
 
     // MARK: The operator
 
-    /// Data that needs at most this share of a disk must never keep the cluster from writing.
-    static let fittingPercent = 85
-
-    /// The share of a disk that the cluster's data needs by the rule of `Capacity.md`: an eighth stays
-    /// free, blocks count once, and the rest three times.
-    func percentNeeded(_ host: Int) -> Int {
-        guard options.disks.areSmall else { return 0 }
-        let newest = nodes.indices.max {
-            nodes[$0].base.state.applied.index < nodes[$1].base.state.applied.index
-        }
-        let state = nodes[newest ?? host].base.state
-        let blocks = options.usesPacks ? state.services.blockSizes : BlockSizes()
-        let cached = min(blocks.resident, options.limits.blockCacheBytes)
-        let hasQueues = state.services.state(of: Queues.self)?.count ?? 0 > 0
-        let headroom = hasQueues ? environment.hosts[host].disk.capacity / 64 : 0
-        let rest = state.byteCount - blocks.resident + cached + headroom
-        let needed =
-            blocks.resident + blocks.evicted + 3 * DiskUsage.snapshotBytes(stateBytes: rest)
-        return 13 + needed * 100 / environment.hosts[host].disk.capacity
-    }
-
     /// Most clients never delete, but must be served in the end. Those that do delete go first.
     private var isOperatorAddingSpace: Bool {
         phase != .chaos && now >= options.duration.nanoseconds
@@ -276,16 +231,4 @@ extension World {
         environment.hosts[host].disk.capacity += options.disks.capacity / 4
     }
 
-    func describeDisk(_ host: Int) -> String {
-        let disk = environment.hosts[host].disk
-        let sizes = ["log-", "snapshot-", "pack-"].map { prefix in
-            let sizes = disk.listing.filter { $0.hasPrefix(prefix) }.compactMap(disk.allocatedBytes)
-            return "\(sizes.reduce(0, +)) in \(sizes.count) \(prefix)*"
-        }
-        return "the data needs \(percentNeeded(host)) % of \(disk.capacity) bytes, of which "
-            + "\(disk.freeBytes) are free, \(disk.ballastBytes) ballast, \(disk.foreignBytes) foreign, "
-            + sizes.joined(separator: ", ")
-            + "; the state has \(nodes[host].base.state.byteCount) bytes and "
-            + "\(nodes[host].base.state.services.blockSizes)"
-    }
 }

@@ -1,66 +1,3 @@
-/// What faults have done to the packs of a data directory.
-struct DamagedPacks: Sendable {
-    /// Every block that a fault has ever made unreadable. No other may fail a read.
-    var struck = OrderedMap<BlockName, Nothing>()
-    /// A restart would undo a repair, because the index that names the new copy is not durable yet.
-    var hasUnsavedRepairs = false
-    /// The struck blocks that the node has, or needs, and still cannot read.
-    var unreadable: [BlockName] = []
-    /// Those of them that the node must know of, because a read has failed or an operator has asked.
-    var noticed: [BlockName] = []
-    /// The packs that may hold bytes of no block.
-    var files: [String] = []
-    /// The node has said that it lacks blocks of its snapshot, in this boot or an earlier one.
-    var isIncomplete = false
-    /// Its term at that time, and whether it had already voted in it.
-    var lastBallot = (term: Term.zero, hasVoted: false)
-
-    /// The node lacks a block, or would after a restart.
-    var needsOtherCopies: Bool { !unreadable.isEmpty || hasUnsavedRepairs }
-}
-
-/// Follows the new copies of damaged blocks through the background jobs of one process, which run in
-/// order and count from 1.
-struct RepairJobs: Sendable {
-    private var finishedCount = 0
-    /// The newest job that has saved the index of the packs.
-    private var lastSave = 0
-    private var writes: [(name: BlockName, job: Int)] = []
-
-    /// The last of the pending jobs writes these blocks.
-    mutating func add(_ names: [BlockName], pendingJobs: Int) {
-        writes += names.map { ($0, finishedCount + pendingJobs) }
-    }
-
-    mutating func finish(_ job: StorageJob) {
-        finishedCount += 1
-        guard let last = writes.last, last.job >= lastSave else { return }
-        let savesIndex = job.contains {
-            if case .rename(_, PackIndex.fileName) = $0 { true } else { false }
-        }
-        if savesIndex { lastSave = finishedCount }
-    }
-
-    /// Forgets one copy of the block that the saved index lists; false if there is none.
-    mutating func takeSaved(_ name: BlockName) -> Bool {
-        guard let position = writes.firstIndex(where: { $0.name == name && $0.job < lastSave })
-        else { return false }
-        writes.remove(at: position)
-        return true
-    }
-}
-
-extension Disk {
-    var packs: [String] { listing.filter { DataFile.packNumber($0) != nil } }
-
-    /// True if the copy is intact.
-    func holds(_ copy: (name: BlockName, file: String, range: Range<Int>)) -> Bool {
-        DiskFiles(disk: self).read(copy.file, copy.range).flatMap {
-            DataBlock(copy.name, verifying: $0)
-        } != nil
-    }
-}
-
 // Damage to packs strikes any bytes, and lasts until the node repairs it.
 extension World {
     mutating func damagePacks(_ host: Int, _ kind: PackDamage) {
@@ -117,7 +54,7 @@ extension World {
     mutating func recordDamage(to names: [BlockName], _ host: Int) {
         for name in names { hosts[host].packs.struck[name] = Nothing() }
         hosts[host].packs.unreadable += names
-        removals.recordPackDamage(at: now)
+        removalChecker.recordPackDamage(at: now)
     }
 
     /// The driver has found that it cannot read these blocks.
@@ -125,19 +62,31 @@ extension World {
         for name in names where !hosts[host].packs.noticed.contains(name) {
             guard hosts[host].packs.struck.contains(name) else {
                 return fail(
-                    World.blocks, "\(hosts[host].id) cannot read the undamaged block \(name)")
+                    BlockChecker.name, "\(hosts[host].id) cannot read the undamaged block \(name)")
             }
             hosts[host].packs.noticed.append(name)
         }
     }
 
-    /// A node reports only the repairs that a restart would find.
-    mutating func onRepairReported(_ name: BlockName, _ host: Int) {
-        guard !hosts[host].storage.repairs.takeSaved(name) else { return }
-        fail(
-            World.blocks,
-            "\(hosts[host].id) reports the block \(name) as repaired, but a restart would undo that"
-        )
+    /// The node has saved a snapshot before it has the blocks.
+    mutating func onFetchingBlocks(_ host: Int) {
+        hosts[host].packs.isIncomplete = true
+        hostCheckers[host].blocks.beganFetching(
+            in: nodes[host].base.raft.term, hasVoted: nodes[host].base.raft.vote != nil)
+    }
+
+    /// The blocks that no peer could send must be repaired like damaged ones.
+    mutating func onBlocksFetched(unavailable: Int, _ host: Int) {
+        let lacking = directory(host).absent(nodes[host].base.state.storedBlocks.map(\.name))
+        report(
+            BlockChecker.checkFetched(lacking: lacking, unavailable: unavailable, hosts[host].id))
+        // Its old snapshot may also name blocks that it has freed for an abandoned transfer.
+        for name in directory(host).absent(checkers.blocks.names(of: hosts[host].id)) {
+            hosts[host].packs.struck[name] = Nothing()
+        }
+        hosts[host].packs.unreadable += lacking
+        onUnreadable(lacking, host)
+        hosts[host].packs.isIncomplete = false
     }
 
     /// Forgets the damage that the node has repaired, or no longer depends on.

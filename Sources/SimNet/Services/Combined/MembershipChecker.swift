@@ -1,5 +1,5 @@
 /// A removed member never returns under the same ID, each ID belongs to one incarnation, and all
-/// nodes compute quorums from the agreed membership. `World.checkRemovals` verifies that a member
+/// nodes compute quorums from the agreed membership. `RemovalChecker` verifies that a member
 /// leaves only when no data depends on it.
 package struct MembershipChecker: RequestChecker {
     package static let name = "members"

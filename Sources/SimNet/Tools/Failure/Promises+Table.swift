@@ -51,7 +51,7 @@ extension Promises {
         liveness: Once the faults stop, a healthy majority elects a leader, serves every client and converges.
         loads: No client stores a computed value if its key was written or deleted while it computed that value.
         log-matching: If two logs have an entry with the same index and term, they are identical up to that entry (Raft section 5.3).
-        members: A removed member never returns under the same ID, each ID belongs to one incarnation, and all nodes compute quorums from the agreed membership. `World.checkRemovals` verifies that a member leaves only when no data depends on it.
+        members: A removed member never returns under the same ID, each ID belongs to one incarnation, and all nodes compute quorums from the agreed membership. `RemovalChecker` verifies that a member leaves only when no data depends on it.
         memory: Every queue, buffer and log stays within its limit.
         mirror: A mirror has the messages of its host's room in the same order, and a private room has no mirror.
         model: Everything that clients are told is true: all answers, lists and room events agree with the reference model, as of the entry that the node had applied.

@@ -3,7 +3,7 @@
 /// not exist.
 ///
 /// The checker reads coordinator appointments and added pieces directly from the log.
-/// `World.checkImages` verifies at the end of a run that the bytes are on a majority of disks.
+/// `ImageFileChecker` verifies that the bytes are on a majority of disks.
 package struct UploadChecker: ServiceChecker {
     package static let name = "images"
     /// How many lengths were compared.

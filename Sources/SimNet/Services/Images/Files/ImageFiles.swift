@@ -2,20 +2,20 @@
 ///
 /// As in the real store, a write is durable only if it succeeds, and a removal only once the
 /// directory is synced for another reason.
-struct ImageFiles: Sendable {
+package struct ImageFiles: Sendable {
     /// What reads of the medium return, by image ID.
-    var files = OrderedMap<TextKey, [UInt8]>()
+    package var files = OrderedMap<TextKey, [UInt8]>()
     /// The damage that other reads do not see.
     private var caches = OrderedMap<TextKey, PageCache>()
     /// What was written and synced, without any later damage.
-    private(set) var synced = OrderedMap<TextKey, [UInt8]>()
+    package private(set) var synced = OrderedMap<TextKey, [UInt8]>()
     /// The readable names.
-    private(set) var names = OrderedMap<TextKey, String>()
+    package private(set) var names = OrderedMap<TextKey, String>()
     /// The synced contents of files that were removed.
-    private(set) var removed = OrderedMap<TextKey, [UInt8]>()
+    package private(set) var removed = OrderedMap<TextKey, [UInt8]>()
     /// Other hosts use the same directory. It is on a file server that never fails.
-    var isShared = false
-    var marks = ImageMarks()
+    package var isShared = false
+    package var marks = ImageMarks()
     /// The newest lease that has written to each shared file.
     private var leases = OrderedMap<TextKey, UInt64>()
     /// The files with writes that were not synced.
@@ -23,28 +23,30 @@ struct ImageFiles: Sendable {
     /// The removals since the directory was last synced.
     private var unsyncedRemovals: [TextKey] = []
     /// The pending operations. The first one is in progress.
-    var operations: [(number: UInt64, step: ImageFileStep)] = []
+    package var operations: [(number: UInt64, step: ImageFileStep)] = []
     /// The pending hashes, which have a thread of their own.
-    var digests: [(number: UInt64, step: ImageFileStep)] = []
+    package var digests: [(number: UInt64, step: ImageFileStep)] = []
     /// The disk is full until this time.
-    var fullUntil: Int64 = 0
+    package var fullUntil: Int64 = 0
     /// How many bytes all files may have together.
-    var capacity = Int.max
+    package var capacity = Int.max
     /// A write of the running process has failed, and no test write has succeeded since.
-    var hasFailed = false
+    package private(set) var hasFailed = false
     /// The images of which a read has failed although the file may be intact.
-    var misread: Set<String> = []
+    package var misread: Set<String> = []
     /// The images on disks that this host has lost.
-    var lost: Set<String> = []
+    package var lost: Set<String> = []
     /// The images whose files a fault has ever damaged or deleted.
-    private(set) var corrupted: Set<String> = []
+    package private(set) var corrupted: Set<String> = []
     /// How many bytes this host has written to the files.
-    private(set) var writtenBytes = 0
+    package private(set) var writtenBytes = 0
+
+    package init() {}
 
     // MARK: Operations
 
     /// Performs an operation as a live node does.
-    mutating func perform(_ step: ImageFileStep, at now: Int64 = 0) -> ImageFileResult {
+    package mutating func perform(_ step: ImageFileStep, at now: Int64 = 0) -> ImageFileResult {
         switch step {
         case .inspect, .claim, .digest: return performAnywhere(step, at: now)
         case .read, .readPart, .hash:
@@ -105,15 +107,21 @@ struct ImageFiles: Sendable {
         }
     }
 
+    /// Call it before the node gets the result.
+    package mutating func recordResult(_ result: ImageFileResult, of step: ImageFileStep) {
+        if case .write = step, result == .failed { hasFailed = true }
+        if case .testWrite = step, result == .done { hasFailed = false }
+    }
+
     /// Nil if the file is missing or too short.
-    func read(_ id: String, _ range: Range<UInt64>, _ mode: ReadMode) -> [UInt8]? {
+    package func read(_ id: String, _ range: Range<UInt64>, _ mode: ReadMode) -> [UInt8]? {
         guard let file = files[TextKey(id)], range.upperBound <= file.count else { return nil }
         let cache = mode == .cached ? caches[TextKey(id)] : nil
         return (cache ?? PageCache()).read(Int(range.lowerBound)..<Int(range.upperBound), of: file)
     }
 
     /// True for a write that needs space, if there is none.
-    func isFull(for step: ImageFileStep, at now: Int64) -> Bool {
+    package func isFull(for step: ImageFileStep, at now: Int64) -> Bool {
         guard case .write(let id, let offset, let bytes, _, _) = step else { return false }
         let growth = Int(offset) + bytes.count - (files[TextKey(id)]?.count ?? 0)
         return growth > 0 && lacksSpace(for: growth, at: now)
@@ -124,7 +132,7 @@ struct ImageFiles: Sendable {
     }
 
     /// Performs some or all of a write, without its sync. Other operations have no effect.
-    mutating func interrupt(_ step: ImageFileStep, at now: Int64, from prng: inout Prng) {
+    package mutating func interrupt(_ step: ImageFileStep, at now: Int64, from prng: inout Prng) {
         guard case .write(let id, let offset, let bytes, let lease, let isRepair) = step,
             marks.isAttached, !isFull(for: step, at: now), admits(lease, to: TextKey(id)),
             !isRepair || !isOnDisk(bytes, of: TextKey(id), at: offset)
@@ -138,8 +146,11 @@ struct ImageFiles: Sendable {
         }
     }
 
+    /// True if a fault may have destroyed this host's copy of the image.
+    package func hasLost(_ id: String) -> Bool { corrupted.contains(id) || lost.contains(id) }
+
     /// True if the file was complete, and a fault has damaged it at some time.
-    func hasFaultyCopy(of key: TextKey) -> Bool {
+    package func hasFaultyCopy(of key: TextKey) -> Bool {
         corrupted.contains(key.text) && names.contains(key)
     }
 
@@ -148,7 +159,7 @@ struct ImageFiles: Sendable {
     }
 
     /// Takes over the contents of the shared directory after another host has changed them.
-    mutating func mirror(_ other: ImageFiles) {
+    package mutating func mirror(_ other: ImageFiles) {
         files = other.files
         synced = other.synced
         names = other.names
@@ -185,7 +196,7 @@ struct ImageFiles: Sendable {
     // MARK: Faults
 
     /// The process dies during its first pending operation.
-    mutating func crash(_ loss: Loss, at now: Int64, from prng: inout Prng) {
+    package mutating func crash(_ loss: Loss, at now: Int64, from prng: inout Prng) {
         if let step = operations.first?.step { interrupt(step, at: now, from: &prng) }
         operations.removeAll()
         digests.removeAll()
@@ -202,7 +213,7 @@ struct ImageFiles: Sendable {
     }
 
     /// Replaces the disk by an empty one, which is not shared.
-    mutating func wipe() {
+    package mutating func wipe() {
         var empty = ImageFiles()
         empty.capacity = capacity
         empty.lost = lost.union(files.map(\.key.text))
@@ -214,7 +225,7 @@ struct ImageFiles: Sendable {
     /// Changes a byte of a file, or cuts it short there.
     ///
     /// - Parameter isHidden: The cache keeps the byte, until the power fails.
-    mutating func damage(
+    package mutating func damage(
         _ key: TextKey, at offset: Int, truncates: Bool = false, isHidden: Bool = false
     ) {
         corrupted.insert(key.text)
@@ -231,7 +242,7 @@ struct ImageFiles: Sendable {
     }
 
     /// Deletes a file behind the node's back.
-    mutating func delete(_ key: TextKey) {
+    package mutating func delete(_ key: TextKey) {
         corrupted.insert(key.text)
         unlink(key)
     }

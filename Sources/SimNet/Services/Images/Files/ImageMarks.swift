@@ -1,33 +1,38 @@
 /// The marks in a host's image directory, and its process's claim. See `DirectoryMarks`.
-struct ImageMarks: Sendable {
+package struct ImageMarks: Sendable {
     /// What is at the directory's path instead of the host's volume.
-    struct StandIn: Sendable {
-        var contents: ImageDirectoryContents
+    package struct StandIn: Sendable {
+        package var contents: ImageDirectoryContents
         /// The images for which the log listed the node when its volume went.
-        var held: [String] = []
+        var held: [String]
 
-        var isForeign: Bool { !contents.images.isEmpty }
+        package init(contents: ImageDirectoryContents, held: [String] = []) {
+            self.contents = contents
+            self.held = held
+        }
+
+        package var isForeign: Bool { !contents.images.isEmpty }
     }
 
-    var all: [DirectoryMark] = []
-    private(set) var standIn: StandIn?
-    private(set) var hasHadStandIn = false
+    package var all: [DirectoryMark] = []
+    package private(set) var standIn: StandIn?
+    package private(set) var hasHadStandIn = false
     private var claim: DirectoryMark?
     private var isInspected = false
     /// The path has led to another directory since the last inspection.
-    private(set) var hasChanged = false
+    package private(set) var hasChanged = false
 
-    var isClaimed: Bool { claim != nil && !hasChanged }
-    var isAttached: Bool { isClaimed || !isInspected && standIn == nil }
+    package var isClaimed: Bool { claim != nil && !hasChanged }
+    package var isAttached: Bool { isClaimed || !isInspected && standIn == nil }
 
-    mutating func inspect(images: [String]) -> ImageDirectoryContents {
+    package mutating func inspect(images: [String]) -> ImageDirectoryContents {
         release(isLeft: hasChanged)
         isInspected = true
         hasChanged = false
         return standIn?.contents ?? ImageDirectoryContents(marks: all, images: images)
     }
 
-    mutating func claim(_ mark: DirectoryMark, replacing outdated: [DirectoryMark])
+    package mutating func claim(_ mark: DirectoryMark, replacing outdated: [DirectoryMark])
         -> ImageFileResult
     {
         guard !hasChanged else { return .detached }
@@ -40,7 +45,7 @@ struct ImageMarks: Sendable {
         return .done
     }
 
-    mutating func onProcessEnded() {
+    package mutating func onProcessEnded() {
         release(isLeft: false)
         isInspected = false
         hasChanged = false
@@ -55,14 +60,14 @@ struct ImageMarks: Sendable {
     }
 
     /// With nil, the volume returns.
-    mutating func replaceVolume(by new: StandIn?) {
+    package mutating func replaceVolume(by new: StandIn?) {
         standIn = new
         hasHadStandIn = true
         hasChanged = true
     }
 
     /// The volume is gone for good, and the stand-in takes its place.
-    mutating func keepStandIn() { all = standIn.take()?.contents.marks ?? [] }
+    package mutating func keepStandIn() { all = standIn.take()?.contents.marks ?? [] }
 }
 
 extension DirectoryMark {
