@@ -111,10 +111,10 @@ extension World {
             do throws(DecodeError) {
                 let message = try PeerMessage(decoding: content)
                 recorder?.frame(sender, host, at: environment.now)
-                step(host, .peer(hosts[sender].id, message))
+                step(host, .peer(simNodes[sender].id, message))
                 forge(sender, host)
             } catch {
-                fail("codec", "cannot decode a message from \(hosts[sender].id): \(error)")
+                fail("codec", "cannot decode a message from \(simNodes[sender].id): \(error)")
             }
         }
     }

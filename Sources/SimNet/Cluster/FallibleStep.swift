@@ -76,7 +76,7 @@ extension World {
             stepFailures.prng.chance(chance, in: 65_536)
         else { return false }
         statistics.count(.stepFailed)
-        note { "\($0.hosts[host].id): \(step.name) fails" }
+        note { "\($0.simNodes[host].id): \(step.name) fails" }
         return true
     }
 
@@ -105,7 +105,7 @@ extension World {
 
     /// Sometimes stops a process during its current background job; true if it did.
     mutating func interruptsBackgroundJob(_ host: Int) -> Bool {
-        let writesIndex = hosts[host].storage.backgroundOperations.contains {
+        let writesIndex = simNodes[host].storage.backgroundOperations.contains {
             if case .sync(let name) = $0 {
                 PackIndex.fileNames.contains(where: name.hasPrefix)
             } else {
@@ -114,7 +114,7 @@ extension World {
         }
         if writesIndex, stops(host, during: .indexWrite) { return true }
         return stops(
-            host, during: hosts[host].storage.isSavingSnapshot ? .snapshotSave : .compaction)
+            host, during: simNodes[host].storage.isSavingSnapshot ? .snapshotSave : .compaction)
     }
 
     /// Sometimes aims a failure at what a node has just done. `strikeAimedFailure` performs it, once
@@ -144,13 +144,13 @@ extension World {
             isCalm = false
             environment.isolate(
                 host, for: stepFailures.prng.interval(from: timeout / 2, to: timeout * 2))
-        } else if isCommand, hosts.count > 1,
+        } else if isCommand, simNodes.count > 1,
             failsAfterPause(.operatorCommand, chance: 32_768, host)
         {
-            let other = (host + stepFailures.prng.int(in: 1..<hosts.count)) % hosts.count
+            let other = (host + stepFailures.prng.int(in: 1..<simNodes.count)) % simNodes.count
             stepFailures.aimed = (.operatorCommand, other)
         } else if isRare, failsAfterPause(.rarePath, chance: 32_768, host) {
-            let any = stepFailures.prng.int(in: hosts.indices)
+            let any = stepFailures.prng.int(in: simNodes.indices)
             stepFailures.aimed = (.rarePath, stepFailures.prng.pick([host, any]))
         } else if marks.contains(.blockRepaired), failsAfterPause(.repair, chance: 32_768, host) {
             stepFailures.aimed = (.repair, host)
@@ -187,7 +187,7 @@ extension World {
 
     /// An ordinary write has three operations. A vote, a split batch or a new segment has more.
     mutating func interruptsLogWrite(_ host: Int) -> Bool {
-        let isRare = hosts[host].storage.logOperations.count > 3
+        let isRare = simNodes[host].storage.logOperations.count > 3
         return stops(host, during: .logWrite, chance: isRare ? 16_384 : 512)
     }
 

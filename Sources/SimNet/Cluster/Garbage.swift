@@ -99,7 +99,7 @@ extension World {
             environment.pathStreams[environment.network.path(sender, host)].next() & 0xFFFF
                 < options.forgeChance
         else { return }
-        let peer = hosts[sender].id
+        let peer = simNodes[sender].id
         // A node ignores senders that are not members, and does not report them as faulty.
         guard nodes[host].base.raft.role == .leader, nodes[host].connectedMembers.contains(peer),
             nodes[host].base.raft.quorum.contains(peer)
@@ -130,6 +130,6 @@ extension World {
         step(host, .peer(peer, .raft(message)))
         isForging = false
         guard verdict == nil, isExamined, statistics.marks[refused] == before else { return }
-        fail("peer-fault", "\(hosts[host].id) accepts a forged message: \(body)")
+        fail("peer-fault", "\(simNodes[host].id) accepts a forged message: \(body)")
     }
 }

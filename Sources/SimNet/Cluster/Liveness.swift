@@ -10,19 +10,19 @@ extension World {
         candidates = nil
         note { "the faults stop for \($0.coreIDs)" }
         environment.healPaths()
-        for host in hosts.indices where !environment.hosts[host].isCore { applyCondition(host) }
-        for host in hosts.indices where environment.hosts[host].isCore { clearFaults(host) }
-        for host in hosts.indices {
-            for connection in hosts[host].vanishedConnections {
+        for host in simNodes.indices where !environment.hosts[host].isCore { applyCondition(host) }
+        for host in simNodes.indices where environment.hosts[host].isCore { clearFaults(host) }
+        for host in simNodes.indices {
+            for connection in simNodes[host].vanishedConnections {
                 push(
                     .clientGone, host: host, other: Int(connection.slot),
                     epoch: connection.generation)
             }
         }
         environment.quietCorePaths()
-        for host in hosts.indices where !environment.hosts[host].isCore {
-            hosts[host].unreachableUntil = .max
-            for client in clients.indices where hosts[host].connected[client] != 0 {
+        for host in simNodes.indices where !environment.hosts[host].isCore {
+            simNodes[host].unreachableUntil = .max
+            for client in clients.indices where simNodes[host].connected[client] != 0 {
                 dropClient(client, host, code: 0, within: .milliseconds(50))
             }
         }
@@ -40,14 +40,14 @@ extension World {
     private mutating func chooseCore() {
         let undamaged = undamagedHosts
         // After removals, fewer hosts may be left.
-        let majority = min(hosts.count / 2 + 1, undamaged.count)
+        let majority = min(simNodes.count / 2 + 1, undamaged.count)
         // A log with a damaged tail is soon repaired if all other members are available.
-        let repairing = hosts.indices.filter {
-            hosts[$0].isTailDamaged && environment.hosts[$0].status == .up
+        let repairing = simNodes.indices.filter {
+            simNodes[$0].isTailDamaged && environment.hosts[$0].status == .up
                 && nodes[$0].base.raft.isInRepair
         }
-        if !repairing.isEmpty, undamaged.count + repairing.count == hosts.count {
-            for host in hosts.indices { environment.hosts[host].isCore = true }
+        if !repairing.isEmpty, undamaged.count + repairing.count == simNodes.count {
+            for host in simNodes.indices { environment.hosts[host].isCore = true }
             return
         }
         var core = Array(undamaged)
@@ -68,14 +68,14 @@ extension World {
             core = undamaged
         }
         // The only good copy of a block may be outside the healthy majority.
-        if core.contains(where: { hosts[$0].packs.needsOtherCopies }) { core = undamaged }
+        if core.contains(where: { simNodes[$0].packs.needsOtherCopies }) { core = undamaged }
         // An upload resumes only from its safe bytes. If a host of the healthy majority has lost its
         // copy, the only other one may be on a host outside it.
-        for id in core.flatMap({ hosts[$0].images.lost })
+        for id in core.flatMap({ simNodes[$0].images.lost })
         where undamaged.contains(where: { nodes[$0].base.state.images[id]?.isComplete == false }) {
             core = undamaged
         }
-        for host in hosts.indices { environment.hosts[host].isCore = core.contains(host) }
+        for host in simNodes.indices { environment.hosts[host].isCore = core.contains(host) }
     }
 
     /// A change of the voters may rely on a member that is outside the healthy majority ("core") but
@@ -91,8 +91,9 @@ extension World {
     }
 
     private var undamagedHosts: [Int] {
-        hosts.indices.filter {
-            !hosts[$0].isDamaged && !hosts[$0].isWiped && environment.hosts[$0].status != .lost
+        simNodes.indices.filter {
+            !simNodes[$0].isDamaged && !simNodes[$0].isWiped
+                && environment.hosts[$0].status != .lost
                 && recovery?.finalMembers?.contains($0) != false
         }
     }
@@ -100,13 +101,13 @@ extension World {
     private mutating func applyCondition(_ host: Int) {
         let condition = plan.finalPhase.condition(of: host)
         isCalm = false
-        note { "\($0.hosts[host].id) stays \(condition)" }
+        note { "\($0.simNodes[host].id) stays \(condition)" }
         switch condition {
         case .down:
             crash(host, .nothing)
             environment.hosts[host].staysDown = true
         case .cutOff, .heardOnly, .hearsOnly:
-            for peer in hosts.indices where peer != host {
+            for peer in simNodes.indices where peer != host {
                 if condition != .heardOnly {
                     environment.network.update(host, peer) { $0.isCut = true }
                 }
@@ -119,18 +120,18 @@ extension World {
     }
 
     private mutating func clearFaults(_ host: Int) {
-        hosts[host].unreachableUntil = 0
+        simNodes[host].unreachableUntil = 0
         environment.clearFaults(host)
-        hosts[host].nextWriteFault = nil
-        hosts[host].images.capacity = .max
+        simNodes[host].nextWriteFault = nil
+        simNodes[host].images.capacity = .max
         returnImageVolume(host)
         let waitsForOthers =
             nodes[host].base.raft.isInRepair && !environment.hosts.allSatisfy(\.isCore)
-        let isOld = hosts[host].version < NodeConfiguration.newestVersion
-        if hosts[host].isUndersized || waitsForOthers || isOld {
+        let isOld = simNodes[host].version < NodeConfiguration.newestVersion
+        if simNodes[host].isUndersized || waitsForOthers || isOld {
             // The operator restarts the node with higher limits, with `--accept-loss`, or with the
             // new binary.
-            hosts[host].isUndersized = false
+            simNodes[host].isUndersized = false
             crash(host, .nothing)
         }
         environment.resume(host)
@@ -175,7 +176,9 @@ extension World {
         }
         digests.forEach { digest.combine($0) }
         guard digests.allSatisfy({ $0 == digests[0] }) else {
-            fail("convergence", "\(core.map { hosts[$0].id }) applied the same entries and differ")
+            fail(
+                "convergence", "\(core.map { simNodes[$0].id }) applied the same entries and differ"
+            )
             return
         }
         do throws(Violation) {

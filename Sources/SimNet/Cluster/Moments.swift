@@ -20,7 +20,7 @@ extension World {
             if raft.term > Term(1), raft.log.lastIndex > raft.commitIndex.next {
                 moments.leaderChanges += 1
             }
-            let hasOtherLeader = hosts.indices.contains {
+            let hasOtherLeader = simNodes.indices.contains {
                 $0 != host && environment.hosts[$0].status == .up
                     && nodes[$0].base.raft.role == .leader
             }

@@ -38,15 +38,15 @@ extension World {
             candidatesUntil = lasting.map { now + $0.nanoseconds } ?? .max
         case .resetClient(let client):
             guard clients.indices.contains(client) else { return }
-            guard let host = hosts.indices.first(where: { hosts[$0].connected[client] != 0 })
+            guard let host = simNodes.indices.first(where: { simNodes[$0].connected[client] != 0 })
             else { return }
             statistics.count(.clientReset)
             dropClient(client, host, code: 0, within: .milliseconds(100))
         case .unreachable(let host, let lasting):
-            guard hosts.indices.contains(host) else { return }
+            guard simNodes.indices.contains(host) else { return }
             statistics.count(.clientUnreachable)
-            hosts[host].unreachableUntil = now + lasting.nanoseconds
-            for client in clients.indices where hosts[host].connected[client] != 0 {
+            simNodes[host].unreachableUntil = now + lasting.nanoseconds
+            for client in clients.indices where simNodes[host].connected[client] != 0 {
                 dropClient(client, host, code: 0, within: .seconds(1))
             }
         case .order(let client, let order):
@@ -72,12 +72,12 @@ extension World {
                 failNextWrite(.diskFull, planned, host, downtime)
             }
             // The disk may still be full when the node restarts.
-            hosts[host].images.fullUntil = now + 2 * (downtime ?? .zero).nanoseconds
+            simNodes[host].images.fullUntil = now + 2 * (downtime ?? .zero).nanoseconds
         case .misdirect:
             if mayDamage(host) { failNextWrite(.writeMisdirected, planned, host, nil) }
         case .rot(_, let tail):
             environment.salt(host, planned.salt)
-            if tail { hosts[host].hasPendingTailRot = true } else { rot(host) }
+            if tail { simNodes[host].planTailRot() } else { rot(host) }
         case .damagePacks(_, let kind):
             environment.salt(host, planned.salt)
             damagePacks(host, kind)
@@ -90,8 +90,8 @@ extension World {
     /// Asks every node that considers itself the leader to transfer leadership, as an operator
     /// would.
     private mutating func transfer(_ target: Int?) {
-        if let target, !hosts.indices.contains(target) { return }
-        for host in hosts.indices
+        if let target, !simNodes.indices.contains(target) { return }
+        for host in simNodes.indices
         where environment.hosts[host].status == .up && nodes[host].base.raft.role == .leader {
             arrive(.transfer, host, payload: target.map { UInt32($0) + 1 } ?? 0)
         }
@@ -102,25 +102,27 @@ extension World {
     ) {
         environment.salt(host, planned.salt)
         if fault != .writeMisdirected { environment.hosts[host].downtime = downtime }
-        hosts[host].nextWriteFault = fault
+        simNodes[host].nextWriteFault = fault
     }
 
     private mutating func rot(_ host: Int) {
-        guard mayDamage(host), let target = verifiedFile(host, logOnly: false) else { return }
+        guard mayDamage(host),
+            let target = simNodes[host].verifiedFile(logOnly: false, in: &environment)
+        else { return }
         var prng = environment.hosts[host].faultStream
         if prng.chance(1, in: 2), rotImage(host, from: &prng) {
             environment.hosts[host].faultStream = prng
-            hosts[host].isDamaged = true
+            simNodes[host].markDamaged()
             statistics.count(.bitRot)
-            return note { "\($0.hosts[host].id): a bit of an image rots" }
+            return note { "\($0.simNodes[host].id): a bit of an image rots" }
         }
         let isCorrupted = environment.hosts[host].disk.rot(
             target.name, below: target.limit, from: &prng)
         environment.hosts[host].faultStream = prng
         guard isCorrupted else { return }
-        hosts[host].isDamaged = true
+        simNodes[host].markDamaged()
         statistics.count(.bitRot)
-        note { "\($0.hosts[host].id): a bit of \(target.name) rots" }
+        note { "\($0.simNodes[host].id): a bit of \(target.name) rots" }
         // Otherwise only the next start would find it.
         if options.disks.hideDamage { step(host, .verifyBlocks) }
     }
@@ -128,8 +130,8 @@ extension World {
     private mutating func jump(_ host: Int, _ by: Interval) {
         statistics.count(.wallJump)
         environment.hosts[host].clock.wallOffset += by.nanoseconds
-        checkers.calendar.jumped(hosts[host].id, by: by)
-        note { "\($0.hosts[host].id)'s wall clock jumps by \(by.milliseconds) ms" }
+        checkers.calendar.jumped(simNodes[host].id, by: by)
+        note { "\($0.simNodes[host].id)'s wall clock jumps by \(by.milliseconds) ms" }
         if environment.hosts[host].status == .up { arrive(.wallClock, host) }
     }
 
@@ -147,29 +149,19 @@ extension World {
     /// Empties the data directory. With a `downtime` of nil, the node stays down.
     mutating func emptyDirectory(_ host: Int, downtime: Interval?) {
         crash(host, .nothing)
-        note { "\($0.hosts[host].id)'s directory is emptied" }
-        hosts[host].isWiped = true
-        environment.hosts[host].disk = options.disks.emptyDisk(host)
-        hosts[host].packs = DamagedPacks()
-        // The backup belongs to the old directory, which had another node ID.
-        hosts[host].backup = nil
-        hosts[host].diskImage = nil
-        hosts[host].images.wipe()
-        if voters.ids.contains(hosts[host].id) { removalChecker.recordLostDisk(at: now) }
-        hosts[host].incarnation = Incarnation(hosts[host].incarnation.rawValue &* 5 &+ 1)
+        note { "\($0.simNodes[host].id)'s directory is emptied" }
+        simNodes[host].wipe(options, in: &environment)
+        if voters.ids.contains(simNodes[host].id) { removalChecker.recordLostDisk(at: now) }
         if let downtime { push(.restart, after: downtime, host: host) }
     }
 
     /// Copies the data directory if no write is in progress, so that the copy has everything that
     /// the node acknowledged.
     private mutating func backUp(_ host: Int) {
-        guard environment.hosts[host].status == .up, !hosts[host].storage.isWriting,
-            !hosts[host].isDamaged, !hosts[host].packs.needsOtherCopies
+        guard environment.hosts[host].status == .up, !simNodes[host].storage.isWriting,
+            !simNodes[host].isDamaged, !simNodes[host].packs.needsOtherCopies
         else { return }
-        var disk = environment.hosts[host].disk
-        disk.foreignBytes = 0
-        _ = disk.crash(.nothing, from: &environment.hosts[host].faultStream)
-        hosts[host].backup = DiskBackup(disk, nodes[host].base.raft)
+        simNodes[host].backUp(nodes[host].base.raft, in: &environment)
     }
 
     /// Replaces data directories by their older copies.
@@ -177,30 +169,15 @@ extension World {
     /// Restoring one host is harmless. If several hosts lose data, no protocol can keep its
     /// guarantees, so only the `contradiction` check stays enabled.
     private mutating func restore(_ restored: [Int], _ downtime: Interval?) {
-        let hit = restored.filter { environment.mayInject($0) && hosts[$0].backup != nil }
+        let hit = restored.filter { environment.mayInject($0) && simNodes[$0].backup != nil }
         guard !hit.isEmpty, hit.count > 1 || mayRestore(hit[0]) else { return }
         if hit.count > 1 { checkers.muteAll() }
-        for host in hit {
-            guard let backup = hosts[host].backup else { continue }
+        for host in hit where simNodes[host].backup != nil {
             crash(host, .nothing)
             statistics.count(.setBack)
-            note { "\($0.hosts[host].id)'s directory is as it was" }
-            // The identity file stays, because it counts the starts and must never go back.
-            let name = "identity"
-            let identity = environment.hosts[host].disk.read(name) ?? []
-            environment.hosts[host].disk = backup.disk
-            environment.hosts[host].disk.perform(.truncate(name, length: 0))
-            environment.hosts[host].disk.perform(.append(name, identity))
-            environment.hosts[host].disk.perform(.sync(name))
-            // Without the record of its boots, the node takes all earlier ones for its own.
-            for name in backup.disk.listing where name.hasPrefix("boots-") {
-                environment.hosts[host].disk.perform(.delete(name))
-            }
-            environment.hosts[host].disk.perform(.syncDirectory)
-            hosts[host].backup = nil
-            let last = max(hosts[host].highestWritten, nodes[host].base.raft.log.lastIndex)
-            hosts[host].restoredFrom = max(last, hosts[host].restoredFrom ?? last)
-            checkers.diskRolledBack(hosts[host].id)
+            note { "\($0.simNodes[host].id)'s directory is as it was" }
+            simNodes[host].rollBack(from: nodes[host].base.raft.log.lastIndex, in: &environment)
+            checkers.diskRolledBack(simNodes[host].id)
             if let downtime { push(.restart, after: downtime, host: host) }
         }
     }
@@ -208,18 +185,18 @@ extension World {
     /// True if the node's disk can safely be restored from its backup: a majority of other nodes
     /// has its whole log on disk, and it has not voted or changed its term since the backup.
     private func mayRestore(_ host: Int) -> Bool {
-        guard let backup = hosts[host].backup, environment.hosts[host].status == .up,
-            !hosts[host].isDamaged,
-            !hosts[host].isWiped
+        guard let backup = simNodes[host].backup, environment.hosts[host].status == .up,
+            !simNodes[host].isDamaged,
+            !simNodes[host].isWiped
         else { return false }
         let raft = nodes[host].base.raft
-        let holders = hosts.indices.count { other in
-            other != host && !hosts[other].isDamaged && !hosts[other].isWiped
-                && environment.hosts[other].status == .up && !hosts[other].packs.needsOtherCopies
+        let holders = simNodes.indices.count { other in
+            other != host && !simNodes[other].isDamaged && !simNodes[other].isWiped
+                && environment.hosts[other].status == .up && !simNodes[other].packs.needsOtherCopies
                 && nodes[other].base.raft.durableIndex >= raft.log.lastIndex
                 && nodes[other].base.raft.log.matches(raft.log.last)
         }
-        return holders > hosts.count / 2 && backup.term == raft.term && backup.vote == raft.vote
+        return holders > simNodes.count / 2 && backup.term == raft.term && backup.vote == raft.vote
     }
 
     // MARK: Rules

@@ -45,24 +45,24 @@ extension World {
 
     /// Handles a client's event at a host.
     mutating func handleClient(_ event: Scheduled, _ host: Int, _ client: Int) {
-        let isConnected = hosts[host].connected[client] == event.epoch
+        let isConnected = simNodes[host].connected[client] == event.epoch
         let connection = ConnectionID(slot: UInt32(client), generation: event.epoch)
         if handleWebSocket(event, connection, host) || handleHTTP(event, connection, host) {
             return
         }
         switch event.kind {
         case .clientConnect:
-            guard hosts[host].unreachableUntil <= now else {
+            guard simNodes[host].unreachableUntil <= now else {
                 refuseClient(event)
                 return
             }
             // The client may reconnect before the node learns that its old connection is gone.
-            if hosts[host].connected[client] != 0 {
-                hosts[host].vanishedConnections.append(
+            if simNodes[host].connected[client] != 0 {
+                simNodes[host].vanishedConnections.append(
                     ConnectionID(
-                        slot: UInt32(client), generation: hosts[host].connected[client]))
+                        slot: UInt32(client), generation: simNodes[host].connected[client]))
             }
-            hosts[host].connected[client] = event.epoch
+            simNodes[host].connected[client] = event.epoch
             if clientLinks[client].epoch == event.epoch {
                 let time = arrivalAtClient(client)
                 push(.clientOpened, at: time, other: client, epoch: event.epoch)
@@ -84,10 +84,10 @@ extension World {
             }
         case .clientBytes: _ = segments.take(event.payload)
         case .clientGone where isConnected:
-            hosts[host].connected[client] = 0
+            simNodes[host].connected[client] = 0
             deliver(host, .disconnected(connection))
-        case .clientGone where hosts[host].vanishedConnections.contains(connection):
-            hosts[host].vanishedConnections.removeAll { $0 == connection }
+        case .clientGone where simNodes[host].vanishedConnections.contains(connection):
+            simNodes[host].vanishedConnections.removeAll { $0 == connection }
             deliver(host, .disconnected(connection))
         case .backlog where isConnected && clientLinks[client].epoch == event.epoch:
             clientLinks[client].isBacklogScheduled = false
@@ -126,13 +126,13 @@ extension World {
         }
         let client = Int(connection.slot)
         guard client < clientLinks.count else {
-            fail("addressing", "\(hosts[host].id) replies to connection \(client)")
+            fail("addressing", "\(simNodes[host].id) replies to connection \(client)")
             return
         }
-        if hosts[host].http[connection] != nil {
+        if simNodes[host].http[connection] != nil {
             return post(.toConversation(connection, .answer(message)), host)
         }
-        guard hosts[host].connected[client] == connection.generation,
+        guard simNodes[host].connected[client] == connection.generation,
             clientLinks[client].epoch == connection.generation
         else { return }
         push(
@@ -143,13 +143,13 @@ extension World {
     /// The node closes a connection. Messages that it sent before still arrive.
     mutating func close(_ connection: ConnectionID, _ reason: CloseReason, _ host: Int) {
         let client = Int(connection.slot)
-        if hosts[host].http[connection] != nil {
+        if simNodes[host].http[connection] != nil {
             return post(.toConversation(connection, .close(reason)), host)
         }
-        hosts[host].vanishedConnections.removeAll { $0 == connection }
-        guard client < clientLinks.count, hosts[host].connected[client] == connection.generation
+        simNodes[host].vanishedConnections.removeAll { $0 == connection }
+        guard client < clientLinks.count, simNodes[host].connected[client] == connection.generation
         else { return }
-        hosts[host].connected[client] = 0
+        simNodes[host].connected[client] = 0
         guard clientLinks[client].epoch == connection.generation else { return }
         push(
             .clientClosed, at: arrivalAtClient(client), other: client,
@@ -173,7 +173,7 @@ extension World {
                 return
             }
             clientLinks[client].state = .open
-            stepClient(client, .connected(hosts[clientLinks[client].host].id))
+            stepClient(client, .connected(simNodes[clientLinks[client].host].id))
         case .clientMessage:
             guard isCurrent, clientLinks[client].state == .open else {
                 _ = replies.take(event.payload)
@@ -299,7 +299,7 @@ extension World {
     // MARK: Connections
 
     private mutating func connect(_ client: Int, _ host: Int) {
-        precondition(hosts.indices.contains(host), "a client connects to a member")
+        precondition(simNodes.indices.contains(host), "a client connects to a member")
         if clientLinks[client].state != .closed { disconnect(client) }
         clientLinks[client].epoch &+= 1
         clientLinks[client].state = .opening
@@ -318,9 +318,9 @@ extension World {
     mutating func disconnect(_ client: Int) {
         let link = clientLinks[client]
         guard link.state != .closed else { return }
-        if hosts[link.host].connected[client] == link.epoch, vanishes(client) {
-            hosts[link.host].connected[client] = 0
-            hosts[link.host].vanishedConnections.append(
+        if simNodes[link.host].connected[client] == link.epoch, vanishes(client) {
+            simNodes[link.host].connected[client] = 0
+            simNodes[link.host].vanishedConnections.append(
                 ConnectionID(slot: UInt32(client), generation: link.epoch))
             push(
                 .clientGone, after: draw(client: client, .milliseconds(50), .seconds(9)),
@@ -383,7 +383,7 @@ extension World {
     /// Drops a client's connection to a host. Both ends learn of it after a random delay of up to
     /// `within`.
     mutating func dropClient(_ client: Int, _ host: Int, code: UInt16, within: Interval) {
-        let epoch = hosts[host].connected[client]
+        let epoch = simNodes[host].connected[client]
         guard epoch != 0 else { return }
         let delay = draw(client: client, .zero, within)
         if clientLinks[client].epoch == epoch {

@@ -12,25 +12,18 @@ extension World: Driver {
         guard writeAtStart(recovered.operations, host) else { return }
         checkRecovery(recovered, host)
         if recovered.tornTail { statistics.count(mark: .tornTailCut) }
-        note { "\($0.hosts[host].id) starts, boot \(recovered.boot.rawValue)" }
+        note { "\($0.simNodes[host].id) starts, boot \(recovered.boot.rawValue)" }
         if recovered.boot > Boot(1) { statistics.count(.restart) }
 
         let reading = environment.boot(host)
-        hosts[host].boot = recovered.boot
-        hosts[host].storage = HostStorage()
+        simNodes[host].start(from: recovered, logBatchBytes: options.logBatchBytes)
         hostCheckers[host].forgetProcess()
-        hosts[host].storage.writer = recovered.writer
-        let batchLimit = options.logBatchBytes
-        hosts[host].storage.writer?.batchLimit = batchLimit
-        hosts[host].lastWall = WallTime(milliseconds: .min)
-        hosts[host].pauses = PauseDetector()
-        hosts[host].nextWriteFault = nil
         let isRollingOut = options.rolloutAt > .zero && now >= options.rolloutAt.nanoseconds
         if options.upgrades,
             phase == .settling || isRollingOut
                 || environment.hosts[host].tickStream.chance(1, in: 3)
         {
-            hosts[host].version = NodeConfiguration.newestVersion
+            simNodes[host].version = NodeConfiguration.newestVersion
         }
         if probe != nil {
             probe?.inputs.append(.started(host, recovered.boot, recovered.durable))
@@ -50,12 +43,9 @@ extension World: Driver {
         }
         environment.hosts[host].deadline = nodes[host].deadline
         if !startsElsewhere(host, from: recovered.durable) { checkStart(host, recovered.durable) }
-        // The node started, so at most the tail of the log was damaged, and recovery has truncated
-        // it.
-        hosts[host].isDamaged = hosts[host].isDamaged && nodes[host].base.raft.isInRepair
-        hosts[host].isTailDamaged = hosts[host].isDamaged
+        simNodes[host].didCreateNode(isInRepair: nodes[host].base.raft.isInRepair)
         if nodes[host].base.raft.isInRepair {
-            note { "\($0.hosts[host].id)'s log may lack what it acknowledged" }
+            note { "\($0.simNodes[host].id)'s log may lack what it acknowledged" }
         }
         push(.wallSecond, host: host, epoch: environment.hosts[host].processEpoch)
         environment.scheduleTick(host)
@@ -65,37 +55,25 @@ extension World: Driver {
     }
 
     private mutating func checkStart(_ host: Int, _ durable: DurableState) {
-        let id = hosts[host].id
-        checkers.committedDurable.willStart(id, isDamaged: hosts[host].isDamaged)
+        let id = simNodes[host].id
+        checkers.committedDurable.willStart(id, isDamaged: simNodes[host].isDamaged)
         checkers.started(id, from: durable)
         checkers.rollback.started(
-            id, supporting: hosts[host].version, at: Instant(nanoseconds: now))
+            id, supporting: simNodes[host].version, at: Instant(nanoseconds: now))
         do throws(Violation) { try checkers.restarted(id, nodes[host]) } catch { fail(error) }
     }
 
     /// The members in a host's settings. After a restore, all nodes have their first names again.
     private func configuredMembers(_ host: Int) -> [NodeID] {
-        hosts.indices.map { recovery == nil || $0 == host ? hosts[$0].id : NodeID(UInt32($0 + 1)) }
+        simNodes.indices.map {
+            recovery == nil || $0 == host ? simNodes[$0].id : NodeID(UInt32($0 + 1))
+        }
     }
 
     private func configuration(_ host: Int, _ recovered: RecoveryResult) -> NodeConfiguration {
-        let identity = recovered.identity
-        var configuration = NodeConfiguration(
-            id: hosts[host].id, members: configuredMembers(host), incarnation: identity.incarnation,
-            boot: identity.boot,
-            seed: environment.streamSeed &* 31 &+ UInt64(host) &+ UInt64(identity.boot.rawValue)
-                &* 977
-                &+ UInt64(hosts[host].id.rawValue >> 16) &* 7_919)
-        options.configure(&configuration, host: host, isUndersized: hosts[host].isUndersized)
-        configuration.versions = NodeConfiguration.oldestVersion...hosts[host].version
-        // A host moves to another address from time to time.
-        configuration.address = "host\(host):\(identity.boot.rawValue / 4)"
-        if !hosts[host].hasMemberList {
-            configuration.members = [configuration.id]
-            configuration.address = ""
-        }
-        configuration.bootRecord = recovered.bootRecord
-        configuration.hasImages = !hosts[host].images.files.isEmpty
+        var configuration = simNodes[host].configuration(
+            recovered, members: configuredMembers(host), options, streamSeed: environment.streamSeed
+        )
         if let remoteClusters { configuration.federation = remoteClusters.configuration }
         return configuration
     }
@@ -105,7 +83,7 @@ extension World: Driver {
         do throws(RecoveryError) {
             if let found = try open(host) { return found }
             let steps = DataDirectory.format(
-                incarnation: hosts[host].incarnation, node: hosts[host].id)
+                incarnation: simNodes[host].incarnation, node: simNodes[host].id)
             if interruptsStart(host, during: steps) { return nil }
             guard writeAtStart(steps, host) else { return nil }
             return try open(host)
@@ -115,7 +93,7 @@ extension World: Driver {
             {
                 fail(
                     DirectoryChecker.name,
-                    "\(hosts[host].id) misjudges a length: \(error.description)")
+                    "\(simNodes[host].id) misjudges a length: \(error.description)")
             }
             refuse(host, error.description)
             return nil
@@ -124,34 +102,27 @@ extension World: Driver {
 
     /// The node refuses its directory. The run fails unless a fault damaged it.
     private mutating func refuse(_ host: Int, _ reason: String) {
-        note { "\($0.hosts[host].id) refuses to start: \(reason)" }
+        note { "\($0.simNodes[host].id) refuses to start: \(reason)" }
         environment.hosts[host].status = .lost
-        guard !hosts[host].isDamaged else {
+        guard !simNodes[host].isDamaged else {
             statistics.count(.recoveryRefused)
             statistics.count(mark: .recoveryRefused)
             return
         }
         fail(
             DirectoryChecker.name,
-            "\(hosts[host].id) refuses a directory that no fault damaged: \(reason)")
+            "\(simNodes[host].id) refuses a directory that no fault damaged: \(reason)")
     }
 
     private mutating func open(_ host: Int) throws(RecoveryError) -> RecoveryResult? {
-        let disk = environment.hosts[host].disk
-        var corrupted: String?
-        let recovered = try DataDirectory.recover(lostTail: lostTail(host)) {
-            (policy) throws(RecoveryError) in
-            try DataDirectory.recover(
-                names: disk.listing, node: hosts[host].id, segmentLimit: options.segmentBytes,
-                machine: MachineBoot(environment.hosts[host].powerLosses), lostTail: policy
-            ) { name in
-                if disk.isCorrupted(name) { corrupted = name }
-                return disk.read(name)
-            }
-        }
+        let (recovered, corrupted) = try simNodes[host].recover(
+            on: environment.hosts[host], lostTail: lostTail(host),
+            segmentBytes: options.segmentBytes)
         // Faults damage only content that recovery must verify.
         if let corrupted {
-            fail(DirectoryChecker.name, "\(hosts[host].id) starts although \(corrupted) is damaged")
+            fail(
+                DirectoryChecker.name,
+                "\(simNodes[host].id) starts although \(corrupted) is damaged")
         }
         return recovered
     }
@@ -162,39 +133,37 @@ extension World: Driver {
     /// accepts the loss. That is safe after a mere crash, which loses nothing acknowledged. A host with
     /// damaged data asks the members in any phase; it is not part of the healthy majority.
     private func lostTail(_ host: Int) -> LostTailPolicy {
-        if hosts.count == 1 { return .refuse }
+        if simNodes.count == 1 { return .refuse }
         let mayWait = phase == .chaos || environment.hosts.allSatisfy(\.isCore)
-        return mayWait || hosts[host].isDamaged ? .repairFromPeers : .accept
+        return mayWait || simNodes[host].isDamaged ? .repairFromPeers : .accept
     }
 
     package mutating func willCrash(_ host: Int, _ loss: Loss) -> [[FileOperation]] {
-        note { "\($0.hosts[host].id) crashes\(loss.isPowerLoss ? ", power lost" : "")" }
-        if hosts[host].storage.isWriting {
+        note { "\($0.simNodes[host].id) crashes\(loss.isPowerLoss ? ", power lost" : "")" }
+        if simNodes[host].storage.isWriting {
             moments.crashesBeforeSync += 1
             moments.host = host
         }
-        if hosts[host].storage.isSavingSnapshot { moments.crashesOverSnapshot += 1 }
-        return writesInProgress(host, loss)
+        if simNodes[host].storage.isSavingSnapshot { moments.crashesOverSnapshot += 1 }
+        return simNodes[host].storage.writesInProgress(
+            loss, on: environment.hosts[host].disk, at: now)
     }
 
     package mutating func didCrash(_ host: Int, _ loss: Loss) {
         isCalm = false
         remoteClusters?.crashedHosts.append(host)
         crashImageFiles(host, loss)
-        if hosts[host].hasPendingTailRot, let writer = hosts[host].storage.writer {
-            rotTail(host, writer)
-        }
-        hosts[host].storage = HostStorage()
+        rotTailIfPending(host)
+        simNodes[host].didCrash()
         hostCheckers[host].forgetProcess()
-        hosts[host].packs.noticed = []
-        hosts[host].vanishedConnections = []
-        hosts[host].http = [:]
-        hosts[host].lateBatch = nil
-        for client in clients.indices where hosts[host].connected[client] != 0 {
+        simNodes[host].vanishedConnections = []
+        simNodes[host].http = [:]
+        simNodes[host].lateBatch = nil
+        for client in clients.indices where simNodes[host].connected[client] != 0 {
             dropClient(client, host, code: 0, within: .milliseconds(200))
-            hosts[host].connected[client] = 0
+            simNodes[host].connected[client] = 0
         }
-        if isInFirstCluster(host) { checkers.crashed(hosts[host].id) }
+        if isInFirstCluster(host) { checkers.crashed(simNodes[host].id) }
         crashedElsewhere(host)
     }
 
@@ -203,7 +172,7 @@ extension World: Driver {
     package mutating func tick(_ host: Int) { step(host, .tick) }
 
     package mutating func linkChanged(_ host: Int, peer: Int, isUp: Bool) {
-        step(host, isUp ? .peerUp(hosts[peer].id) : .peerDown(hosts[peer].id))
+        step(host, isUp ? .peerUp(simNodes[peer].id) : .peerDown(simNodes[peer].id))
     }
 
     package mutating func didClosePath(_ from: Int, _ to: Int) {
@@ -260,7 +229,7 @@ extension World: Driver {
             recorder?.finish(
                 slot: event.payload, isCurrent ? .arrived : .linkClosed, at: environment.now)
             if isCurrent {
-                step(host, .peer(hosts[other].id, message))
+                step(host, .peer(simNodes[other].id, message))
                 forge(other, host)
                 if !options.failingSteps.isEmpty { interruptTransfer(of: message, other, host) }
             }
@@ -273,12 +242,12 @@ extension World: Driver {
             step(
                 host,
                 .persisted(
-                    PersistToken(boot: hosts[host].boot, sequence: UInt64(event.payload))))
+                    PersistToken(boot: simNodes[host].boot, sequence: UInt64(event.payload))))
         case .snapshotSaved where event.epoch == environment.hosts[host].processEpoch:
             step(
                 host,
                 .snapshotSaved(
-                    PersistToken(boot: hosts[host].boot, sequence: UInt64(event.payload))))
+                    PersistToken(boot: simNodes[host].boot, sequence: UInt64(event.payload))))
         case .persisted, .snapshotSaved: break
         case .clientConnect, .clientRequest, .clientBytes, .clientGone, .backlog, .edgeTick:
             handleClient(event, host, other)
@@ -292,7 +261,7 @@ extension World: Driver {
         case .drain: break
         case .transfer where event.epoch == environment.hosts[host].processEpoch:
             statistics.count(.transfer)
-            step(host, .transfer(event.payload == 0 ? nil : hosts[Int(event.payload) - 1].id))
+            step(host, .transfer(event.payload == 0 ? nil : simNodes[Int(event.payload) - 1].id))
         case .transfer: break
         case .remoteCall: receiveFromCluster(event, host)
         case .imageFile where event.epoch == environment.hosts[host].processEpoch:
@@ -337,29 +306,6 @@ extension World: Driver {
     /// Sends the node the wall-clock time, if it has changed.
     mutating func sendWallClock(_ host: Int) {
         let wall = environment.hosts[host].clock.wall(at: now)
-        guard wall != hosts[host].lastWall else { return }
-        hosts[host].lastWall = wall
-        step(host, .wallClock(wall))
-    }
-}
-
-extension Options {
-    /// Sets the limits, timeouts and access mode of a host's node.
-    func configure(_ configuration: inout NodeConfiguration, host: Int, isUndersized: Bool) {
-        configuration.raft = raft
-        configuration.state = state
-        configuration.limits = limits
-        if load.tokens { configuration.access = .closed }
-        if load.hasGreedyCaller {
-            configuration.limits.stateBytes = Options.greedyStateBytes
-        }
-        configuration.limits.history = historyLimits(host, boot: configuration.boot)
-        if isUndersized {
-            if undersizedStateBytes > 0 {
-                configuration.limits.stateBytes = undersizedStateBytes
-            }
-            configuration.limits.roomLimit = undersizedRoomLimit
-            configuration.limits.memberLimit = undersizedMemberLimit
-        }
+        if simNodes[host].updateWallClock(wall) { step(host, .wallClock(wall)) }
     }
 }

@@ -11,9 +11,9 @@ extension World {
     mutating func inspectImages() {
         guard now >= imageInspections.nextAt, let images = latestImages else { return }
         imageInspections.nextAt = now + Interval.seconds(1).nanoseconds
-        report(imageChecker.checkCopies(of: images, on: hosts.map(\.imageDisk)))
+        report(imageChecker.checkCopies(of: images, on: simNodes.map(\.imageDisk)))
         imageInspections.count += 1
-        for host in hosts.indices where isHealthy(host) { attendToImages(host) }
+        for host in simNodes.indices where isHealthy(host) { attendToImages(host) }
         attendToImageVolumes(images)
         damageImages()
     }
@@ -31,12 +31,12 @@ extension World {
             if item.possibleHolders.isEmpty {
                 guard !isIntact(image, item.id, on: members) else {
                     // A disk that has failed a read may work again.
-                    if members.contains(where: { hosts[$0].images.misread.contains(item.id) }) {
+                    if members.contains(where: { simNodes[$0].images.misread.contains(item.id) }) {
                         continue
                     }
                     return fail(
                         UploadChecker.name,
-                        "\(hosts[host].id) would give up \(item.id), of which a copy is left")
+                        "\(simNodes[host].id) would give up \(item.id), of which a copy is left")
                 }
                 acceptLoss(ofImage: item.id)
             }
@@ -45,8 +45,8 @@ extension World {
         let kept = report.items.filter { !$0.possibleHolders.isEmpty }.map(\.id)
         if !accepted.isEmpty { giveUp(images: accepted, keeping: kept, host) }
         guard imageInspections.count.isMultiple(of: 3) else { return }
-        let hasDamage = images.held(by: hosts[host].id).contains { id in
-            hosts[host].images.corrupted.contains(id) && isSimulatedImage(id)
+        let hasDamage = images.held(by: simNodes[host].id).contains { id in
+            simNodes[host].images.corrupted.contains(id) && isSimulatedImage(id)
                 && images[id].map { !isIntact($0, id, on: [host]) } == true
         }
         if hasDamage || report.damagedCount > 0 { step(host, .verifyImages) }
@@ -57,7 +57,7 @@ extension World {
         where message.command(to: Images.self) == .remove && kept.contains(message.key) {
             fail(
                 UploadChecker.name,
-                "\(hosts[host].id) gives up \(message.key), which a member may still have")
+                "\(simNodes[host].id) gives up \(message.key), which a member may still have")
         }
     }
 

@@ -2,18 +2,15 @@
 extension World {
     /// A node requests an operation on the file of an image.
     mutating func submitImageOperation(_ step: ImageFileStep, _ number: UInt64, _ host: Int) {
-        if case .digest = step {
-            hosts[host].images.digests.append((number, step))
-            return push(
-                .imageFile, at: now + 2 * environment.diskDelay(host), host: host, other: 1,
-                epoch: environment.hosts[host].processEpoch)
-        }
-        hosts[host].images.operations.append((number, step))
-        if hosts[host].images.operations.count == 1 { beginImageOperation(host) }
+        if simNodes[host].images.enqueue(step, number) { beginImageOperation(host) }
+        guard case .digest = step else { return }
+        push(
+            .imageFile, at: now + 2 * environment.diskDelay(host), host: host, other: 1,
+            epoch: environment.hosts[host].processEpoch)
     }
 
     private mutating func beginImageOperation(_ host: Int) {
-        guard !hosts[host].images.operations.isEmpty else { return }
+        guard !simNodes[host].images.operations.isEmpty else { return }
         let isSlow = host == 0 && phase == .chaos
         var delay = environment.diskDelay(host)
         // The delay may include a stall, whose multiple would far outlast the faults.
@@ -25,46 +22,45 @@ extension World {
     }
 
     mutating func onImageDigest(_ host: Int) {
-        guard !hosts[host].images.digests.isEmpty else { return }
-        let (number, step) = hosts[host].images.digests.removeFirst()
-        self.step(host, .imageFile(number, hosts[host].images.perform(step)))
+        guard let (number, result) = simNodes[host].images.completeDigest() else { return }
+        step(host, .imageFile(number, result))
     }
 
     /// Completes the operation in progress.
     mutating func onImageFile(_ host: Int) {
-        guard !hosts[host].images.operations.isEmpty else { return }
-        let (number, step) = hosts[host].images.operations.removeFirst()
+        guard let (number, step) = simNodes[host].images.takeOperation() else { return }
         var result = ImageFileResult.failed
-        let repair = ImageRepairChecker(before: step, on: hosts[host].images, latest: latestImages)
-        if hosts[host].images.isFull(for: step, at: now) { statistics.count(.diskFull) }
+        let repair = ImageRepairChecker(
+            before: step, on: simNodes[host].images, latest: latestImages)
+        if simNodes[host].images.isFull(for: step, at: now) { statistics.count(.diskFull) }
         onClaim(step, host)
-        if let kind = step.fallibleStep, hosts[host].images.marks.isAttached,
+        if let kind = step.fallibleStep, simNodes[host].images.marks.isAttached,
             fails(kind, chance: options.imageFailureChance, host)
         {
-            hosts[host].images.interrupt(step, at: now, from: &stepFailures.prng)
-            if let id = step.readRange?.id { hosts[host].images.misread.insert(id) }
+            simNodes[host].images.interrupt(step, at: now, from: &stepFailures.prng)
+            if let id = step.readRange?.id { simNodes[host].images.misread.insert(id) }
         } else {
-            result = hosts[host].images.perform(step, at: now)
+            result = simNodes[host].images.perform(step, at: now)
         }
         shareImageFiles(of: host)
         checkImageFiles(after: step, repair, host)
         beginImageOperation(host)
         let revealed = damagedImage(revealedBy: step, host)
-        hosts[host].images.recordResult(result, of: step)
+        simNodes[host].images.recordResult(result, of: step)
         self.step(host, .imageFile(number, result))
         checkImageReports(after: step, revealed: revealed, host)
     }
 
     /// Applies a crash to the host's image files.
     mutating func crashImageFiles(_ host: Int, _ loss: Loss) {
-        let step = hosts[host].images.operations.first?.step
+        let step = simNodes[host].images.operations.first?.step
         let repair = step.flatMap {
-            ImageRepairChecker(before: $0, on: hosts[host].images, latest: latestImages)
+            ImageRepairChecker(before: $0, on: simNodes[host].images, latest: latestImages)
         }
-        hosts[host].images.crash(loss, at: now, from: &environment.hosts[host].faultStream)
+        simNodes[host].images.crash(loss, at: now, from: &environment.hosts[host].faultStream)
         // A power failure may undo bytes that were never synced, whatever was in progress.
-        if !loss.isPowerLoss || hosts[host].images.isShared {
-            report(repair?.check(hosts[host].images, of: hosts[host].id))
+        if !loss.isPowerLoss || simNodes[host].images.isShared {
+            report(repair?.check(simNodes[host].images, of: simNodes[host].id))
         }
         shareImageFiles(of: host)
         guard !imageClients.isEmpty else { return }
@@ -73,10 +69,10 @@ extension World {
     }
 
     private mutating func shareImageFiles(of host: Int) {
-        guard hosts[host].images.isShared else { return }
-        let changed = hosts[host].images
-        for other in hosts.indices where other != host && hosts[other].images.isShared {
-            hosts[other].images.mirror(changed)
+        guard simNodes[host].images.isShared else { return }
+        let changed = simNodes[host].images
+        for other in simNodes.indices where other != host && simNodes[other].images.isShared {
+            simNodes[other].images.mirror(changed)
         }
     }
 
@@ -86,28 +82,28 @@ extension World {
     mutating func damageImages() {
         let intact = fullyReplicatedImages()
         guard let newest = intact.last, phase == .chaos else { return }
-        let host = stepFailures.prng.int(in: hosts.indices)
+        let host = stepFailures.prng.int(in: simNodes.indices)
         let chance = options.imageFailureChance
         if fails(.imageRot, chance: 2 * chance, host) {
             damage(newest, on: [host])
         } else if fails(.imageLoss, chance: chance, host) {
             deleteImageFiles(host)
         } else if fails(.imageDestroyed, host) {
-            damage(newest, on: Array(hosts.indices))
+            damage(newest, on: Array(simNodes.indices))
         } else if fails(.imageLastCopy, chance: 65_536, host) {
             for key in intact {
-                let spared = stepFailures.prng.int(in: hosts.indices)
-                damage(key, on: hosts.indices.filter { $0 != spared })
+                let spared = stepFailures.prng.int(in: simNodes.indices)
+                damage(key, on: simNodes.indices.filter { $0 != spared })
             }
         }
     }
 
     /// Damages a random file of the host; false if it has none.
     mutating func rotImage(_ host: Int, from prng: inout Prng) -> Bool {
-        let files = hosts[host].images.files.filter { !$0.value.isEmpty }
+        let files = simNodes[host].images.files.filter { !$0.value.isEmpty }
         guard !files.isEmpty, !options.sharesImages else { return false }
         let (key, bytes) = prng.pick(files)
-        hosts[host].images.damage(
+        simNodes[host].images.damage(
             key, at: prng.int(in: bytes.indices), isHidden: options.disks.hideDamage)
         removalChecker.recordDamage(to: key, at: now)
         return true
@@ -115,31 +111,31 @@ extension World {
 
     /// If the bytes differ between the hosts, their intact pieces may add up to the image.
     private mutating func damage(_ key: TextKey, on struck: [Int]) {
-        let length = max(hosts[0].images.files[key]?.count ?? 0, 1)
+        let length = max(simNodes[0].images.files[key]?.count ?? 0, 1)
         var offset = stepFailures.prng.int(in: 0..<length)
         for host in struck {
-            hosts[host].images.damage(
+            simNodes[host].images.damage(
                 key, at: offset, truncates: stepFailures.prng.chance(1, in: 4),
                 isHidden: options.disks.hideDamage)
             if stepFailures.prng.chance(1, in: 2) { offset = stepFailures.prng.int(in: 0..<length) }
         }
         removalChecker.recordDamage(to: key, at: now)
-        note { world in "\(key.text) is damaged on \(struck.map { world.hosts[$0].id })" }
+        note { world in "\(key.text) is damaged on \(struck.map { world.simNodes[$0].id })" }
     }
 
     private mutating func deleteImageFiles(_ host: Int) {
         let isTotal = stepFailures.prng.chance(1, in: 2)
         for key in fullyReplicatedImages() where isTotal || stepFailures.prng.chance(1, in: 2) {
-            hosts[host].images.delete(key)
+            simNodes[host].images.delete(key)
             removalChecker.recordDamage(to: key, at: now)
         }
     }
 
     /// The complete images of which all of at least three hosts have a copy that was never damaged.
     func fullyReplicatedImages() -> [TextKey] {
-        guard hosts.count >= 3, !options.sharesImages else { return [] }
-        return hosts[0].images.names.map(\.key).filter { key in
-            hosts.allSatisfy { $0.images.names.contains(key) && !$0.hasLost(key.text) }
+        guard simNodes.count >= 3, !options.sharesImages else { return [] }
+        return simNodes[0].images.names.map(\.key).filter { key in
+            simNodes.allSatisfy { $0.images.names.contains(key) && !$0.hasLost(key.text) }
         }
     }
 }

@@ -10,15 +10,10 @@ extension World {
         if case .violated? = verdict { return }
         // The host may have crashed in the first of several events that arrive together.
         guard environment.hosts[host].status == .up else { return }
-        // Events that an effect causes are deferred until all effects are performed, as in
-        // `LiveNode`.
-        guard !hosts[host].isStepping else { return hosts[host].deferredEvents.append(event) }
-        hosts[host].isStepping = true
+        guard !simNodes[host].isStepping else { return simNodes[host].postpone(event) }
         let reading = environment.beginStep(host)
         var event = event
-        if let pause = hosts[host].pauses.takePause(at: reading) {
-            hosts[host].deferredEvents.append(exchange(&event, with: .paused(pause)))
-        }
+        simNodes[host].beginStep(&event, at: reading)
         digest.combine(UInt64(bitPattern: now) << 4 | UInt64(host))
         digest.combine(event)
         if pairs != nil || stepObserver != nil { willStep(host, event) }
@@ -56,8 +51,7 @@ extension World {
         remoteClusters?.steppedHosts.append(host)
         out.removeAll()
         swap(&out, &outbox)
-        hosts[host].isStepping = false
-        let deferred = exchange(&hosts[host].deferredEvents, with: [])
+        let deferred = simNodes[host].endStep()
         if let halt {
             stop(host, halt)
         } else if last != nil {
@@ -75,7 +69,7 @@ extension World {
             environment.hosts[host].deadline =
                 try recovery == nil
                 ? World.stepAndCheck(
-                    &nodes[host], hosts[host].id, event, reading, now, &out, &checkers,
+                    &nodes[host], simNodes[host].id, event, reading, now, &out, &checkers,
                     connectionNames) : stepDuringRecovery(host, event, reading, &out)
             return nil
         } catch {
@@ -92,7 +86,7 @@ extension World {
         environment.scheduleTick(host)
         if options.reportsPauses {
             let deadline = environment.hosts[host].deadline
-            hosts[host].pauses.endIteration(at: reading, deadline: deadline)
+            simNodes[host].endIteration(at: reading, deadline: deadline)
         }
         let processEpoch = environment.hosts[host].processEpoch
         for event in deferred where environment.hosts[host].processEpoch == processEpoch {
@@ -124,7 +118,7 @@ extension World {
     private mutating func shrinkBlocks(_ host: Int) {
         guard options.blockLength > 0, host != 1 else { return }
         let applied = nodes[host].base.state.applied.index
-        guard exchange(&hosts[host].shrunkAt, with: applied) != applied else { return }
+        guard simNodes[host].isShrinkDue(at: applied) else { return }
         nodes[host].shrinkBlocks(to: max(2, options.blockLength))
     }
 
@@ -151,7 +145,7 @@ extension World {
             let other = Int(peer.number) - 1
             checkMessage(message, from: host)
             // Messages to an earlier directory of the host are lost.
-            if !hosts.indices.contains(other) || hosts[other].id == peer {
+            if !simNodes.indices.contains(other) || simNodes[other].id == peer {
                 if !defersUntilRead(message, host, other) { send(message, host, other) }
             }
         case .persist(let write, let token):
@@ -182,38 +176,37 @@ extension World {
         switch note {
         case .peerFaulty(let peer, let fault):
             guard !isForging else { break }
-            fail("peer-fault", "\(hosts[host].id) reports a faulty peer \(peer): \(fault)")
+            fail("peer-fault", "\(simNodes[host].id) reports a faulty peer \(peer): \(fault)")
         case .contradicted(let leader, let index):
             fail(
                 "contradiction",
-                "\(hosts[host].id) says that \(leader) lacks the committed entry "
+                "\(simNodes[host].id) says that \(leader) lacks the committed entry "
                     + "\(index.rawValue)")
         case .secondCluster where recovery?.checker.mayWithdraw(host) == true: break
         case .outdatedCopy, .secondCluster:
-            fail("halt", "\(hosts[host].id) withdraws without cause: \(note)")
+            fail("halt", "\(simNodes[host].id) withdraws without cause: \(note)")
         case .entriesLost(let last, let through):
-            guard through > hosts[host].restoredFrom ?? .zero, !nodes[host].base.raft.isInRepair
+            guard through > simNodes[host].restoredFrom ?? .zero, !nodes[host].base.raft.isInRepair
             else {
                 break
             }
             fail(
                 "committed-durable",
-                "\(hosts[host].id) says that its disk lost the entries after \(last.rawValue) to "
+                "\(simNodes[host].id) says that its disk lost the entries after \(last.rawValue) to "
                     + "\(through.rawValue)")
         case .membersChanged:
             if case let index = nodes[host].base.state.applied.index, index > voters.index {
-                imageChecker.votersWillChange(from: voters.ids.count, hosts.map(\.imageDisk))
+                imageChecker.votersWillChange(from: voters.ids.count, simNodes.map(\.imageDisk))
                 voters = (nodes[host].members, index)
             }
-            for other in hosts.indices where hosts[other].isWiped {
-                let member = Member(id: hosts[other].id, incarnation: hosts[other].incarnation)
-                hosts[other].isWiped = !nodes[host].base.state.members.contains(member)
+            for other in simNodes.indices where simNodes[other].isWiped {
+                let member = Member(
+                    id: simNodes[other].id, incarnation: simNodes[other].incarnation)
+                if nodes[host].base.state.members.contains(member) { simNodes[other].didJoin() }
             }
-        case .repaired:
-            if hosts[host].isTailDamaged { hosts[host].isDamaged = false }
-            hosts[host].isTailDamaged = false
+        case .repaired: simNodes[host].didRepairLog()
         case .blockRepaired(let name):
-            report(hostCheckers[host].blocks.repairReported(of: name, by: hosts[host].id))
+            report(hostCheckers[host].blocks.repairReported(of: name, by: simNodes[host].id))
         case .imageRepaired(let id): checkImageIsRepaired(id, host)
         case .fileDamaged(let name):
             report(VerificationChecker.checkMayBeDamaged(name, directory(host)))
@@ -225,13 +218,13 @@ extension World {
 
     /// True for a host whose directory was replaced, and that still has the old binary.
     private func isReplacedDuringUpgrade(_ host: Int) -> Bool {
-        hosts[host].version < NodeConfiguration.newestVersion
-            && (hosts[host].isWiped || hosts[host].id.formerDirectory != nil)
+        simNodes[host].version < NodeConfiguration.newestVersion
+            && (simNodes[host].isWiped || simNodes[host].id.formerDirectory != nil)
     }
 
     /// Stops a node that has requested a halt.
     private mutating func stop(_ host: Int, _ reason: HaltReason) {
-        note { "\($0.hosts[host].id) halts: \(reason)" }
+        note { "\($0.simNodes[host].id) halts: \(reason)" }
         switch reason {
         case .drained:
             // Normally the directory is closed cleanly. Sometimes the process is killed before or
@@ -247,53 +240,48 @@ extension World {
             environment.hosts[host].downtime = .milliseconds(5)
             crashAndRestart(host, .nothing)
         case .renamed(let id):
-            guard hosts[host].isWiped else {
-                return fail("halt", "\(hosts[host].id) is renamed but was never wiped")
+            guard simNodes[host].isWiped else {
+                return fail("halt", "\(simNodes[host].id) is renamed but was never wiped")
             }
             crash(host, .nothing)
-            hosts[host].id = id
-            let identity = DirectoryIdentity(
-                incarnation: hosts[host].incarnation, node: id, boot: hosts[host].boot)
-            for operation in identity.saveOperations() {
-                environment.hosts[host].disk.perform(operation)
-            }
+            simNodes[host].rename(to: id, in: &environment)
             push(.restart, after: .milliseconds(50), host: host)
-        case .removed where voters.ids.contains(hosts[host].id):
-            fail("halt", "\(hosts[host].id) considers itself removed, but is still a voter")
+        case .removed where voters.ids.contains(simNodes[host].id):
+            fail("halt", "\(simNodes[host].id) considers itself removed, but is still a voter")
         case .removed:
             // The operator empties the directory and starts the node again.
             if phase != .chaos {
                 environment.hosts[host].isCore = false
-                hosts[host].unreachableUntil = .max
+                simNodes[host].unreachableUntil = .max
             }
             emptyDirectory(host, downtime: .milliseconds(500))
-        case .wiped: fail("halt", "\(hosts[host].id) has founded a second cluster")
+        case .wiped: fail("halt", "\(simNodes[host].id) has founded a second cluster")
         case .outdated where isReplacedDuringUpgrade(host),
             .snapshotUnreadable where isReplacedDuringUpgrade(host):
             // The new directory was started with the old binary during the upgrade.
-            hosts[host].version = NodeConfiguration.newestVersion
+            simNodes[host].version = NodeConfiguration.newestVersion
             crashAndRestart(host, .nothing)
-        case .hasImages: fail("halt", "\(hosts[host].id) begins a second cluster")
-        case .needsMemberList where !hosts[host].hasMemberList: crash(host, .nothing)
-        case .needsMemberList: fail("halt", "\(hosts[host].id) misses its list of members")
+        case .hasImages: fail("halt", "\(simNodes[host].id) begins a second cluster")
+        case .needsMemberList where !simNodes[host].hasMemberList: crash(host, .nothing)
+        case .needsMemberList: fail("halt", "\(simNodes[host].id) misses its list of members")
         case .snapshotUnreadable(let index):
-            fail("halt", "\(hosts[host].id) cannot read the snapshot at \(index.rawValue)")
+            fail("halt", "\(simNodes[host].id) cannot read the snapshot at \(index.rawValue)")
         case .outdated(let version):
-            fail("halt", "\(hosts[host].id) does not know version \(version) of its cluster")
+            fail("halt", "\(simNodes[host].id) does not know version \(version) of its cluster")
         case .blockLost(let index):
-            fail("halt", "\(hosts[host].id) lacks a block for entry \(index.rawValue)")
+            fail("halt", "\(simNodes[host].id) lacks a block for entry \(index.rawValue)")
         case .diverged(let index):
             fail(
                 "halt",
-                "\(hosts[host].id) differs from its leader at index \(index.rawValue)")
+                "\(simNodes[host].id) differs from its leader at index \(index.rawValue)")
         }
     }
 
     // MARK: Peers
 
     mutating func send(_ message: PeerMessage, _ from: Int, _ to: Int) {
-        guard to != from, hosts.indices.contains(to) else {
-            fail("addressing", "\(hosts[from].id) sends to number \(to + 1)")
+        guard to != from, simNodes.indices.contains(to) else {
+            fail("addressing", "\(simNodes[from].id) sends to number \(to + 1)")
             return
         }
         guard let epoch = environment.sendingEpoch(from, to) else { return }
@@ -371,5 +359,27 @@ extension PeerMessage {
             .clock:
             false
         }
+    }
+}
+
+extension StepKind {
+    /// True if a step with these effects is of this kind.
+    fileprivate func matches(_ effects: [NodeEffect]) -> Bool {
+        guard self != .any else { return true }
+        for effect in effects {
+            switch effect {
+            case .persist(let write, _):
+                switch self {
+                case .hardState: if write.hardState != nil { return true }
+                case .entries: if !write.entries.isEmpty { return true }
+                case .snapshot: if write.startAfter != nil { return true }
+                case .any, .answer: break
+                }
+            case .saveSnapshot, .compactLog, .storage: if self == .snapshot { return true }
+            case .reply, .deliver: if self == .answer { return true }
+            case .send, .close, .note, .halt, .call, .abandonCall, .imageFile: break
+            }
+        }
+        return false
     }
 }

@@ -3,10 +3,10 @@ extension World {
     // MARK: Members
 
     /// The indexes of the hosts in the healthy majority ("core").
-    var coreHosts: [Int] { hosts.indices.filter { environment.hosts[$0].isCore } }
+    var coreHosts: [Int] { simNodes.indices.filter { environment.hosts[$0].isCore } }
 
     /// The nodes of the healthy majority ("core"), for which the faults stop.
-    var coreIDs: [NodeID] { coreHosts.map { hosts[$0].id } }
+    var coreIDs: [NodeID] { coreHosts.map { simNodes[$0].id } }
 
     /// True if no majority is left, because members were removed while others were damaged.
     var hasLostQuorum: Bool {
@@ -16,14 +16,14 @@ extension World {
     }
 
     func isMajority(_ core: [Int], of voters: [NodeID]) -> Bool {
-        let present = core.count { voters.contains(hosts[$0].id) }
+        let present = core.count { voters.contains(simNodes[$0].id) }
         return present > voters.count / 2
     }
 
     /// The hosts that are voters or learners according to this node.
     func memberHosts(of host: Int) -> [Int] {
         let ids = nodes[host].members + nodes[host].learners
-        return hosts.indices.filter { ids.contains(hosts[$0].id) }
+        return simNodes.indices.filter { ids.contains(simNodes[$0].id) }
     }
 
     /// Every node has the first membership on its disk.
@@ -36,9 +36,10 @@ extension World {
     func isHealthy(_ host: Int) -> Bool {
         let state = environment.hosts[host]
         return state.status == .up && max(state.busyUntil, state.diskStalledUntil) <= now
-            && state.stepCost == 0 && state.diskFactor == 1 && hosts[host].filler == nil
-            && !hosts[host].isWiped && !hosts[host].isDamaged
-            && hosts[host].storage.space.blockedWrite == nil
+            && state.stepCost == 0 && state.diskFactor == 1
+            && simNodes[host].storage.space.filler == nil
+            && !simNodes[host].isWiped && !simNodes[host].isDamaged
+            && simNodes[host].storage.space.blockedWrite == nil
     }
 
     func mustServe(_ host: Int) -> Bool {
@@ -47,7 +48,7 @@ extension World {
 
     /// The nodes that must serve are healthy, and reach each other. Messages may still be lost.
     var isClusterHealthy: Bool {
-        let serving = hosts.indices.filter { mustServe($0) }
+        let serving = simNodes.indices.filter { mustServe($0) }
         return rules.isEmpty && candidates == nil && (phase == .chaos || !hasLostQuorum)
             && serving.allSatisfy { host in
                 isHealthy(host) && serving.allSatisfy { $0 == host || isOpen(from: host, to: $0) }
@@ -68,16 +69,16 @@ extension World {
 
     func directory(_ host: Int) -> DirectoryView {
         DirectoryView(
-            id: hosts[host].id, disk: environment.hosts[host].disk,
-            powerLosses: environment.hosts[host].powerLosses, isDamaged: hosts[host].isDamaged,
-            packs: hosts[host].packs, writer: hosts[host].storage.writer,
-            jobs: hosts[host].storage.backgroundJobs)
+            id: simNodes[host].id, disk: environment.hosts[host].disk,
+            powerLosses: environment.hosts[host].powerLosses, isDamaged: simNodes[host].isDamaged,
+            packs: simNodes[host].packs, writer: simNodes[host].storage.writer,
+            jobs: simNodes[host].storage.backgroundJobs)
     }
 
     /// The data fits on the host's disk, and neither a backup nor another program takes its space.
     func hasSpace(_ host: Int) -> Bool {
         percentNeeded(host) <= DiskSpaceChecker.fittingPercent
-            && hosts[host].storage.backups.isEmpty
+            && simNodes[host].backups.isEmpty
             && environment.hosts[host].disk.foreignBytes == 0
     }
 
@@ -108,10 +109,11 @@ extension World {
     // MARK: Blocks and images
 
     func hasGoodCopy(of name: BlockName, _ host: Int) -> Bool {
-        guard !hosts[host].packs.unreadable.contains(name) else { return false }
+        guard !simNodes[host].packs.unreadable.contains(name) else { return false }
         // A host that is down has no index in memory.
-        return hosts[host].storage.writer?.files.packs.names.contains(name)
-            ?? (!hosts[host].isWiped && checkers.blocks.uses(of: name, by: hosts[host].id) != nil)
+        return simNodes[host].storage.writer?.files.packs.names.contains(name)
+            ?? (!simNodes[host].isWiped
+                && checkers.blocks.uses(of: name, by: simNodes[host].id) != nil)
     }
 
     /// A host's node with all of its history in memory, for checkers that read it.
@@ -131,6 +133,6 @@ extension World {
     /// True if each safe piece can be read from one of these hosts.
     func isIntact(_ image: Image, _ id: String, on group: [Int]) -> Bool {
         imageChecker.isIntact(
-            image, id, in: group.compactMap { hosts[$0].images.files[TextKey(id)] })
+            image, id, in: group.compactMap { simNodes[$0].images.files[TextKey(id)] })
     }
 }

@@ -8,11 +8,11 @@ extension World {
         let lags = options.load.lagPeriod > .zero
         let isLearner =
             options.load.replacementAt > .zero
-            && nodes[Load.busyHost].learners.contains(hosts[Load.busyHost].id)
+            && nodes[Load.busyHost].learners.contains(simNodes[Load.busyHost].id)
         guard lags || isLearner || options.load.hasHotSpot, phase == .chaos,
             client >= options.load.scripted
         else { return host }
-        let elsewhere = host == Load.busyHost ? hosts.count - 1 : host
+        let elsewhere = host == Load.busyHost ? simNodes.count - 1 : host
         if clients[client].user == BallastWorkload.user { return elsewhere }
         guard clientLinks[client].prng.chance(2, in: 3) else { return host }
         // Services alternate between clients, so odd and even numbers would separate them.

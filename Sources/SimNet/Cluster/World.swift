@@ -56,7 +56,8 @@ public struct World: Sendable {
     var imageInspections = ImageInspections()
     /// The voters after the latest change that any node has applied.
     var voters = (ids: [NodeID](), index: LogIndex.zero)
-    package var hosts: [Host]
+    /// The drivers of `nodes`, with their storage and files, by host.
+    package internal(set) var simNodes: [SimNode]
     package var clients: [SimClient]
     package var clientLinks: [ClientLink]
     /// The numbers of the image clients.
@@ -220,20 +221,21 @@ public struct World: Sendable {
         let clientCount = clients.count
         connectionNames = ConnectionIDMap(clientCount: UInt32(clientCount))
         checkers.enableModelChecker(options.state, connectionNames)
-        hosts = environment.hosts.enumerated().map { number, host in
-            Host(
-                id: NodeID(UInt32(number + 1)), incarnation: Incarnation(host.identity),
+        simNodes = environment.hosts.enumerated().map { number, host in
+            SimNode(
+                host: number, incarnation: Incarnation(host.identity), options,
                 connected: Array(repeating: 0, count: clientCount))
         }
-        let members = hosts.map(\.id)
-        nodes = hosts.map { World.placeholderNode($0, members) }
+        let members = simNodes.map(\.id)
+        nodes = simNodes.map { World.placeholderNode($0, members) }
         begin()
     }
 
     /// The placeholder for a node that was never started.
-    private static func placeholderNode(_ host: Host, _ members: [NodeID]) -> Node {
+    private static func placeholderNode(_ driver: SimNode, _ members: [NodeID]) -> Node {
         let configuration = NodeConfiguration(
-            id: host.id, members: members, incarnation: host.incarnation, boot: Boot(0), seed: 0)
+            id: driver.id, members: members, incarnation: driver.incarnation, boot: Boot(0), seed: 0
+        )
         do throws(StartRefusal) {
             return try Node(configuration, durable: DurableState(), now: .zero)
         } catch {
@@ -243,18 +245,18 @@ public struct World: Sendable {
 
     private mutating func begin() {
         digest.combine(seed)
-        for host in hosts.indices where options.imageCapacity > 0 {
-            hosts[host].images.capacity = options.imageCapacity << host
+        for host in simNodes.indices where options.imageCapacity > 0 {
+            simNodes[host].images.capacity = options.imageCapacity << host
         }
-        for host in hosts.indices { hosts[host].images.isShared = options.sharesImages }
+        for host in simNodes.indices { simNodes[host].images.isShared = options.sharesImages }
         if options.undersizedStateBytes | options.undersizedRoomLimit
             | options.undersizedMemberLimit > 0
         {
             var prng = Stream.undersized.prng(seed)
-            hosts[prng.int(in: 0..<hosts.count)].isUndersized = true
+            simNodes[prng.int(in: 0..<simNodes.count)].isUndersized = true
         }
-        for host in hosts.indices {
-            if options.upgrades { hosts[host].version = NodeConfiguration.oldestVersion }
+        for host in simNodes.indices {
+            if options.upgrades { simNodes[host].version = NodeConfiguration.oldestVersion }
             environment.hosts[host].disk = options.disks.emptyDisk(host)
             environment.scheduleStart(host)
         }

@@ -119,7 +119,7 @@ struct SimulatedLink: TraceFollower {
 
     private mutating func settle() throws(Violation) {
         let end = world.now + 20_000_000_000
-        while world.hosts.indices.allSatisfy({ world.environment.hosts[$0].status == .up }),
+        while world.simNodes.indices.allSatisfy({ world.environment.hosts[$0].status == .up }),
             isUp != [true, true] || !world.environment.network.between(0, 1).isUp
         {
             guard world.now < end else {

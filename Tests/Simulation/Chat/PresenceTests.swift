@@ -311,7 +311,7 @@ struct PresenceEndTests {
         var world = scenario.world(codecs: nil)
         #expect(world.run().verdict == .held)
         #expect(world.clients.count == 200)
-        let core = world.hosts.indices.filter { world.environment.hosts[$0].isCore }.map {
+        let core = world.simNodes.indices.filter { world.environment.hosts[$0].isCore }.map {
             world.nodes[$0]
         }
         var checker = PresenceChecker(drift: 0)

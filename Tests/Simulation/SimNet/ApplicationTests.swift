@@ -58,7 +58,8 @@ struct ApplicationTests {
         let world = run {
             $0.load.replacementAt = .seconds(4)
         } until: {
-            $0.nodes[0].learners == [$0.hosts[0].id] && $0.hosts[0].connected.contains { $0 != 0 }
+            $0.nodes[0].learners == [$0.simNodes[0].id]
+                && $0.simNodes[0].connected.contains { $0 != 0 }
         }
         #expect(world.phase == .chaos && world.verdict == nil)
     }

@@ -51,7 +51,7 @@ struct CalmTests {
     @Test("a bootstrap that waits for a member is not a violation", .long)
     func firstStart() throws {
         var world = newWorld()
-        while world.hosts.contains(where: { $0.boot == Boot(0) }), world.advance() {}
+        while world.simNodes.contains(where: { $0.boot == Boot(0) }), world.advance() {}
         try #require(!world.isBootstrapped)
         world.crash(0, .nothing)
         world.push(.restart, after: .seconds(10), host: 0)

@@ -17,7 +17,7 @@ struct LivenessAlarmTests {
             upload = images.first(where: { !$0.value.isComplete })?.key.text
         }
         let id = try #require(upload)
-        world.hosts[2].images.lost = [isLost ? id : "removed"]
+        world.simNodes[2].images.lost = [isLost ? id : "removed"]
         world.beginSettling()
         let numbers = world.coreIDs.map(\.number)
         let expected: [UInt32] = isLost ? [1, 2, 3] : [2, 3]

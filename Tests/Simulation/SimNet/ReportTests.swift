@@ -43,7 +43,7 @@ import Testing
             #expect(recorder.steps == world.statistics.events)
             #expect(recorder.messages.count { $0.isCopy } == count(world, .messageDuplicated))
             let lost = recorder.messages.count {
-                $0.fate == .lost && $0.from < world.hosts.count && $0.to < world.hosts.count
+                $0.fate == .lost && $0.from < world.simNodes.count && $0.to < world.simNodes.count
             }
             #expect(lost == count(world, .messageLost))
             for fault in [Fault.crash, .restart, .partition, .pause, .diskStall, .wallJump] {
@@ -124,7 +124,7 @@ import Testing
         var data = ReportData(world, command: "replay", commit: "none")
         let reader = JSONReader(maximumBytes: 1 << 26)
         try reader.parse(data.json())
-        #expect(reader.int64("nodes") == Int64(world.hosts.count))
+        #expect(reader.int64("nodes") == Int64(world.simNodes.count))
         #expect(reader.int64("events") == Int64(world.statistics.events))
         #expect(reader.string("seed") == "\(seed)")
         for column in ["t", "d", "p", "k", "r", "s"] as [StaticString] {

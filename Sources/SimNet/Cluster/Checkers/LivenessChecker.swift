@@ -51,7 +51,7 @@ struct LivenessChecker {
         let applied = core.map { world.nodes[$0].base.state.applied.index }.max() ?? .zero
         var found = work("elections", isCurrent && !world.hasLostQuorum ? 0 : 1)
         for host in core {
-            let id = world.hosts[host].id
+            let id = world.simNodes[host].id
             let isUp = world.environment.hosts[host].status == .up
             let lag = max(
                 applied - world.nodes[host].base.state.applied.index,
@@ -59,7 +59,7 @@ struct LivenessChecker {
             found += work("starts of \(id)", isUp ? 0 : 1)
             found += work("entries that \(id) is behind", lag)
             let mayWrite =
-                world.hasSpace(host) && world.hosts[host].storage.space.blockedWrite == nil
+                world.hasSpace(host) && world.simNodes[host].storage.space.blockedWrite == nil
             let isUnready =
                 switch world.nodes[host].notReady {
                 // Until it has a new session, the users of its previous boot stay in their rooms.
@@ -69,8 +69,8 @@ struct LivenessChecker {
                 case .diskStalled?: mayWrite
                 case .diskFull?: mayWrite && !world.options.disks.areSmall
                 case .fetchingBlocks?:
-                    mayWrite && core.count == world.hosts.count
-                        && world.hosts.allSatisfy(\.packs.struck.isEmpty)
+                    mayWrite && core.count == world.simNodes.count
+                        && world.simNodes.allSatisfy(\.packs.struck.isEmpty)
                 default: false
                 }
             found += work("the readiness of \(id)", isUnready ? 1 : 0)
@@ -101,15 +101,15 @@ struct LivenessChecker {
 
     private func imageWork(_ core: [Int]) -> [RemainingWork] {
         guard !world.checkers.isMuted(UploadChecker.name) else { return [] }
-        let members = core.filter { world.nodes[$0].members.contains(world.hosts[$0].id) }
+        let members = core.filter { world.nodes[$0].members.contains(world.simNodes[$0].id) }
         let missing = members.flatMap { host in
-            world.nodes[host].base.state.images.missing(at: world.hosts[host].id)
+            world.nodes[host].base.state.images.missing(at: world.simNodes[host].id)
                 .filter { !isExcused(.fetching(image: $0, host: host)) }
-                .map { "\(world.hosts[host].id) lacks image \($0)" }
+                .map { "\(world.simNodes[host].id) lacks image \($0)" }
         }
         // Once all members are healthy, the one with the highest ID must become the coordinator.
         let isElecting =
-            members.count == world.hosts.count
+            members.count == world.simNodes.count
             && world.nodes[0].base.state.images.coordinator?.node != world.nodes[0].members.max()
         return (unfinishedImageFiles(on: members) + missing + imageDiskFindings(on: members))
             .flatMap { work($0, 1) }
@@ -119,10 +119,10 @@ struct LivenessChecker {
     private func unfinishedImageFiles(on members: [Int]) -> [String] {
         guard !world.imageClients.isEmpty else { return [] }
         let isAttended =
-            members.count == world.hosts.count && world.hosts.allSatisfy(\.images.isShared)
+            members.count == world.simNodes.count && world.simNodes.allSatisfy(\.images.isShared)
         return members.flatMap {
             world.imageChecker.unfinishedWork(
-                on: world.hosts[$0].imageDisk, world.nodes[$0].base.state.images,
+                on: world.simNodes[$0].imageDisk, world.nodes[$0].base.state.images,
                 isAttended: isAttended)
         }
     }
@@ -133,8 +133,8 @@ struct LivenessChecker {
             let report = world.nodes[host].imageDiskReport
             let remains =
                 report.trouble != nil
-                || report.areUploadsFailing && members.count == world.hosts.count
-            return remains ? "\(world.hosts[host].id) reports trouble with image disks" : nil
+                || report.areUploadsFailing && members.count == world.simNodes.count
+            return remains ? "\(world.simNodes[host].id) reports trouble with image disks" : nil
         }
     }
 
@@ -144,7 +144,7 @@ struct LivenessChecker {
         func add(_ subject: String, _ amount: Int, _ checker: String) {
             guard amount > 0 else { return }
             found.append(
-                RemainingWork("\(subject) at \(world.hosts[host].id)", amount, checker: checker))
+                RemainingWork("\(subject) at \(world.simNodes[host].id)", amount, checker: checker))
         }
         let disk = world.environment.hosts[host].disk
         let mayWrite = !isExcused(.writing(host: host))
@@ -155,7 +155,9 @@ struct LivenessChecker {
                 DiskSpaceChecker.name)
         }
         if world.options.disks.areSmall,
-            world.hosts.indices.allSatisfy({ world.mustServe($0) && !isExcused(.writing(host: $0)) }
+            world.simNodes.indices.allSatisfy({
+                world.mustServe($0) && !isExcused(.writing(host: $0))
+            }
             )
         {
             let excess =
@@ -172,7 +174,7 @@ struct LivenessChecker {
             "packs with much dead space, and their blocks,", packs.count + packs.reduce(0, +),
             BlockChecker.name)
         guard mayWrite else { return found }
-        add("damaged blocks", world.hosts[host].packs.noticed.count, BlockChecker.name)
+        add("damaged blocks", world.simNodes[host].packs.noticed.count, BlockChecker.name)
         // Mirrors stay in memory. A few blocks are always being filled, read or written.
         if world.options.usesPacks, world.remoteClusters == nil {
             let bound =
@@ -201,16 +203,16 @@ struct LivenessChecker {
     private func isExcused(_ obligation: Obligation) -> Bool {
         switch obligation {
         case .everything:
-            let hasLostDisk = world.hosts.indices.contains {
-                world.hosts[$0].isDamaged || world.hosts[$0].isWiped
+            let hasLostDisk = world.simNodes.indices.contains {
+                world.simNodes[$0].isDamaged || world.simNodes[$0].isWiped
                     || world.environment.hosts[$0].status == .lost
             }
             // An operator may keep such a member even after its host has joined under a new ID.
-            let hasLostVoter = !world.voters.ids.allSatisfy(world.hosts.map(\.id).contains)
+            let hasLostVoter = !world.voters.ids.allSatisfy(world.simNodes.map(\.id).contains)
             return world.hasLostQuorum && (hasLostDisk || hasLostVoter) || awaitsAbsentHolder
         case .serving(let client):
             // The version cannot rise without members that never return.
-            guard case let core = world.coreHosts, core.count < world.hosts.count,
+            guard case let core = world.coreHosts, core.count < world.simNodes.count,
                 let host = core.first
             else {
                 return false
@@ -225,7 +227,7 @@ struct LivenessChecker {
                     world.coreHosts, of: world.nodes[leader].members.filter { $0 != leaver })
             case .verification(_, let member, _)?: return !world.coreIDs.contains(member)
             case .repairs(let leaver, let member, _)?:
-                guard let host = world.coreHosts.first(where: { world.hosts[$0].id == member })
+                guard let host = world.coreHosts.first(where: { world.simNodes[$0].id == member })
                 else {
                     return true
                 }
@@ -254,14 +256,14 @@ struct LivenessChecker {
         guard world.options.lastCopyPeriod > .zero, world.options.load.changesMembers else {
             return false
         }
-        let absent = world.hosts.indices.filter { !world.environment.hosts[$0].isCore }.map {
-            world.hosts[$0].id
+        let absent = world.simNodes.indices.filter { !world.environment.hosts[$0].isCore }.map {
+            world.simNodes[$0].id
         }
         return !absent.isEmpty
             && world.coreHosts.flatMap { world.nodes[$0].base.damagedBlocks(limit: 100) }.contains {
                 block in
                 block.possibleHolders.contains(where: absent.contains)
-                    && !world.hosts.indices.contains { world.hasGoodCopy(of: block.name, $0) }
+                    && !world.simNodes.indices.contains { world.hasGoodCopy(of: block.name, $0) }
             }
     }
 
@@ -270,10 +272,10 @@ struct LivenessChecker {
     private func isOutOfReach(_ id: String, for host: Int) -> Bool {
         let core = world.memberHosts(of: host).filter { world.environment.hosts[$0].isCore }
         guard let image = world.nodes[host].base.state.images[id],
-            world.hosts.contains(where: { $0.hasLost(id) }),
+            world.simNodes.contains(where: { $0.hasLost(id) }),
             !world.isIntact(image, id, on: core)
         else { return false }
-        let coreIDs = core.map { world.hosts[$0].id }
+        let coreIDs = core.map { world.simNodes[$0].id }
         let members = world.nodes[host].members + world.nodes[host].learners
         let outsiders = world.nodes[host].connectedMembers.filter {
             members.contains($0) && !coreIDs.contains($0)
@@ -294,11 +296,11 @@ struct LivenessChecker {
         else { return .held }
         let amounts = work.map { "\($0.subject): \($0.amount)" }
         var lines = ["no progress for \(world.options.stallPeriod.text)"] + amounts
-        for host in world.hosts.indices {
+        for host in world.simNodes.indices {
             let raft = world.nodes[host].base.raft
             let leader = raft.leader.map(\.description) ?? "nobody"
             lines.append(
-                "\(world.hosts[host].id)\(world.environment.hosts[host].isCore ? "" : " (not core)") is"
+                "\(world.simNodes[host].id)\(world.environment.hosts[host].isCore ? "" : " (not core)") is"
                     + " \(world.environment.hosts[host].status) and \(raft.role) in term \(raft.term.rawValue) under"
                     + " \(leader), log to \(raft.log.lastIndex.rawValue), durable to"
                     + " \(raft.durableIndex.rawValue), commit \(raft.commitIndex.rawValue), applied"

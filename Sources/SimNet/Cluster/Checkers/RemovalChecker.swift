@@ -58,7 +58,7 @@ struct RemovalChecker: Sendable {
         -> [Violation]
     {
         var problems: [String] = []
-        let id = world.hosts[leaver].id
+        let id = world.simNodes[leaver].id
         let node = world.nodes[leader]
         let blocks = Self.lastBlocks(at: leaver, remaining: remaining, in: world)
         lostBlocks += blocks
@@ -85,7 +85,7 @@ struct RemovalChecker: Sendable {
             problems.append("\(id) leaves with the last good copy of the block \(name)")
         }
         let knownImages = node.imageReport(limit: 100).items.filter { $0.possibleHolders == [id] }
-        let voters = remaining.filter { node.members.contains(world.hosts[$0].id) }
+        let voters = remaining.filter { node.members.contains(world.simNodes[$0].id) }
         for (key, image) in Self.images(atRiskWith: leaver, in: world) {
             let isLast =
                 !world.isIntact(image, key.text, on: remaining)
@@ -109,14 +109,14 @@ struct RemovalChecker: Sendable {
     /// The names under which the remaining hosts store the blocks that only the leaver can read.
     private static func lastBlocks(at leaver: Int, remaining: [Int], in world: World) -> [BlockName]
     {
-        guard let first = remaining.first, !world.hosts[first].packs.struck.isEmpty else {
+        guard let first = remaining.first, !world.simNodes[first].packs.struck.isEmpty else {
             return []
         }
         return world.nodes[first].base.state.storedBlocks.flatMap { place -> [BlockName] in
             let unreadable = remaining.compactMap { host -> BlockName? in
                 guard let own = world.nodes[host].base.state.storedBlock(at: place),
                     world.nodes[host].base.state.isEvicted(own),
-                    world.hosts[host].packs.unreadable.contains(own.name)
+                    world.simNodes[host].packs.unreadable.contains(own.name)
                 else { return nil }
                 return own.name
             }
@@ -136,7 +136,7 @@ struct RemovalChecker: Sendable {
         let images = world.nodes[newest].base.state.images
         return images.table.values.filter { key, _ in
             isSimulatedImage(key.text) && images[key.text] != nil
-                && !world.hosts[leaver].images.misread.contains(key.text)
+                && !world.simNodes[leaver].images.misread.contains(key.text)
         }
     }
 }

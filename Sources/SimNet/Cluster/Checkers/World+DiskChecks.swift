@@ -6,18 +6,18 @@ extension World {
     mutating func checkRecovery(_ recovered: RecoveryResult, _ host: Int) {
         report(
             hostCheckers[host].directory.checkRecovery(
-                recovered, directory(host), isRolledBack: hosts[host].restoredFrom != nil))
+                recovered, directory(host), isRolledBack: simNodes[host].restoredFrom != nil))
         guard probe == nil, recovered.boot > Boot(1), stepFailures.prng.chance(1, in: 2) else {
             return
         }
-        let foreign = environment.hosts[(host + 1) % hosts.count].disk
+        let foreign = environment.hosts[(host + 1) % simNodes.count].disk
         report(
             DirectoryChecker.checkDamageIsNoticed(
                 recovered, directory(host), foreign: foreign, &stepFailures.prng))
     }
 
     mutating func tryPowerFailure(after job: StorageJob, _ host: Int) {
-        guard job.kind != .write, probe == nil, !hosts[host].isDamaged,
+        guard job.kind != .write, probe == nil, !simNodes[host].isDamaged,
             hostCheckers[host].directory.isTrialDue()
         else { return }
         report(
@@ -31,7 +31,7 @@ extension World {
         case .closeSegment:
             for case .deliver(.segmentClosed(let highest)) in work {
                 hostCheckers[host].compaction.segmentClosed(
-                    hosts[host].storage.writer?.end.segment, highest: highest)
+                    simNodes[host].storage.writer?.end.segment, highest: highest)
             }
         case .compact(let index, let kept):
             let newest = nodes[host].base.raft.snapshot?.point.index ?? .zero
@@ -44,7 +44,7 @@ extension World {
                 })
         case .blocks(.write(let blocks, _, true)):
             hostCheckers[host].blocks.willRepair(
-                blocks.map(\.name), pendingJobs: hosts[host].storage.backgroundJobs.count)
+                blocks.map(\.name), pendingJobs: simNodes[host].storage.backgroundJobs.count)
         default: break
         }
     }
@@ -52,7 +52,7 @@ extension World {
     /// Call it when no background job is left.
     mutating func checkPacksAfterCompaction(_ host: Int) {
         guard options.usesPacks, hostCheckers[host].blocks.isPackCheckDue() else { return }
-        let pinned = hosts[host].storage.backups.map(\.uses)
+        let pinned = simNodes[host].backups.map(\.uses)
         report(
             hostCheckers[host].blocks.checkFreed(directory(host), pinned: pinned, checkers.blocks))
     }
@@ -64,14 +64,16 @@ extension World {
         guard nodes[host].base.storage.disk.isFull, !hostCheckers[host].space.excusesFullDisk,
             !options.disks.endFull || phase == .chaos, percentNeeded(host) <= 100
         else { return }
-        fail(DiskSpaceChecker.name, "\(hosts[host].id) reports a full disk: \(describeDisk(host))")
+        fail(
+            DiskSpaceChecker.name, "\(simNodes[host].id) reports a full disk: \(describeDisk(host))"
+        )
     }
 
     /// Larger disks go on without a learner, which restarts to get its ID. If they are a majority, they
     /// also go on without an absent voter.
     private func mayBeOutgrown(_ host: Int) -> Bool {
         let large = options.disks.largeCount
-        return large > options.nodes / 2 || large > 0 && hosts[host].id.formerDirectory != nil
+        return large > options.nodes / 2 || large > 0 && simNodes[host].id.formerDirectory != nil
     }
 
     /// Inspects the disk and the memory of a node, about once a second.
@@ -87,7 +89,7 @@ extension World {
 
     private mutating func inspectTexts(_ host: Int) {
         guard options.load.archiveBytes + options.load.streamBytes > 0 else { return }
-        let id = hosts[host].id
+        let id = simNodes[host].id
         let rooms = nodes[host].base.state.rooms
         let (new, violation) = ErasureChecker.drawSample(
             from: rooms, of: id, checkers.blocks, &backupStream)
@@ -102,7 +104,7 @@ extension World {
             now: now, period: inspectionPeriod, delay: delay,
             mayErase: isClusterHealthy && mustServe(host) && hasSpace(host) && !awaitsEntry,
             isSavingSnapshot: nodes[host].base.storage.isTakingSnapshot
-                || hosts[host].storage.isSavingSnapshot,
+                || simNodes[host].storage.isSavingSnapshot,
             upgrades: options.upgrades)
         report(
             hostCheckers[host].erasure.inspect(
@@ -116,14 +118,14 @@ extension World {
     mutating func checkImageFiles(
         after step: ImageFileStep, _ repair: ImageRepairChecker?, _ host: Int
     ) {
-        report(repair?.check(hosts[host].images, of: hosts[host].id))
-        report(imageChecker.checkFile(after: step, hosts[host].imageDisk, latest: latestImages))
+        report(repair?.check(simNodes[host].images, of: simNodes[host].id))
+        report(imageChecker.checkFile(after: step, simNodes[host].imageDisk, latest: latestImages))
     }
 
     /// The image that this read shows to be damaged. Call it before the node gets the result.
     mutating func damagedImage(revealedBy step: ImageFileStep, _ host: Int) -> String? {
-        guard let (id, range) = step.readRange, hosts[host].hasLost(id),
-            imageChecker.revealsDamage(step, hosts[host].imageDisk, nodes[host])
+        guard let (id, range) = step.readRange, simNodes[host].hasLost(id),
+            imageChecker.revealsDamage(step, simNodes[host].imageDisk, nodes[host])
         else { return nil }
         hostCheckers[host].verification.revealed(range, of: id, at: now)
         return id
@@ -132,30 +134,32 @@ extension World {
     /// Checks what a node makes of an operation, once it has the result.
     mutating func checkImageReports(after step: ImageFileStep, revealed: String?, _ host: Int) {
         guard environment.hosts[host].status == .up else { return }
-        let id = hosts[host].id
-        if hosts[host].images.hasFailed, probe == nil {
+        let id = simNodes[host].id
+        if simNodes[host].images.hasFailed, probe == nil {
             report(lend(&nodes[host]) { ImageFileChecker.checkFailureIsReported(by: $0, id) })
         }
         if let revealed { report(ImageFileChecker.checkIsReported(revealed, by: nodes[host], id)) }
         if step == .inspect, nodes[host].base.session != nil {
-            report(ImageVolumeChecker.checkInspection(of: hosts[host].images, by: id))
+            report(ImageVolumeChecker.checkInspection(of: simNodes[host].images, by: id))
         }
     }
 
     mutating func checkImageIsRepaired(_ id: String, _ host: Int) {
         report(
             hostCheckers[host].verification.repairReported(
-                of: id, nodes[host].base.state.images[id], by: hosts[host].id, hosts[host].images,
+                of: id, nodes[host].base.state.images[id], by: simNodes[host].id,
+                simNodes[host].images,
                 damagedAt: removalChecker.imageDamagedAt[TextKey(id)], imageChecker))
     }
 
     /// A client was told that bytes of an image are safe.
     mutating func check(_ confirmation: ImageClient.Confirmation) {
-        let members = hosts.indices.filter { environment.hosts[$0].status == .up }
+        let members = simNodes.indices.filter { environment.hosts[$0].status == .up }
             .map { nodes[$0].members.count }.filter { $0 > 0 }
         report(
             imageChecker.confirmed(
-                confirmation, on: hosts.map(\.imageDisk), members: members.min() ?? hosts.count))
+                confirmation, on: simNodes.map(\.imageDisk),
+                members: members.min() ?? simNodes.count))
     }
 
     /// Checks the images at the end of a run.
@@ -167,7 +171,8 @@ extension World {
         let images = nodes[first].base.state.images
         if options.keysOutlastRun { try ImageFileChecker.checkPostsAreUnique(images) }
         for case .images(let client) in clients {
-            try imageChecker.checkUploads(of: client, images, on: core.map { hosts[$0].imageDisk })
+            try imageChecker.checkUploads(
+                of: client, images, on: core.map { simNodes[$0].imageDisk })
         }
     }
 }

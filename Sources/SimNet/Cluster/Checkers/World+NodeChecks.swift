@@ -6,7 +6,7 @@ extension World {
     mutating func checkInvariants(_ host: Int) -> Violation? {
         guard checkers.invariants.isDue() else { return nil }
         let violation = lend(&nodes[host]) {
-            checkers.invariants.check($0, hosts[host].storage.writer)
+            checkers.invariants.check($0, simNodes[host].storage.writer)
         }
         guard let violation, !checkers.isMuted(violation.checker) else { return nil }
         return violation
@@ -17,19 +17,19 @@ extension World {
     mutating func checkLeases(_ stepped: Int, since before: LogIndex) -> Violation? {
         guard !checkers.isMuted(FreshReadChecker.name) else { return nil }
         let committed = checkers.lastCommitted
-        let judged = committed > before ? hosts.indices : stepped..<stepped + 1
+        let judged = committed > before ? simNodes.indices : stepped..<stepped + 1
         for host in judged where environment.hosts[host].status == .up {
             guard recovery == nil || isInFirstCluster(host) else { continue }
             let clock = environment.hosts[host].clock.monotonic(at: now)
             let reading = max(clock, environment.hosts[host].lastNow)
-            let id = hosts[host].id
+            let id = simNodes[host].id
             let violation = lend(&nodes[host]) {
                 LeaseChecker.checkRead(at: $0, id, reading: reading, committed: committed)
             }
             if let violation { return violation }
         }
         guard !hostCheckers[stepped].lease.hasTriedPause else { return nil }
-        let id = hosts[stepped].id
+        let id = simNodes[stepped].id
         let reading = environment.hosts[stepped].lastNow
         let lease = options.raft.readLease
         return lend(&nodes[stepped]) {
@@ -57,7 +57,8 @@ extension World {
         else { return }
         report(
             hostCheckers[host].verification.check(
-                nodes[host], directory(host), hosts[host].images, imageChecker, stepFailures.prng))
+                nodes[host], directory(host), simNodes[host].images, imageChecker, stepFailures.prng
+            ))
     }
 
     // MARK: Effects
@@ -66,15 +67,16 @@ extension World {
     mutating func checkMessage(_ message: PeerMessage, from host: Int) {
         switch message {
         case .raft(let message):
-            guard hosts[host].packs.isIncomplete, hostCheckers[host].blocks.isNewVote(message)
+            guard simNodes[host].packs.isIncomplete, hostCheckers[host].blocks.isNewVote(message)
             else { return }
             let blocks = nodes[host].base.state.storedBlocks.map(\.name)
             report(BlockChecker.checkMayVote(needing: blocks, directory(host)))
         case .images(.lacking(let id, _)):
             report(
-                ImageVolumeChecker.checkLacking(id, at: hosts[host].id, hosts[host].images.marks))
+                ImageVolumeChecker.checkLacking(
+                    id, at: simNodes[host].id, simNodes[host].images.marks))
         case .images(.stored(let id, _, let count, _)):
-            report(ImageFileChecker.checkStored(count, of: id, hosts[host].imageDisk))
+            report(ImageFileChecker.checkStored(count, of: id, simNodes[host].imageDisk))
         default: break
         }
     }
@@ -87,14 +89,14 @@ extension World {
             guard let next = try? MembershipPayload(decoding: entry.payload) else { continue }
             let staying = (next.members + next.learners).map(\.id)
             let members = memberHosts(of: host)
-            let remaining = members.filter { staying.contains(hosts[$0].id) }
+            let remaining = members.filter { staying.contains(simNodes[$0].id) }
             let leavers = members.filter { !remaining.contains($0) }
             removalChecker.appended(
-                entry, next, voters: nodes[host].members, leavers: leavers.map { hosts[$0].id },
+                entry, next, voters: nodes[host].members, leavers: leavers.map { simNodes[$0].id },
                 at: now)
             for leaver in leavers {
                 // The checker needs to know what is still damaged.
-                if let first = remaining.first, !hosts[first].packs.struck.isEmpty {
+                if let first = remaining.first, !simNodes[first].packs.struck.isEmpty {
                     for other in remaining + [leaver] { updatePackDamage(other) }
                 }
                 report(
@@ -103,13 +105,13 @@ extension World {
             }
         }
         guard removalChecker.hasSeenRemoval else { return }
-        let id = hosts[host].id
+        let id = simNodes[host].id
         report(lend(&nodes[host]) { removalChecker.checkProposers(of: entries, leader: $0, id) })
     }
 
     /// Steps a node, and judges its answer if the event asks for a new image.
     mutating func stepCheckingQuota(_ host: Int, _ event: NodeEvent) {
-        guard options.limits.imageQuota > 0, !hosts[host].isStepping,
+        guard options.limits.imageQuota > 0, !simNodes[host].isStepping,
             case .request(_, .service(let message, _)) = event,
             let new = message.command(to: Images.self)?.newImage, new.length <= Images.maxLength
         else { return step(host, event) }
@@ -117,8 +119,8 @@ extension World {
         step(host, event)
         report(
             quotaChecker.check(
-                nodes[host], hosts[host].id, since: before, quota: options.limits.imageQuota,
-                isClosed: options.load.tokens, nodeCount: hosts.count))
+                nodes[host], simNodes[host].id, since: before, quota: options.limits.imageQuota,
+                isClosed: options.load.tokens, nodeCount: simNodes.count))
     }
 
     // MARK: From time to time
@@ -127,17 +129,20 @@ extension World {
         guard options.keptHistory > 0 else { return }
         report(
             RetentionChecker.check(
-                nodes[host].base.state.rooms, of: hosts[host].id, limit: options.keptHistory))
+                nodes[host].base.state.rooms, of: simNodes[host].id, limit: options.keptHistory))
     }
 
     /// What the healthy majority has held at every poll since all clients left.
     mutating func pollLeftovers() -> [RemainingWork] {
-        let outsiders = hosts.indices.filter { !environment.hosts[$0].isCore }.map { hosts[$0].id }
+        let outsiders = simNodes.indices.filter { !environment.hosts[$0].isCore }.map {
+            simNodes[$0].id
+        }
         let holdings = coreHosts.flatMap { host in
             LeftoverChecker.holdings(
-                of: nodes[host], directory(host), hosts[host].images,
-                connections: hosts[host].connected.count { $0 != 0 }, outsiders: outsiders,
-                areImagesLost: hosts.contains { !$0.images.lost.isEmpty }, limits: options.limits,
+                of: nodes[host], directory(host), simNodes[host].images,
+                connections: simNodes[host].connected.count { $0 != 0 }, outsiders: outsiders,
+                areImagesLost: simNodes.contains { !$0.images.lost.isEmpty },
+                limits: options.limits,
                 segmentBytes: options.segmentBytes)
         }
         return leftoverChecker.poll(holdings)

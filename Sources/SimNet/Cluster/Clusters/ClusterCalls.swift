@@ -191,11 +191,11 @@ package struct ClusterCalls: Sendable {
         let pair = from * clusters + envelope.to
         if isCut(from, envelope.to, .silent) { return .nothing }
         // A host that refuses the connection is skipped.
-        let count = worlds[envelope.to].hosts.count
+        let count = worlds[envelope.to].simNodes.count
         let first = streams[pair].int(in: 0..<count)
         let reached = (0..<count).map { (first + $0) % count }.first {
             worlds[envelope.to].environment.hosts[$0].status == .up
-                && worlds[envelope.to].hosts[$0].unreachableUntil <= now
+                && worlds[envelope.to].simNodes[$0].unreachableUntil <= now
         }
         guard let host = reached, !isCut(from, envelope.to, .refused) else {
             // The other copy may still arrive.

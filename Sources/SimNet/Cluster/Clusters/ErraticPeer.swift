@@ -151,7 +151,7 @@ package struct ErraticPeer: Sendable {
         guard let (cluster, call, context) = lastCall else { return nil }
         // A message without an ID must not be repeated.
         if case .forwardMessage = call, context.clientMessageID == nil { lastCall = nil }
-        let host = prng.int(in: 0..<worlds[cluster].hosts.count)
+        let host = prng.int(in: 0..<worlds[cluster].simNodes.count)
         guard worlds[cluster].environment.hosts[host].status == .up else { return nil }
         let connection = ConnectionID(slot: ClusterCalls.slot, generation: 1 << 30 + calls)
         return Call(

@@ -95,7 +95,7 @@ extension World {
         var limits = EdgeLimits()
         limits.http.streamsPatches = true
         limits.maximumUnreadBytes = 200 << Int(connection.generation % 4)
-        hosts[host].http[connection] = HTTPServerEnd(
+        simNodes[host].http[connection] = HTTPServerEnd(
             conversation: Conversation(kind: .http, limits: limits, at: Instant(nanoseconds: now)))
         scheduleHTTPTick(connection, host)
     }
@@ -103,7 +103,7 @@ extension World {
     /// Handles an event at the host's end of an HTTP connection; false if there is no such
     /// connection.
     mutating func handleHTTP(_ event: Scheduled, _ connection: ConnectionID, _ host: Int) -> Bool {
-        guard let end = hosts[host].http[connection] else { return false }
+        guard let end = simNodes[host].http[connection] else { return false }
         let client = Int(event.other)
         let isCurrent = clientLinks[client].epoch == event.epoch
         switch event.kind {
@@ -111,14 +111,14 @@ extension World {
             stepHTTP(connection, host, .edge(.received(segments.take(event.payload))))
         case .clientGone:
             // Writing to a client that is gone results in a reset.
-            hosts[host].http[connection]?.hasEnded = true
+            simNodes[host].http[connection]?.hasEnded = true
             stepHTTP(connection, host, .edge(end.hasEnded ? .reset : .endOfStream))
         case .backlog:
             if isCurrent { clientLinks[client].isBacklogScheduled = false }
             let unread = isCurrent ? clientLinks[client].waitingBytes : 0
             stepHTTP(connection, host, .unread(bytes: unread))
         case .edgeTick where event.payload == environment.hosts[host].processEpoch:
-            hosts[host].http[connection]?.scheduledTick = .distantFuture
+            simNodes[host].http[connection]?.scheduledTick = .distantFuture
             if let due = end.conversation.status.deadline, due.nanoseconds <= now {
                 stepHTTP(connection, host, .edge(.tick))
             } else {
@@ -131,7 +131,9 @@ extension World {
 
     /// Steps a conversation and performs its effects.
     mutating func stepHTTP(_ connection: ConnectionID, _ host: Int, _ event: ConversationEvent) {
-        guard let codecs, var end = hosts[host].http.removeValue(forKey: connection) else { return }
+        guard let codecs, var end = simNodes[host].http.removeValue(forKey: connection) else {
+            return
+        }
         var codec = HostCodec(codecs: codecs, requiresTokens: options.load.tokens)
         if case let resumedAt = environment.hosts[host].busyUntil, resumedAt > 0 {
             let link = Int(connection.slot)
@@ -143,27 +145,27 @@ extension World {
         end.conversation.step(event, at: Instant(nanoseconds: now), by: codec, into: &end.outbox)
         let isReentrant = end.isPerforming
         end.isPerforming = true
-        hosts[host].http[connection] = end
+        simNodes[host].http[connection] = end
         // In a reentrant call, the loop of the outer call performs the new effects.
         guard !isReentrant else { return }
         var index = 0
-        while verdict == nil, let effects = hosts[host].http[connection]?.outbox.effects,
+        while verdict == nil, let effects = simNodes[host].http[connection]?.outbox.effects,
             index < effects.count
         {
             perform(effects[index], connection, host)
             index += 1
         }
-        guard var end = hosts[host].http[connection] else { return }
+        guard var end = simNodes[host].http[connection] else { return }
         statistics.count(end.outbox.marks)
         // After `abort`, the driver closes the socket without another step.
         let isAborted = end.outbox.effects.contains { if case .abort = $0 { true } else { false } }
         let isFinished = isAborted || end.conversation.status.isFinished
         end.outbox.removeAll()
         end.isPerforming = false
-        hosts[host].http[connection] = isFinished ? nil : end
+        simNodes[host].http[connection] = isFinished ? nil : end
         let client = Int(connection.slot)
-        if isFinished, hosts[host].connected[client] == connection.generation {
-            hosts[host].connected[client] = 0
+        if isFinished, simNodes[host].connected[client] == connection.generation {
+            simNodes[host].connected[client] = 0
         }
         if end.conversation.status.wantsFlushReport {
             push(
@@ -174,10 +176,10 @@ extension World {
     }
 
     mutating func scheduleHTTPTick(_ connection: ConnectionID, _ host: Int) {
-        guard let end = hosts[host].http[connection], let due = end.conversation.status.deadline,
+        guard let end = simNodes[host].http[connection], let due = end.conversation.status.deadline,
             due < end.scheduledTick
         else { return }
-        hosts[host].http[connection]?.scheduledTick = due
+        simNodes[host].http[connection]?.scheduledTick = due
         push(
             .edgeTick, at: max(now, due.nanoseconds), host: host, other: Int(connection.slot),
             payload: environment.hosts[host].processEpoch, epoch: connection.generation)

@@ -14,15 +14,15 @@ enum ConversationMessage: Sendable {
 extension World {
     /// Delivers a message now, or with the host's next batch.
     mutating func post(_ message: ConversationMessage, _ host: Int) {
-        if hosts[host].lateBatch == nil {
+        if simNodes[host].lateBatch == nil {
             guard phase == .chaos, !options.ablation.excludes(.lateBatch),
                 lateBatchStream.chance(1, in: 24)
             else { return dispatch(message, host) }
             statistics.count(.lateBatch)
-            hosts[host].lateBatch = []
+            simNodes[host].lateBatch = []
             scheduleBatch(host)
         }
-        hosts[host].lateBatch?.append(message)
+        simNodes[host].lateBatch?.append(message)
     }
 
     private mutating func scheduleBatch(_ host: Int) {
@@ -34,14 +34,14 @@ extension World {
     /// their order.
     mutating func onMessageBatch(_ host: Int) {
         let processEpoch = environment.hosts[host].processEpoch
-        for message in exchange(&hosts[host].lateBatch, with: []) ?? []
+        for message in exchange(&simNodes[host].lateBatch, with: []) ?? []
         where environment.hosts[host].processEpoch == processEpoch && verdict == nil {
             dispatch(message, host)
         }
-        if hosts[host].lateBatch?.isEmpty == false {
+        if simNodes[host].lateBatch?.isEmpty == false {
             scheduleBatch(host)
         } else {
-            hosts[host].lateBatch = nil
+            simNodes[host].lateBatch = nil
         }
     }
 

@@ -62,7 +62,7 @@ extension World {
             let index = LogIndex(UInt64(recorder.log.count + 1))
             let entry =
                 nodes[host].base.raft.log.entry(at: index)
-                ?? checkers.writtenLog(of: hosts[host].id).entry(at: index)
+                ?? checkers.writtenLog(of: simNodes[host].id).entry(at: index)
             recorder.log.append(entry?.kind == .command ? entry?.payload ?? [] : [])
         }
         for effect in effects {
@@ -78,7 +78,7 @@ extension World {
     }
 
     private func isConnected(_ interest: PairRecorder.Interest) -> Bool {
-        hosts[interest.host].connected[Int(interest.connection.slot)]
+        simNodes[interest.host].connected[Int(interest.connection.slot)]
             == interest.connection.generation
     }
 

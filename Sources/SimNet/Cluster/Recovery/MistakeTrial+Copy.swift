@@ -3,8 +3,8 @@
 extension MistakeTrial {
     mutating func startOutdatedCopy() throws(End) {
         let host = members[0]
-        let id = world.hosts[host].id
-        let copy = world.hosts[host].diskImage ?? world.environment.hosts[host].disk
+        let id = world.simNodes[host].id
+        let copy = world.simNodes[host].diskImage ?? world.environment.hosts[host].disk
         for _ in 0..<prng.int(in: 1..<3) { try restartAndReplicate(host) }
 
         world.crash(host, .nothing)
@@ -17,7 +17,7 @@ extension MistakeTrial {
             restart(host)
         }
         try runCopy(host, for: Self.timeout)
-        try wait { $0.saysOutdated(host) && $0.hosts[host].storage.backgroundJobs.isEmpty }
+        try wait { $0.saysOutdated(host) && $0.simNodes[host].storage.backgroundJobs.isEmpty }
         // What it sent before it knew may still be on its way.
         _ = run(for: .seconds(1)) { _, _ in false }
 
@@ -53,7 +53,7 @@ extension MistakeTrial {
     /// Runs until the copy says that it is one, or the time is over.
     private mutating func runCopy(_ host: Int, for time: Interval) throws(End) {
         _ = run(for: time) { world, _ in world.isServing(host) || world.saysOutdated(host) }
-        try require(!world.isServing(host), "an outdated copy of \(world.hosts[host].id) serves")
+        try require(!world.isServing(host), "an outdated copy of \(world.simNodes[host].id) serves")
     }
 }
 
@@ -62,12 +62,11 @@ extension World {
         environment.hosts[host].status == .up && nodes[host].notReady == .outdatedCopy
     }
 
-    /// Copies the disk of a running node once, as the snapshot of a virtual machine does.
+    /// Copies the disk of a node once, while it serves.
     mutating func takeDiskImage(_ host: Int) {
-        guard case .none = hosts[host].diskImage, phase == .chaos, !hosts[host].isDamaged,
+        guard case .none = simNodes[host].diskImage, phase == .chaos, !simNodes[host].isDamaged,
             isServing(host)
         else { return }
-        hosts[host].diskImage = environment.hosts[host].disk
-        hosts[host].diskImage?.foreignBytes = 0
+        simNodes[host].takeImage(of: environment.hosts[host].disk)
     }
 }

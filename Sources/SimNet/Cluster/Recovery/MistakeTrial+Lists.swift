@@ -4,7 +4,7 @@ extension MistakeTrial {
     mutating func dropMemberLists() throws(End) {
         guard let emptied = members.first(where: { $0 > 0 }) else { return }
         let others = members.filter { $0 != emptied }
-        let oldID = world.hosts[emptied].id
+        let oldID = world.simNodes[emptied].id
         world.emptyDirectory(emptied, downtime: nil)
         restart(emptied, withList: false)
         let hasFounded = run(for: .seconds(1)) { world, _ in
@@ -14,13 +14,13 @@ extension MistakeTrial {
 
         restart(emptied, withList: true)
         try wait { world in
-            world.hosts[emptied].id != oldID
-                && world.nodes[others[0]].base.desiredMembers?[world.hosts[emptied].id] != nil
+            world.simNodes[emptied].id != oldID
+                && world.nodes[others[0]].base.desiredMembers?[world.simNodes[emptied].id] != nil
         }
-        let newID = world.hosts[emptied].id
+        let newID = world.simNodes[emptied].id
         let lone = others[0]
         let asked = others[prng.int(in: 0..<2)]
-        let loneID = world.hosts[lone].id
+        let loneID = world.simNodes[lone].id
         restart(lone, withList: false)
         // Until the others notice a power failure, they go by the settings of the old process.
         _ = run(for: .seconds(2)) { _, _ in false }
@@ -36,8 +36,8 @@ extension MistakeTrial {
     }
 
     private mutating func restart(_ host: Int, withList: Bool) {
-        world.hosts[host].hasMemberList = withList
-        world.note { "\($0.hosts[host].id) \(withList ? "gets" : "loses") its list of members" }
+        world.simNodes[host].hasMemberList = withList
+        world.note { "\($0.simNodes[host].id) \(withList ? "gets" : "loses") its list of members" }
         restart(host)
     }
 

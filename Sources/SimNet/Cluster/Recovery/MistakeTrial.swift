@@ -29,8 +29,8 @@ struct MistakeTrial {
     mutating func begin() throws(End) {
         world.isolateFromRun()
         for voter in world.voters.ids {
-            guard let host = world.hosts.firstIndex(where: { $0.id == voter && !$0.isWiped }),
-                !world.hosts[host].isDamaged, !world.hosts[host].packs.needsOtherCopies
+            guard let host = world.simNodes.firstIndex(where: { $0.id == voter && !$0.isWiped }),
+                !world.simNodes[host].isDamaged, !world.simNodes[host].packs.needsOtherCopies
             else { throw .abandoned }
             members.insert(host, at: prng.int(in: 0..<members.count + 1))
             world.environment.hosts[host].isCore = true

@@ -28,7 +28,7 @@ extension World {
         let members = nodes.map { $0.raft.durableIndex > .zero }
         recovery = Recovery(
             checker: RecoveryChecker(first: first, members: members),
-            observers: hosts.map { _ in 0 })
+            observers: simNodes.map { _ in 0 })
     }
 
     /// True if `checkers` observe the host's node.
@@ -39,8 +39,8 @@ extension World {
     mutating func startsElsewhere(_ host: Int, from durable: DurableState) -> Bool {
         guard let directory = recovery?.checker.directories[host] else { return false }
         // A new directory under a member's ID is not that member. The first cluster renames it.
-        let isNewcomer = directory.origin == .empty && hosts[host].id.formerDirectory != nil
-        recovery?.observers[host] = isNewcomer || !hosts[host].isReplaced ? 0 : nil
+        let isNewcomer = directory.origin == .empty && simNodes[host].id.formerDirectory != nil
+        recovery?.observers[host] = isNewcomer || !simNodes[host].isReplaced ? 0 : nil
         do throws(Violation) {
             if let cluster = nodes[host].cluster {
                 let log = RaftLog(start: durable.snapshot?.point ?? .zero, entries: durable.entries)
@@ -55,7 +55,7 @@ extension World {
     /// Tells the checkers of a later cluster that the host's node is gone.
     mutating func crashedElsewhere(_ host: Int) {
         guard let cluster = recovery?.observers[host], cluster > 0 else { return }
-        let id = hosts[host].id
+        let id = simNodes[host].id
         recovery?.later[cluster - 1].checkers.crashed(id)
     }
 
@@ -63,7 +63,7 @@ extension World {
     mutating func stepDuringRecovery(
         _ host: Int, _ event: NodeEvent, _ reading: Instant, _ out: inout Outbox<NodeEffect>
     ) throws(Violation) -> Instant? {
-        let id = hosts[host].id
+        let id = simNodes[host].id
         if nodes[host].cluster == nil { try joinIfFounding(host, event, reading) }
         guard var recovery = self.recovery.take() else { return nil }
         defer { self.recovery = recovery }
@@ -98,7 +98,7 @@ extension World {
     ) throws(Violation) {
         var copy = nodes[host]
         var effects = Outbox<NodeEffect>()
-        copy.step(connectionNames.toNode(event, hosts[host].id), at: reading, into: &effects)
+        copy.step(connectionNames.toNode(event, simNodes[host].id), at: reading, into: &effects)
         guard let cluster = copy.cluster else { return }
         try join(cluster, host, log: nodes[host].raft.log, isCommanded: event == .found)
     }
@@ -117,12 +117,12 @@ extension World {
         }
         try checkers.muted.filter(recovery.checker.checkMember(host))
         guard cluster > 0 else { return }
-        if recovery.observers[host] == 0 { checkers.crashed(hosts[host].id) }
+        if recovery.observers[host] == 0 { checkers.crashed(simNodes[host].id) }
         recovery.observers[host] = cluster
-        recovery.later[cluster - 1].checkers.setWrittenLog(log, of: hosts[host].id)
+        recovery.later[cluster - 1].checkers.setWrittenLog(log, of: simNodes[host].id)
         recovery.later[cluster - 1].checkers.committedDurable.willStart(
-            hosts[host].id, isDamaged: false)
-        try recovery.later[cluster - 1].checkers.restarted(hosts[host].id, node)
+            simNodes[host].id, isDamaged: false)
+        try recovery.later[cluster - 1].checkers.restarted(simNodes[host].id, node)
     }
 
     /// Passes what a client has seen to `RecoveryChecker`. Returns false if the other checkers must

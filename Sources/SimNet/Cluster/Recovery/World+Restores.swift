@@ -20,7 +20,6 @@ extension World {
         case .empty(let emptied, let downtime):
             for host in emptied where mayEmpty(host) {
                 replaceDirectory(of: host, by: .empty, downtime: downtime)
-                hosts[host].isWiped = true
             }
         case .create(let host):
             if recovery.checker.directories[host].origin != .empty { self.step(host, .found) }
@@ -30,7 +29,7 @@ extension World {
     /// The operator can start again from a backup, but never from nothing.
     private func mayEmpty(_ host: Int) -> Bool {
         recovery?.backups.isEmpty == false
-            && hosts.indices.contains { $0 != host && !hosts[$0].isWiped }
+            && simNodes.indices.contains { $0 != host && !simNodes[$0].isWiped }
     }
 
     // MARK: Backups
@@ -38,7 +37,7 @@ extension World {
     /// What `parley backup` gets from a running node, or `parley restore` from the directory of one
     /// that is down; nil if that fails.
     private func backupState(of host: Int) -> ReplicatedState? {
-        guard !hosts[host].isWiped else { return nil }
+        guard !simNodes[host].isWiped else { return nil }
         if environment.hosts[host].status == .up {
             return nodes[host].isReady ? nodes[host].state : nil
         }
@@ -61,7 +60,7 @@ extension World {
         guard let state = recovery?.backups[backup].state else { return }
         if statistics.faults[Int(Fault.backupRestored.rawValue)] == 0 { synchronizeClocks() }
         statistics.count(.backupRestored)
-        let founders = founders ?? Array(hosts.indices)
+        let founders = founders ?? Array(simNodes.indices)
         // Two backups of the same state are the same backup.
         let first = recovery?.backups.firstIndex {
             $0.state.applied == state.applied && $0.state.rollingDigest == state.rollingDigest
@@ -71,7 +70,7 @@ extension World {
         )
         let ids = founders.map { NodeID(UInt32($0 + 1)) }
         environment.hosts[host].disk.format(
-            hosts[host], restoring: state.restoredAsNewCluster(by: ids, images: []),
+            simNodes[host], restoring: state.restoredAsNewCluster(by: ids, images: []),
             segmentBytes: options.segmentBytes)
     }
 
@@ -79,9 +78,9 @@ extension World {
     /// restores. Real ones take longer than real clocks differ.
     private mutating func synchronizeClocks() {
         let latest = environment.hosts.map(\.clock.wallOffset).max() ?? 0
-        for host in hosts.indices {
+        for host in simNodes.indices {
             let old = exchange(&environment.hosts[host].clock.wallOffset, with: latest)
-            checkers.calendar.jumped(hosts[host].id, by: Interval(nanoseconds: latest - old))
+            checkers.calendar.jumped(simNodes[host].id, by: Interval(nanoseconds: latest - old))
         }
     }
 
@@ -90,15 +89,10 @@ extension World {
         of host: Int, by origin: RecoveryChecker.Origin, downtime: Interval?
     ) {
         crash(host, .nothing)
-        note { "\($0.hosts[host].id) gets a new directory: \(origin)" }
+        note { "\($0.simNodes[host].id) gets a new directory: \(origin)" }
         recovery?.checker.replaceDirectory(of: host, by: origin)
-        hosts[host] = Host(
-            id: NodeID(UInt32(host + 1)),
-            incarnation: Incarnation(hosts[host].incarnation.rawValue &* 5 &+ 1),
-            connected: hosts[host].connected)
-        hosts[host].isReplaced = true
+        simNodes[host].replaceDirectory(staysEmpty: origin == .empty, options, in: &environment)
         hostCheckers[host] = HostCheckers()
-        environment.hosts[host].disk = options.disks.emptyDisk(host)
         environment.hosts[host].status = .down
         if let downtime { push(.restart, after: downtime, host: host) }
     }
@@ -108,22 +102,23 @@ extension World {
     /// Returns the hosts that must serve at the end. If the mistakes have left no such hosts, the
     /// operator first restores the last backup on all.
     mutating func finishRecovery() -> [Int]? {
-        guard let recovery, recovery.hasLaterClusters || hosts.contains(where: \.isReplaced) else {
+        guard let recovery, recovery.hasLaterClusters || simNodes.contains(where: \.isReplaced)
+        else {
             return nil
         }
         for cluster in recovery.checker.clusters.indices.reversed() {
-            let members = hosts.indices.filter {
-                recovery.checker.directories[$0].cluster == cluster && !hosts[$0].isWiped
+            let members = simNodes.indices.filter {
+                recovery.checker.directories[$0].cluster == cluster && !simNodes[$0].isWiped
             }
             if mustServe(recovery.checker.clusters[cluster], members) { return members }
         }
         if !recovery.checker.isRestoreComplete, let last = recovery.backups.indices.last {
             note { _ in "the operator restores the last backup on all nodes" }
-            for host in hosts.indices { restore(last, on: host, founders: nil, downtime: nil) }
+            for host in simNodes.indices { restore(last, on: host, founders: nil, downtime: nil) }
         }
         // A founding needs all of them.
         plan.finalPhase.core = nil
-        return Array(hosts.indices)
+        return Array(simNodes.indices)
     }
 
     /// True if the cluster has served, and a quorum of its directories is left.
@@ -139,12 +134,12 @@ extension World {
 extension Disk {
     /// Writes a directory as `Restorer` does.
     fileprivate mutating func format(
-        _ host: Host, restoring state: ReplicatedState, segmentBytes: Int
+        _ node: SimNode, restoring state: ReplicatedState, segmentBytes: Int
     ) {
         func perform(_ operations: [FileOperation]) {
             for operation in operations { self.perform(operation) }
         }
-        perform(DataDirectory.format(incarnation: host.incarnation, node: host.id))
+        perform(DataDirectory.format(incarnation: node.incarnation, node: node.id))
         let disk = self
         guard
             let opened = try? DataDirectory.recover(

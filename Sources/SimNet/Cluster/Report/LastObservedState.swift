@@ -17,7 +17,7 @@ extension Recorder {
     /// Inspects a world after one event and records what changed. `host` is the event's host, or
     /// -1.
     mutating func inspect(at world: borrowing World, _ host: Int) {
-        for host in world.hosts.indices {
+        for host in world.simNodes.indices {
             inspectBars(world, host)
             inspect(at: world, node: host)
         }
@@ -28,7 +28,7 @@ extension Recorder {
 
     private mutating func inspect(at world: borrowing World, node host: Int) {
         let now = world.now
-        var current = LastObservedState.NodeState(boot: world.hosts[host].boot.rawValue)
+        var current = LastObservedState.NodeState(boot: world.simNodes[host].boot.rawValue)
         switch world.environment.hosts[host].status {
         case .up: current.status = 0
         case .down: current.status = 1
@@ -59,7 +59,7 @@ extension Recorder {
         let now = world.now
         timeline.inspectBars(world.environment, host)
         let isOutsideCore = world.phase != .chaos && !world.environment.hosts[host].isCore
-        let until = world.hosts[host].unreachableUntil
+        let until = world.simNodes[host].unreachableUntil
         timeline.updateBar(.unreachable, host, until > now && !isOutsideCore, until: until, now) {
             "clients cannot reach it"
         }

@@ -2,7 +2,7 @@
 extension World {
     /// Starts to record the run for a report.
     public mutating func beginRecording() {
-        var recording = Recorder(nodes: hosts.count, clients: clients.count)
+        var recording = Recorder(nodes: simNodes.count, clients: clients.count)
         recording.inspect(at: self, -1)
         recorder = recording
     }
@@ -89,7 +89,7 @@ extension World {
     ) {
         let client = Int(connection.slot)
         guard clientLinks.indices.contains(client),
-            hosts[host].connected[client] == connection.generation,
+            simNodes[host].connected[client] == connection.generation,
             clientLinks[client].epoch == connection.generation
         else { return }
         recording.replySent(host, connection, message, isFanOut: isFanOut, at: now)

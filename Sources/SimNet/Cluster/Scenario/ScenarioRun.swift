@@ -150,7 +150,7 @@ public struct ScenarioRun: Sendable {
         if status != nodeStates[host].status {
             nodeStates[host] = NodeState(status: status)
             switch status {
-            case .up: record("\(name) starts, boot \(world.hosts[host].boot.rawValue)")
+            case .up: record("\(name) starts, boot \(world.simNodes[host].boot.rawValue)")
             case .down: record("\(name) is down")
             case .lost: record("\(name) is lost")
             }

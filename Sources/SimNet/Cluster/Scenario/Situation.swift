@@ -52,7 +52,7 @@ struct Fact: Equatable, Sendable {
             return Self.counts(of: kind, world.checkers.messages)[index].count
         case .state:
             var count: UInt64 = 0
-            for host in world.hosts.indices where world.isNode(host, in: State.allCases[index]) {
+            for host in world.simNodes.indices where world.isNode(host, in: State.allCases[index]) {
                 count += 1
             }
             return count
@@ -102,10 +102,10 @@ extension World {
     fileprivate func isNode(_ host: Int, in state: Fact.State) -> Bool {
         guard environment.hosts[host].status == .up else { return false }
         switch state {
-        case .writeAwaitsSpace: return hosts[host].storage.space.blockedWrite != nil
+        case .writeAwaitsSpace: return simNodes[host].storage.space.blockedWrite != nil
         case .packAwaitsSpace:
-            guard hosts[host].storage.space.blockedWrite == .snapshotWritten,
-                case .append(let file, _)? = hosts[host].storage.backgroundOperations.first
+            guard simNodes[host].storage.space.blockedWrite == .snapshotWritten,
+                case .append(let file, _)? = simNodes[host].storage.backgroundOperations.first
             else { return false }
             return DataFile.packNumber(file) != nil
         case .watchOverdue:

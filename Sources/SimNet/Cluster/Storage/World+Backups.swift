@@ -3,7 +3,7 @@ struct RunningBackup: Sendable {
     let pin: BackupPin
     /// The payload of its events: 0 for the periodic backup, 1 for one that begins during it.
     let slot: UInt32
-    /// The node when the backup began. The array has one element, and keeps `Host` small.
+    /// The node when the backup began. The array has one element, and keeps `SimNode` small.
     let node: [Node]
     /// Its files at that time.
     let index: FileIndex
@@ -36,15 +36,15 @@ extension World {
     mutating func onBackup(_ host: Int, _ event: Scheduled) {
         guard environment.isWriteDue(event) else { return }
         let slot = event.payload
-        guard let position = hosts[host].storage.backups.firstIndex(where: { $0.slot == slot })
+        guard let position = simNodes[host].backups.firstIndex(where: { $0.slot == slot })
         else {
             if !beginBackup(host, slot: slot), slot == 0 { scheduleBackup(host) }
             return
         }
-        var backup = hosts[host].storage.backups[position]
+        var backup = simNodes[host].backups[position]
         if let block = read(&backup, host) {
             backup.waits += 1
-            hosts[host].storage.backups[position] = backup
+            simNodes[host].backups[position] = backup
             onUnreadable([block], host)
             perform([.deliver(.blocks(.missing([block], ticket: 0)))], host)
             if backup.waits < 20 {
@@ -61,14 +61,14 @@ extension World {
                     expected: checkers.blocks.loaded(backup.node[0].state),
                     erasedTexts: backup.erasedTexts,
                     checkpointEntries: options.limits.checkpointEntries))
-        } else if !hosts[host].isDamaged {
+        } else if !simNodes[host].isDamaged {
             fail(
                 BackupChecker.name,
-                "\(hosts[host].id) cuts a backup short without waiting for a repair")
+                "\(simNodes[host].id) cuts a backup short without waiting for a repair")
         }
-        note { "\($0.hosts[host].id) ends a backup" }
-        hosts[host].storage.backups.remove(at: position)
-        perform(hosts[host].storage.writer?.release(backup.pin) ?? [], host)
+        note { "\($0.simNodes[host].id) ends a backup" }
+        simNodes[host].backups.remove(at: position)
+        perform(simNodes[host].storage.release(backup.pin), host)
         hostCheckers[host].blocks.backupEnded()
         if slot == 0 { scheduleBackup(host) }
     }
@@ -79,12 +79,12 @@ extension World {
         let snapshot = node.raft.snapshot?.point.index
         let applied = node.state.applied.index
         guard phase == .chaos, node.isReady, applied >= snapshot ?? .zero,
-            let index = hosts[host].storage.writer?.files,
-            let pin = hosts[host].storage.writer?.pin(snapshot: snapshot, through: applied)
+            let index = simNodes[host].storage.writer?.files,
+            let pin = simNodes[host].storage.pin(snapshot: snapshot, through: applied)
         else { return false }
-        note { "\($0.hosts[host].id) begins a backup" }
+        note { "\($0.simNodes[host].id) begins a backup" }
         let erased = hostCheckers[host].erasure.erasedTexts
-        hosts[host].storage.backups.append(
+        simNodes[host].backups.append(
             RunningBackup(
                 pin: pin, slot: slot, node: [node], index: index, erasedTexts: erased))
         // What a backup pins is not part of any budget.
@@ -96,7 +96,7 @@ extension World {
         let end = min(now + time.nanoseconds, (options.duration - options.settling).nanoseconds)
         let epoch = environment.hosts[host].processEpoch
         push(.backup, at: max(end, now), host: host, payload: slot, epoch: epoch)
-        if hosts[host].storage.backups.count == 1, slot == 0, end > now,
+        if simNodes[host].backups.count == 1, slot == 0, end > now,
             backupStream.chance(1, in: 3)
         {
             let start = backupStream.interval(from: .zero, to: Interval(nanoseconds: end - now - 1))
@@ -119,7 +119,7 @@ extension World {
                 return nil
             }
             // Only the current index has the blocks that were repaired meanwhile.
-            let read = hosts[host].storage.writer?.files.packs.read([name])
+            let read = simNodes[host].storage.writer?.files.packs.read([name])
             guard let copy = read?.perform(on: files).blocks.first else { return name }
             running.plan?.source.resume(with: copy)
             running.writer?.source.resume(with: copy)

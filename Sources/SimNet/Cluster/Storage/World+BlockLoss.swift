@@ -10,8 +10,9 @@ struct BlockLosses: Sendable {
 extension World {
     /// Picks a block that every node has only in its packs, and changes a byte in all its copies.
     mutating func destroyBlock(_ host: Int) {
-        let isIdle = hosts.indices.allSatisfy {
-            isHealthy($0) && hosts[$0].storage.backgroundJobs.isEmpty && nodes[$0].pendingCount == 0
+        let isIdle = simNodes.indices.allSatisfy {
+            isHealthy($0) && simNodes[$0].storage.backgroundJobs.isEmpty
+                && nodes[$0].pendingCount == 0
                 && nodes[$0].base.raft.log.lastIndex == checkers.lastCommitted
         }
         guard isIdle else { return }
@@ -20,7 +21,7 @@ extension World {
         let name = environment.hosts[host].faultStream.pick(candidates).name
         statistics.count(.blockDestroyed)
         note { _ in "every copy of the block \(name) is destroyed" }
-        for other in hosts.indices {
+        for other in simNodes.indices {
             overwriteCopies(of: name, other) { $0[0] ^= 1 }
             recordDamage(to: [name], other)
             // A node that could still read the block would propose entries that need it.
@@ -44,16 +45,16 @@ extension World {
     /// protects the last copy until they have repaired theirs. If the operator removes members,
     /// nobody verifies, and every host gets such a block.
     mutating func leaveLastCopy(_ host: Int) {
-        for other in hosts.indices where isHealthy(other) { updatePackDamage(other) }
-        let isIntact = hosts.indices.allSatisfy {
-            isHealthy($0) && hosts[$0].storage.backgroundJobs.isEmpty
-                && hosts[$0].packs.unreadable.isEmpty
-                && hosts[$0].storage.writer?.files.packs.hasUnsavedCopies == false
-                && nodes[$0].members.contains(hosts[host].id)
+        for other in simNodes.indices where isHealthy(other) { updatePackDamage(other) }
+        let isIntact = simNodes.indices.allSatisfy {
+            isHealthy($0) && simNodes[$0].storage.backgroundJobs.isEmpty
+                && simNodes[$0].packs.unreadable.isEmpty
+                && simNodes[$0].storage.writer?.files.packs.hasUnsavedCopies == false
+                && nodes[$0].members.contains(simNodes[host].id)
         }
-        guard isIntact, hosts.count > 1 else { return }
+        guard isIntact, simNodes.count > 1 else { return }
         guard !options.load.removesMembers else {
-            for (holder, block) in zip(hosts.indices, expendableBlocks(host).reversed()) {
+            for (holder, block) in zip(simNodes.indices, expendableBlocks(host).reversed()) {
                 damageCopies(of: block.name, except: holder)
             }
             return
@@ -64,17 +65,17 @@ extension World {
         guard !candidates.isEmpty else { return }
         let name = environment.hosts[host].faultStream.pick(candidates).name
         damageCopies(of: name, except: host)
-        for other in hosts.indices where other != host {
-            hosts[other].packs.noticed = [name]
+        for other in simNodes.indices where other != host {
+            simNodes[other].packs.expectVerification(toFind: [name])
             step(other, .verifyBlocks)
         }
     }
 
     private mutating func damageCopies(of name: BlockName, except host: Int) {
         statistics.count(.packDamaged)
-        note { "only \($0.hosts[host].id) keeps a good copy of the block \(name)" }
-        blockLosses.lastCopies.append((name, hosts[host].id))
-        for other in hosts.indices where other != host {
+        note { "only \($0.simNodes[host].id) keeps a good copy of the block \(name)" }
+        blockLosses.lastCopies.append((name, simNodes[host].id))
+        for other in simNodes.indices where other != host {
             overwriteCopies(of: name, other) { $0[0] ^= 1 }
             recordDamage(to: [name], other)
         }
@@ -83,7 +84,7 @@ extension World {
     /// The operator verifies a damaged node from time to time, and tries to give up whatever it
     /// reports. The node must refuse that for any block of which a copy is left.
     mutating func attendToDamage(_ host: Int) {
-        guard !hosts[host].packs.unreadable.isEmpty, isHealthy(host),
+        guard !simNodes[host].packs.unreadable.isEmpty, isHealthy(host),
             phase != .chaos
                 || !options.load.removesMembers
                     && backupStream.chance(UInt64(min(options.load.pace, 4)), in: 4)
@@ -96,11 +97,11 @@ extension World {
             // The node with the last copy frees it once its own state no longer needs it.
             guard
                 options.lastCopyPeriod == .zero
-                    || hosts.indices.contains(where: { hasGoodCopy(of: block.name, $0) })
+                    || simNodes.indices.contains(where: { hasGoodCopy(of: block.name, $0) })
             else { continue }
             fail(
                 BlockChecker.name,
-                "\(hosts[host].id) would give up \(block.name), of which a copy is left")
+                "\(simNodes[host].id) would give up \(block.name), of which a copy is left")
         }
         if let entry = nodes[host].base.stalledEntry, !destroyed.blocks.isEmpty,
             entry > destroyed.index, nodes.allSatisfy({ $0.base.stalledEntry == entry })
@@ -113,11 +114,11 @@ extension World {
         // copies the block from a backup.
         let isAnyoneGone =
             !environment.hosts.allSatisfy(\.isCore)
-            || !reported.flatMap(\.possibleHolders).allSatisfy(hosts.map(\.id).contains)
+            || !reported.flatMap(\.possibleHolders).allSatisfy(simNodes.map(\.id).contains)
         if isAnyoneGone || nodes[host].base.stalledEntry != nil {
             for name in lost + strandedBlocks { overwriteCopies(of: name, host) { _ in } }
         }
-        hosts[host].packs.noticed = hosts[host].packs.unreadable
+        simNodes[host].packs.expectVerification(toFind: simNodes[host].packs.unreadable)
         step(host, .verifyBlocks)
         if !reported.isEmpty { giveUp(blocks: reported.map(\.name), host) }
     }
@@ -129,7 +130,7 @@ extension World {
         where !unrecoverable.contains(loss) {
             fail(
                 BlockChecker.name,
-                "\(hosts[host].id) gives up \(loss), which a member may still have")
+                "\(simNodes[host].id) gives up \(loss), which a member may still have")
         }
     }
 
@@ -145,8 +146,8 @@ extension World {
     /// fault may have struck after the removal was appended, or a restart may have undone a repair.
     private var strandedBlocks: [BlockName] {
         blockLosses.lastCopies.filter { copy in
-            !hosts.contains { $0.id == copy.holder && !$0.isWiped }
-                && !hosts.indices.contains { hasGoodCopy(of: copy.name, $0) }
+            !simNodes.contains { $0.id == copy.holder && !$0.isWiped }
+                && !simNodes.indices.contains { hasGoodCopy(of: copy.name, $0) }
         }.map(\.name)
     }
 
@@ -156,14 +157,14 @@ extension World {
     ) {
         guard var bytes = checkers.blocks[name]?.bytes else { return }
         change(&bytes)
-        for copy in hosts[host].storage.writer?.files.packs.copies ?? []
+        for copy in simNodes[host].storage.writer?.files.packs.copies ?? []
         where copy.name == name
             && environment.hosts[host].disk.read(copy.file)?.count ?? 0 >= copy.range.upperBound
         {
             environment.hosts[host].disk.damage(copy.file) {
                 $0.replaceSubrange(copy.range, with: bytes)
             }
-            hosts[host].packs.files.append(copy.file)
+            simNodes[host].packs.strike(files: [copy.file])
         }
     }
 }

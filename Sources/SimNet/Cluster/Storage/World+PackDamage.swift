@@ -1,14 +1,14 @@
 // Damage to packs strikes any bytes, and lasts until the node repairs it.
 extension World {
     mutating func damagePacks(_ host: Int, _ kind: PackDamage) {
-        guard phase == .chaos, let packs = hosts[host].storage.writer?.files.packs,
+        guard phase == .chaos, let packs = simNodes[host].storage.writer?.files.packs,
             !environment.hosts[host].disk.packs.isEmpty
         else { return }
         guard kind != .everywhere else { return destroyBlock(host) }
         guard kind != .elsewhere else { return leaveLastCopy(host) }
         guard kind == .copy || mayDamage(host) else { return }
         statistics.count(.packDamaged)
-        note { "\($0.hosts[host].id)'s packs are damaged: \(kind)" }
+        note { "\($0.simNodes[host].id)'s packs are damaged: \(kind)" }
         var prng = environment.hosts[host].faultStream.split()
         if kind == .copy || kind == .index {
             environment.hosts[host].downtime = prng.interval(from: .zero, to: .seconds(1))
@@ -20,12 +20,13 @@ extension World {
             let isTotal = kind == .delete && prng.chance(1, in: 2)
             let files = isTotal ? disk.packs : [prng.pick(disk.packs)]
             for file in files { disk.damage(file, kind, &prng) }
-            hosts[host].packs.files += files
+            simNodes[host].packs.strike(files: files)
             let before = environment.hosts[host].disk
             let hit = packs.copies.filter { before.holds($0) && !disk.holds($0) }
             recordDamage(to: hit.map(\.name), host)
             // An append that waits for space goes to the file's new end, and so misses its offset.
-            if case .append(let file, let bytes)? = hosts[host].storage.backgroundOperations.first,
+            if case .append(let file, let bytes)? = simNodes[host].storage.backgroundOperations
+                .first,
                 let end = before.read(file)?.count, disk.read(file)?.count ?? 0 < end
             {
                 let planned = end..<end + bytes.count
@@ -38,9 +39,9 @@ extension World {
             let struck = prng.chance(1, in: 2) ? files : [prng.pick(files)]
             for file in struck { disk.damage(file, prng.pick([.flip, .truncate, .delete]), &prng) }
             // The crash may already have damaged the log.
-            if struck == files { hosts[host].isDamaged = true }
-            hosts[host].packs.files += disk.packs
-            recordDamage(to: checkers.blocks.names(of: hosts[host].id), host)
+            if struck == files { simNodes[host].markDamaged() }
+            simNodes[host].packs.strike(files: disk.packs)
+            recordDamage(to: checkers.blocks.names(of: simNodes[host].id), host)
         case .copy:
             let used = disk.usedBytes
             disk.fillHoles()
@@ -52,25 +53,25 @@ extension World {
     }
 
     mutating func recordDamage(to names: [BlockName], _ host: Int) {
-        for name in names { hosts[host].packs.struck[name] = Nothing() }
-        hosts[host].packs.unreadable += names
+        simNodes[host].packs.strike(names)
         removalChecker.recordPackDamage(at: now)
     }
 
     /// The driver has found that it cannot read these blocks.
     mutating func onUnreadable(_ names: [BlockName], _ host: Int) {
-        for name in names where !hosts[host].packs.noticed.contains(name) {
-            guard hosts[host].packs.struck.contains(name) else {
+        for name in names where !simNodes[host].packs.noticed.contains(name) {
+            guard simNodes[host].packs.struck.contains(name) else {
                 return fail(
-                    BlockChecker.name, "\(hosts[host].id) cannot read the undamaged block \(name)")
+                    BlockChecker.name,
+                    "\(simNodes[host].id) cannot read the undamaged block \(name)")
             }
-            hosts[host].packs.noticed.append(name)
+            simNodes[host].packs.notice(name)
         }
     }
 
     /// The node has saved a snapshot before it has the blocks.
     mutating func onFetchingBlocks(_ host: Int) {
-        hosts[host].packs.isIncomplete = true
+        simNodes[host].packs.beginFetching()
         hostCheckers[host].blocks.beganFetching(
             in: nodes[host].base.raft.term, hasVoted: nodes[host].base.raft.vote != nil)
     }
@@ -79,30 +80,23 @@ extension World {
     mutating func onBlocksFetched(unavailable: Int, _ host: Int) {
         let lacking = directory(host).absent(nodes[host].base.state.storedBlocks.map(\.name))
         report(
-            BlockChecker.checkFetched(lacking: lacking, unavailable: unavailable, hosts[host].id))
+            BlockChecker.checkFetched(lacking: lacking, unavailable: unavailable, simNodes[host].id)
+        )
         // Its old snapshot may also name blocks that it has freed for an abandoned transfer.
-        for name in directory(host).absent(checkers.blocks.names(of: hosts[host].id)) {
-            hosts[host].packs.struck[name] = Nothing()
-        }
-        hosts[host].packs.unreadable += lacking
+        let freed = directory(host).absent(checkers.blocks.names(of: simNodes[host].id))
+        simNodes[host].packs.endFetching(lacking: lacking, freed: freed)
         onUnreadable(lacking, host)
-        hosts[host].packs.isIncomplete = false
     }
 
     /// Forgets the damage that the node has repaired, or no longer depends on.
     mutating func updatePackDamage(_ host: Int) {
-        guard !hosts[host].packs.struck.isEmpty, let packs = hosts[host].storage.writer?.files.packs
+        guard !simNodes[host].packs.struck.isEmpty,
+            let packs = simNodes[host].storage.writer?.files.packs
         else { return }
-        let needed = Set(packs.names + nodes[host].base.state.storedBlocks.map(\.name))
-        let struck = hosts[host].packs.struck.map(\.key).filter(needed.contains)
-        let files = DiskFiles(disk: environment.hosts[host].disk)
-        let readable = Set(packs.read(struck).perform(on: files).blocks.map(\.name))
-        // The writer counts the index as saved once it has planned that job.
-        let mayBeSaving =
-            hosts[host].packs.needsOtherCopies && !hosts[host].storage.backgroundJobs.isEmpty
-        hosts[host].packs.hasUnsavedRepairs = packs.hasUnsavedCopies || mayBeSaving
-        hosts[host].packs.unreadable = struck.filter { !readable.contains($0) }
-        hosts[host].packs.noticed.removeAll { readable.contains($0) || !needed.contains($0) }
+        let stored = nodes[host].base.state.storedBlocks.map(\.name)
+        let isBusy = !simNodes[host].storage.backgroundJobs.isEmpty
+        simNodes[host].packs.update(
+            packs, on: environment.hosts[host].disk, stored: stored, isBusy: isBusy)
     }
 }
 

@@ -209,14 +209,14 @@ extension World {
     }
 
     func announceStep(_ host: Int, _ event: String) {
-        stepObserver?("\(Trace.time(now)) \(hosts[host].id) \(Trace.readable(event))")
+        stepObserver?("\(Trace.time(now)) \(simNodes[host].id) \(Trace.readable(event))")
     }
 
     /// Writes one step of a node. `applied` is its applied index before the step.
     mutating func traceStep(
         _ host: Int, _ event: NodeEvent, _ effects: [NodeEffect], after applied: LogIndex
     ) {
-        note { "\($0.hosts[host].id) \(Trace.text(event))" }
+        note { "\($0.simNodes[host].id) \(Trace.text(event))" }
         var index = applied
         for case .note(.snapshotInstalled(let point, _)) in effects { index = point.index }
         var lines: [String] = []
@@ -227,7 +227,7 @@ extension World {
         entryTrace.recordRequests(of: nodes[host], after: event, connectionNames)
         for refusal in nodes[host].explanations {
             guard let limit = refusal.cause.limit else { continue }
-            let client = Trace.name(connectionNames.toWorld(refusal.connection, hosts[host].id))
+            let client = Trace.name(connectionNames.toWorld(refusal.connection, simNodes[host].id))
             lines.append("refuses \(client) at the limit \(limit.rawValue)")
         }
         for line in lines + effects.map(Trace.text) {

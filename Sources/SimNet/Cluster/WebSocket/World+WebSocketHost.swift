@@ -12,16 +12,16 @@ extension World {
             conversation: Conversation(
                 kind: .webSocket, limits: limits, at: Instant(nanoseconds: now)))
         end.session = SessionModel(requiresTokens: options.load.tokens)
-        hosts[host].http[connection] = end
+        simNodes[host].http[connection] = end
         scheduleHTTPTick(connection, host)
     }
 
     func isWebSocket(_ connection: ConnectionID, _ host: Int) -> Bool {
-        hosts[host].http[connection]?.session != nil
+        simNodes[host].http[connection]?.session != nil
     }
 
     func isOpenWebSocket(_ connection: ConnectionID, _ host: Int) -> Bool {
-        hosts[host].http[connection]?.conversation.status.isOpen == true
+        simNodes[host].http[connection]?.conversation.status.isOpen == true
     }
 
     /// Returns false for an event that is the same as over HTTP.
@@ -39,8 +39,8 @@ extension World {
             let request = requests.take(event.payload)
             guard isOpenWebSocket(connection, host) else { break }
             post(.toNode(.request(connection, request)), host)
-        case .edgeTick where hosts[host].http[connection]?.keysArriveAt ?? .max <= now:
-            hosts[host].http[connection]?.keysArriveAt = nil
+        case .edgeTick where simNodes[host].http[connection]?.keysArriveAt ?? .max <= now:
+            simNodes[host].http[connection]?.keysArriveAt = nil
             stepHTTP(connection, host, .resume)
         default: return false
         }
@@ -65,7 +65,7 @@ extension World {
             write(text, expecting: nil, connection, host)
         case .loadKeys:
             let time = now + draw(client: client, .milliseconds(1), .milliseconds(80)).nanoseconds
-            hosts[host].http[connection]?.keysArriveAt = time
+            simNodes[host].http[connection]?.keysArriveAt = time
             push(
                 .edgeTick, at: time, host: host, other: client,
                 payload: environment.hosts[host].processEpoch, epoch: connection.generation)
@@ -103,8 +103,8 @@ extension World {
         _ connection: ConnectionID, _ host: Int,
         _ check: (inout SessionModel) throws(Violation) -> Void
     ) {
-        guard var model = hosts[host].http[connection]?.session.take() else { return }
+        guard var model = simNodes[host].http[connection]?.session.take() else { return }
         do throws(Violation) { try check(&model) } catch { fail(error) }
-        hosts[host].http[connection]?.session = model
+        simNodes[host].http[connection]?.session = model
     }
 }

@@ -106,7 +106,7 @@ extension World {
         guard wire.key == nil else { return }
         clientLinks[client].state = .open
         authenticate(client)
-        stepClient(client, .connected(hosts[clientLinks[client].host].id))
+        stepClient(client, .connected(simNodes[clientLinks[client].host].id))
     }
 
     private mutating func readMessages(_ client: Int) {

@@ -85,7 +85,8 @@ extension World {
 
     private func permits(_ request: ClientRequest, _ client: Int) -> Bool {
         let connection = ConnectionID(slot: UInt32(client), generation: clientLinks[client].epoch)
-        return hosts[clientLinks[client].host].http[connection]?.session?.permits(request) != false
+        return simNodes[clientLinks[client].host].http[connection]?.session?.permits(request)
+            != false
     }
 
     /// A request that is sent as a value would overtake a late token, and only chat clients send none.
@@ -119,7 +120,7 @@ extension World {
         -> [UInt8]
     {
         let connection = ConnectionID(slot: UInt32(client), generation: clientLinks[client].epoch)
-        hosts[clientLinks[client].host].http[connection]?.session?.clientSent(message)
+        simNodes[clientLinks[client].host].http[connection]?.session?.clientSent(message)
         guard clientLinks[client].webSocket?.compresses == true,
             let length = UInt16(exactly: text.count), clientLinks[client].prng.chance(1, in: 2)
         else { return maskedFrame(.text, text, client) }

@@ -23,9 +23,9 @@ package struct ImageFiles: Sendable {
     /// The removals since the directory was last synced.
     private var unsyncedRemovals: [TextKey] = []
     /// The pending operations. The first one is in progress.
-    package var operations: [(number: UInt64, step: ImageFileStep)] = []
+    package private(set) var operations: [(number: UInt64, step: ImageFileStep)] = []
     /// The pending hashes, which have a thread of their own.
-    package var digests: [(number: UInt64, step: ImageFileStep)] = []
+    private var digests: [(number: UInt64, step: ImageFileStep)] = []
     /// The disk is full until this time.
     package var fullUntil: Int64 = 0
     /// How many bytes all files may have together.
@@ -44,6 +44,28 @@ package struct ImageFiles: Sendable {
     package init() {}
 
     // MARK: Operations
+
+    /// Queues an operation. Returns true if it is the next of the disk; a hash never is.
+    package mutating func enqueue(_ step: ImageFileStep, _ number: UInt64) -> Bool {
+        if case .digest = step {
+            digests.append((number, step))
+            return false
+        }
+        operations.append((number, step))
+        return operations.count == 1
+    }
+
+    /// Removes the operation in progress.
+    package mutating func takeOperation() -> (number: UInt64, step: ImageFileStep)? {
+        operations.isEmpty ? nil : operations.removeFirst()
+    }
+
+    /// Performs the oldest pending hash.
+    package mutating func completeDigest() -> (number: UInt64, result: ImageFileResult)? {
+        guard !digests.isEmpty else { return nil }
+        let (number, step) = digests.removeFirst()
+        return (number, perform(step))
+    }
 
     /// Performs an operation as a live node does.
     package mutating func perform(_ step: ImageFileStep, at now: Int64 = 0) -> ImageFileResult {
