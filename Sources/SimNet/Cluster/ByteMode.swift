@@ -35,7 +35,7 @@ public struct ByteCodecs: Sendable {
 }
 
 // Byte mode: peers and clients use the real codecs, and streams are split at arbitrary points. The
-// clients are in the folders `HTTP` and `WebSocket`.
+// clients are in `ClientNetwork`.
 extension World {
     /// Appends a message to the stream to a peer.
     mutating func sendBytes(_ message: PeerMessage, _ from: Int, _ to: Int) {
@@ -86,7 +86,7 @@ extension World {
         }
         let path = environment.network.path(from, to)
         recorder?.flush(from, to, isCut: environment.network.paths[path].isCut, at: environment.now)
-        for segment in World.split(bytes, &environment.pathStreams[path], &environment.statistics) {
+        for segment in bytes.segments(&environment.pathStreams[path], &environment.statistics) {
             guard
                 let time = environment.sendBytes(from, to)
             else {
@@ -129,17 +129,22 @@ extension World {
         return content
     }
 
-    /// Splits bytes into segments of random sizes.
-    static func split(
-        _ bytes: [UInt8], _ prng: inout Prng, _ statistics: inout Statistics
+}
+
+extension [UInt8] {
+    /// Splits the bytes of a stream into segments of random sizes.
+    func segments(
+        _ prng: inout Prng, _ statistics: inout Statistics
     ) -> [[UInt8]] {
+        let bytes = self
         guard bytes.count > 1, prng.chance(1, in: 2) else { return bytes.isEmpty ? [] : [bytes] }
         statistics.count(.segmented)
         var segments: [[UInt8]] = []
         var start = 0
         while start < bytes.count {
             let rest = bytes.count - start
-            let maxLength = segments.count > 6 ? rest : prng.chance(1, in: 2) ? min(rest, 8) : rest
+            let maxLength =
+                segments.count > 6 ? rest : prng.chance(1, in: 2) ? Swift.min(rest, 8) : rest
             let count = segments.count > 6 ? rest : prng.int(in: 1..<maxLength + 1)
             segments.append(Array(bytes[start..<start + count]))
             start += count

@@ -13,7 +13,7 @@ extension World {
         for host in simNodes.indices where !environment.hosts[host].isCore { applyCondition(host) }
         for host in simNodes.indices where environment.hosts[host].isCore { clearFaults(host) }
         for host in simNodes.indices {
-            for connection in simNodes[host].vanishedConnections {
+            for connection in clientNetwork.ports[host].vanishedConnections {
                 push(
                     .clientGone, host: host, other: Int(connection.slot),
                     epoch: connection.generation)
@@ -21,10 +21,8 @@ extension World {
         }
         environment.quietCorePaths()
         for host in simNodes.indices where !environment.hosts[host].isCore {
-            simNodes[host].unreachableUntil = .max
-            for client in clients.indices where simNodes[host].connected[client] != 0 {
-                dropClient(client, host, code: 0, within: .milliseconds(50))
-            }
+            clientNetwork.ports[host].unreachableUntil = .max
+            clientNetwork.dropAll(at: host, within: .milliseconds(50), in: &environment)
         }
         for client in clients.indices where verdict == nil && takesPart(client) {
             stepClient(client, .quiesce)
@@ -120,7 +118,7 @@ extension World {
     }
 
     private mutating func clearFaults(_ host: Int) {
-        simNodes[host].unreachableUntil = 0
+        clientNetwork.ports[host].unreachableUntil = 0
         environment.clearFaults(host)
         simNodes[host].nextWriteFault = nil
         simNodes[host].images.capacity = .max
@@ -200,10 +198,7 @@ extension World {
         phase = .leaving
         progress = ProgressChecker(period: options.stallPeriod)
         note { _ in "all clients leave" }
-        for client in clients.indices {
-            disconnect(client)
-            clientLinks[client].isMuted = true
-        }
+        clientNetwork.removeClients(in: &environment)
         // All sessions must expire first, also those of nodes that are gone.
         let lifetime = max(options.state.clientSessionLife, options.state.nodeSessionLife)
         push(.checkConverged, after: lifetime + .seconds(2))

@@ -38,17 +38,18 @@ extension World {
             candidatesUntil = lasting.map { now + $0.nanoseconds } ?? .max
         case .resetClient(let client):
             guard clients.indices.contains(client) else { return }
-            guard let host = simNodes.indices.first(where: { simNodes[$0].connected[client] != 0 })
+            guard
+                let host = simNodes.indices.first(where: {
+                    clientNetwork.ports[$0].connected[client] != 0
+                })
             else { return }
             statistics.count(.clientReset)
-            dropClient(client, host, code: 0, within: .milliseconds(100))
+            clientNetwork.drop(client, host, within: .milliseconds(100), in: &environment)
         case .unreachable(let host, let lasting):
             guard simNodes.indices.contains(host) else { return }
             statistics.count(.clientUnreachable)
-            simNodes[host].unreachableUntil = now + lasting.nanoseconds
-            for client in clients.indices where simNodes[host].connected[client] != 0 {
-                dropClient(client, host, code: 0, within: .seconds(1))
-            }
+            clientNetwork.ports[host].unreachableUntil = now + lasting.nanoseconds
+            clientNetwork.dropAll(at: host, within: .seconds(1), in: &environment)
         case .order(let client, let order):
             if client < options.load.scripted { stepClient(client, .order(order)) }
         case .transfer(let target): transfer(target)

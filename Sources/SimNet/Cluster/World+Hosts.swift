@@ -156,13 +156,8 @@ extension World: Driver {
         rotTailIfPending(host)
         simNodes[host].didCrash()
         hostCheckers[host].forgetProcess()
-        simNodes[host].vanishedConnections = []
-        simNodes[host].http = [:]
-        simNodes[host].lateBatch = nil
-        for client in clients.indices where simNodes[host].connected[client] != 0 {
-            dropClient(client, host, code: 0, within: .milliseconds(200))
-            simNodes[host].connected[client] = 0
-        }
+        clientNetwork.dropAll(at: host, within: .milliseconds(200), in: &environment)
+        clientNetwork.ports[host].reset()
         if isInFirstCluster(host) { checkers.crashed(simNodes[host].id) }
         crashedElsewhere(host)
     }
@@ -185,9 +180,10 @@ extension World: Driver {
         case .peerMessage:
             recorder?.finish(slot: event.payload, .receiverDown, at: environment.now)
             _ = messages.take(event.payload)
-        case .peerBytes, .clientBytes: _ = segments.take(event.payload)
-        case .clientRequest: _ = requests.take(event.payload)
-        case .clientConnect: refuseClient(event)
+        case .peerBytes: _ = segments.take(event.payload)
+        case .clientBytes: _ = clientNetwork.takeBytes(event)
+        case .clientRequest: _ = clientNetwork.takeRequest(event)
+        case .clientConnect: clientNetwork.refuse(event, in: &environment)
         case .remoteCall: _ = remoteEvents.take(event.payload)
         default: break
         }

@@ -252,7 +252,7 @@ extension World {
             // The operator empties the directory and starts the node again.
             if phase != .chaos {
                 environment.hosts[host].isCore = false
-                simNodes[host].unreachableUntil = .max
+                clientNetwork.ports[host].unreachableUntil = .max
             }
             emptyDirectory(host, downtime: .milliseconds(500))
         case .wiped: fail("halt", "\(simNodes[host].id) has founded a second cluster")

@@ -46,8 +46,6 @@ public struct World: Sendable {
     var isForging = false
     /// Counts rare moments at which a run can be branched.
     package var moments = Moments()
-    /// The random stream for late batches of `ConversationMessage`s.
-    var lateBatchStream: Prng
     /// Decides when the steps in `options.failingSteps` fail.
     var stepFailures: StepFailures
     /// The random stream for backups, and for the messages that `inspectTexts` follows.
@@ -59,20 +57,17 @@ public struct World: Sendable {
     /// The drivers of `nodes`, with their storage and files, by host.
     package internal(set) var simNodes: [SimNode]
     package var clients: [SimClient]
-    package var clientLinks: [ClientLink]
+    var clientNetwork: ClientNetwork
     /// The numbers of the image clients.
     let imageClients: [Int]
-    let clientClock: ClientClock
     /// Nil unless a second cluster may arise.
     var recovery: Recovery?
     var messages = Pool<PeerMessage>(
         empty: .raft(RaftMessage(group: .main, term: .zero, body: .timeoutNow)))
-    var requests = Pool<ClientRequest>(empty: .openSession)
-    var replies = Pool<ServerMessage>(empty: .failed(.unavailable))
+    /// The bytes in flight between peers, in byte mode.
     var segments = Pool<[UInt8]>(empty: [])
     var outbox = Outbox<NodeEffect>()
     var clientOutbox = Outbox<ClientEffect>()
-    let codecs: ByteCodecs?
     /// The lines of the trace since the last `takeTrace`; nil without a trace.
     var trace: [String]?
     /// See `observeSteps`.
@@ -92,9 +87,6 @@ public struct World: Sendable {
     var costs: CostMeter?
     /// Nil unless pairs are recorded.
     var pairs: PairRecorder?
-    /// Connections up to this generation existed before the world began, and belong to no simulated
-    /// client.
-    package var lastInheritedGeneration: UInt32 = 0
     /// Translates connection IDs between the world and its nodes.
     package var connectionNames: ConnectionIDMap
     /// Replaces the nodes when a test drives disks and links; nil in a normal run.
@@ -190,9 +182,6 @@ public struct World: Sendable {
         self.seed = seed
         self.options = options
         environment = Environment(seed: seed, options: options.faultOptions, plan: plan)
-        self.codecs = codecs
-        clientClock = ClientClock(options)
-        lateBatchStream = Stream.fault(.lateBatch).prng(seed)
         stepFailures = StepFailures(
             prng: Stream.fault(.stepFailed).prng(seed),
             timeoutDivisor: options.load.timeoutDivisor)
@@ -204,16 +193,19 @@ public struct World: Sendable {
         }
         let firstGuest = clients.count - guests.count
         let hasRawClients = plan.hasRawOrders
-        clientLinks = clients.indices.map {
+        let links = clients.enumerated().map { slot, client in
             // Drawn clients are numbered without the scripted ones, so that another scripted client
             // changes nothing for them.
-            let number = $0 - options.load.scripted
-            let isDrawn = number >= 0 && $0 < firstGuest
+            let number = slot - options.load.scripted
+            let isDrawn = number >= 0 && slot < firstGuest
             // A raw client has the latencies of the drawn client that it replaces.
             return ClientLink(
-                isMuted: isDrawn && options.load.only?.contains(number) == false,
-                prng: Stream.clientLink(hasRawClients && number < 0 ? $0 : number).prng(seed))
+                for: client, isMuted: isDrawn && options.load.only?.contains(number) == false,
+                prng: Stream.clientLink(hasRawClients && number < 0 ? slot : number).prng(seed))
         }
+        clientNetwork = ClientNetwork(
+            links, hostCount: environment.hosts.count, options, codecs: codecs,
+            isFederated: remoteClusters != nil, seed: seed)
         checkers = Checkers(drift: options.clockDrift, muted: options.ablation.checkers)
         hostCheckers = Array(repeating: HostCheckers(), count: environment.hosts.count)
         progress = ProgressChecker(period: options.stallPeriod)
@@ -223,8 +215,7 @@ public struct World: Sendable {
         checkers.enableModelChecker(options.state, connectionNames)
         simNodes = environment.hosts.enumerated().map { number, host in
             SimNode(
-                host: number, incarnation: Incarnation(host.identity), options,
-                connected: Array(repeating: 0, count: clientCount))
+                host: number, incarnation: Incarnation(host.identity), options)
         }
         let members = simNodes.map(\.id)
         nodes = simNodes.map { World.placeholderNode($0, members) }
@@ -260,7 +251,9 @@ public struct World: Sendable {
             environment.hosts[host].disk = options.disks.emptyDisk(host)
             environment.scheduleStart(host)
         }
-        for client in clients.indices { scheduleClientWake(client, clients[client].deadline) }
+        for client in clients.indices {
+            clientNetwork.scheduleWake(client, clients[client].deadline, in: &environment)
+        }
         environment.scheduleNextFault()
         let chaos = options.duration - options.settling
         push(.liveness, after: max(chaos, .zero))
@@ -331,11 +324,10 @@ public struct World: Sendable {
     mutating func reseed(_ future: UInt64) {
         environment.reseed(future)
         let streamSeed = environment.streamSeed
-        lateBatchStream = Stream.fault(.lateBatch).prng(streamSeed)
+        clientNetwork.reseed(streamSeed)
         backupStream = Stream.backups.prng(streamSeed)
         stepFailures.prng = Stream.fault(.stepFailed).prng(streamSeed)
         for client in clients.indices {
-            clientLinks[client].prng = Stream.clientLink(client).prng(streamSeed)
             clients[client].reseed(Stream.client(client).prng(streamSeed))
         }
     }
@@ -358,11 +350,6 @@ public struct World: Sendable {
         payload: UInt32 = 0, epoch: UInt32 = 0
     ) {
         environment.push(kind, at: time, host: host, other: other, payload: payload, epoch: epoch)
-    }
-
-    /// Draws an interval between the two from the stream of a client's connection.
-    mutating func draw(client: Int, _ lower: Interval, _ upper: Interval) -> Interval {
-        clientLinks[client].prng.interval(from: lower, to: upper)
     }
 
     mutating func fail(_ checker: String, _ message: String) { fail(Violation(checker, message)) }

@@ -59,7 +59,7 @@ struct ApplicationTests {
             $0.load.replacementAt = .seconds(4)
         } until: {
             $0.nodes[0].learners == [$0.simNodes[0].id]
-                && $0.simNodes[0].connected.contains { $0 != 0 }
+                && $0.clientNetwork.ports[0].connected.contains { $0 != 0 }
         }
         #expect(world.phase == .chaos && world.verdict == nil)
     }

@@ -140,7 +140,8 @@ extension World {
         let holdings = coreHosts.flatMap { host in
             LeftoverChecker.holdings(
                 of: nodes[host], directory(host), simNodes[host].images,
-                connections: simNodes[host].connected.count { $0 != 0 }, outsiders: outsiders,
+                connections: clientNetwork.ports[host].connected.count { $0 != 0 },
+                outsiders: outsiders,
                 areImagesLost: simNodes.contains { !$0.images.lost.isEmpty },
                 limits: options.limits,
                 segmentBytes: options.segmentBytes)

@@ -195,7 +195,7 @@ package struct ClusterCalls: Sendable {
         let first = streams[pair].int(in: 0..<count)
         let reached = (0..<count).map { (first + $0) % count }.first {
             worlds[envelope.to].environment.hosts[$0].status == .up
-                && worlds[envelope.to].simNodes[$0].unreachableUntil <= now
+                && worlds[envelope.to].clientNetwork.ports[$0].unreachableUntil <= now
         }
         guard let host = reached, !isCut(from, envelope.to, .refused) else {
             // The other copy may still arrive.

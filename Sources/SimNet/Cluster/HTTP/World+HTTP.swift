@@ -1,77 +1,23 @@
-/// The host's end of an HTTP connection. It may outlive the client's end.
-struct HTTPServerEnd: Sendable {
-    var conversation: Conversation
-    /// The conversation's pending effects, in order.
-    var outbox = Outbox<ConversationEffect>()
-    var isPerforming = false
-    /// The deadline for which a tick is scheduled.
-    var scheduledTick = Instant.distantFuture
-    /// The host has received the end of the client's stream.
-    var hasEnded = false
-    /// What a WebSocket's client has sent; nil on the HTTP port.
-    var session: SessionModel?
-    /// When the keys arrive that a WebSocket's token waits for.
-    var keysArriveAt: Int64?
-}
-
-// Clients that exchange real HTTP bytes with their node.
+// Steps the conversations of clients that exchange real HTTP bytes with their node.
 extension World {
     // MARK: The client's end
 
     mutating func sendHTTP(_ request: ClientRequest, _ client: Int) {
-        guard let codecs = codecs?.http, clientLinks[client].http?.isHalfClosed == false else {
-            return
-        }
-        if options.load.tokens {
-            let access = drawAccess(for: request, client, clientLinks[client].host)
-            clientLinks[client].http?.access = access
-        }
-        guard let (encoded, replies) = clientLinks[client].http?.send(request, codecs) else {
-            return fail("codec", "a client cannot send over HTTP: \(request)")
-        }
-        var bytes = encoded
-        let isImage = if case .images = request { true } else { false }
-        // Images are queried with HEAD, and the parser has one mode for all pending responses.
-        let isUploader = if case .images = clients[client] { true } else { false }
-        if !isUploader, clientLinks[client].prng.chance(1, in: 4) {
-            bytes += clientLinks[client].http?.pipelineProxied(codecs) ?? []
-        }
-        for segment in World.split(bytes, &clientLinks[client].prng, &environment.statistics) {
-            push(
-                .clientBytes, at: arrivalAtHost(client), host: clientLinks[client].host,
-                other: client, payload: segments.put(segment), epoch: clientLinks[client].epoch)
-        }
-        for reply in replies {
-            push(
-                .clientMessage, other: client, payload: self.replies.put(reply),
-                epoch: clientLinks[client].epoch)
-        }
-        if isImage { return }
-        // Some clients half-close the connection and then only read.
-        if phase == .chaos, clientLinks[client].prng.chance(1, in: 40) {
-            clientLinks[client].http?.isHalfClosed = true
-            push(
-                .clientGone, at: arrivalAtHost(client), host: clientLinks[client].host,
-                other: client, epoch: clientLinks[client].epoch)
-        }
-        // Some leave the response unread for a while.
-        if phase == .chaos, clientLinks[client].prng.chance(1, in: 40) {
-            clientLinks[client].isReading = false
-            push(
-                .clientDrain, after: draw(client: client, .milliseconds(1), .seconds(3)),
-                other: client, epoch: clientLinks[client].epoch)
+        guard let codecs = clientNetwork.codecs?.http,
+            clientNetwork.links[client].http?.isHalfClosed == false
+        else { return }
+        let access =
+            options.load.tokens
+            ? drawAccess(for: request, client, clientNetwork.links[client].host) : nil
+        if !clientNetwork.sendHTTP(request, access, client, codecs, in: &environment) {
+            fail("codec", "a client cannot send over HTTP: \(request)")
         }
     }
 
     mutating func receiveResponse(_ bytes: [UInt8], _ client: Int) {
-        guard clientLinks[client].isReading else {
-            clientLinks[client].unread += bytes
-            clientLinks[client].waitingBytes += bytes.count
-            return reportBacklog(client)
-        }
-        guard let codecs = codecs?.http else { return }
         do throws(HTTPClientEnd.UnexpectedResponse) {
-            guard let answer = try clientLinks[client].http?.receive(bytes, codecs) else { return }
+            guard let answer = try clientNetwork.receiveResponse(bytes, client, in: &environment)
+            else { return }
             stepClient(client, .message(answer))
         } catch {
             fail("codec", "client \(client): \(error.text)")
@@ -80,49 +26,28 @@ extension World {
 
     /// The client resumes reading.
     mutating func drainResponse(_ client: Int) {
-        clientLinks[client].isReading = true
-        let bytes = clientLinks[client].unread
-        clientLinks[client].unread = []
-        clientLinks[client].waitingBytes = 0
-        reportBacklog(client)
+        let bytes = clientNetwork.takeUnreadResponse(client, in: &environment)
         if !bytes.isEmpty { receiveResponse(bytes, client) }
     }
 
     // MARK: The host's end
 
-    /// A client has connected to a host's HTTP port.
-    mutating func acceptHTTP(_ connection: ConnectionID, _ host: Int) {
-        var limits = EdgeLimits()
-        limits.http.streamsPatches = true
-        limits.maximumUnreadBytes = 200 << Int(connection.generation % 4)
-        simNodes[host].http[connection] = HTTPServerEnd(
-            conversation: Conversation(kind: .http, limits: limits, at: Instant(nanoseconds: now)))
-        scheduleHTTPTick(connection, host)
-    }
-
     /// Handles an event at the host's end of an HTTP connection; false if there is no such
     /// connection.
     mutating func handleHTTP(_ event: Scheduled, _ connection: ConnectionID, _ host: Int) -> Bool {
-        guard let end = simNodes[host].http[connection] else { return false }
-        let client = Int(event.other)
-        let isCurrent = clientLinks[client].epoch == event.epoch
+        guard clientNetwork.ports[host].http[connection] != nil else { return false }
         switch event.kind {
         case .clientBytes:
-            stepHTTP(connection, host, .edge(.received(segments.take(event.payload))))
+            stepHTTP(connection, host, .edge(.received(clientNetwork.takeBytes(event))))
         case .clientGone:
             // Writing to a client that is gone results in a reset.
-            simNodes[host].http[connection]?.hasEnded = true
-            stepHTTP(connection, host, .edge(end.hasEnded ? .reset : .endOfStream))
+            let hadEnded = clientNetwork.ports[host].endStream(connection)
+            stepHTTP(connection, host, .edge(hadEnded ? .reset : .endOfStream))
         case .backlog:
-            if isCurrent { clientLinks[client].isBacklogScheduled = false }
-            let unread = isCurrent ? clientLinks[client].waitingBytes : 0
-            stepHTTP(connection, host, .unread(bytes: unread))
+            stepHTTP(connection, host, .unread(bytes: clientNetwork.takeBacklog(connection)))
         case .edgeTick where event.payload == environment.hosts[host].processEpoch:
-            simNodes[host].http[connection]?.scheduledTick = .distantFuture
-            if let due = end.conversation.status.deadline, due.nanoseconds <= now {
+            if clientNetwork.ports[host].onTick(connection, in: &environment) {
                 stepHTTP(connection, host, .edge(.tick))
-            } else {
-                scheduleHTTPTick(connection, host)
             }
         default: break
         }
@@ -131,7 +56,7 @@ extension World {
 
     /// Steps a conversation and performs its effects.
     mutating func stepHTTP(_ connection: ConnectionID, _ host: Int, _ event: ConversationEvent) {
-        guard let codecs, var end = simNodes[host].http.removeValue(forKey: connection) else {
+        guard let codecs = clientNetwork.codecs else {
             return
         }
         var codec = HostCodec(codecs: codecs, requiresTokens: options.load.tokens)
@@ -139,50 +64,26 @@ extension World {
             let link = Int(connection.slot)
             codec.lastPauseEnd = Instant(nanoseconds: resumedAt)
             codec.hasClientHungUp =
-                clientLinks[link].epoch != connection.generation
-                || clientLinks[link].http?.isHalfClosed == true
+                clientNetwork.links[link].epoch != connection.generation
+                || clientNetwork.links[link].http?.isHalfClosed == true
         }
-        end.conversation.step(event, at: Instant(nanoseconds: now), by: codec, into: &end.outbox)
-        let isReentrant = end.isPerforming
-        end.isPerforming = true
-        simNodes[host].http[connection] = end
-        // In a reentrant call, the loop of the outer call performs the new effects.
-        guard !isReentrant else { return }
+        guard clientNetwork.ports[host].step(connection, event, by: codec, at: now) else { return }
         var index = 0
-        while verdict == nil, let effects = simNodes[host].http[connection]?.outbox.effects,
+        while verdict == nil,
+            let effects = clientNetwork.ports[host].http[connection]?.outbox.effects,
             index < effects.count
         {
             perform(effects[index], connection, host)
             index += 1
         }
-        guard var end = simNodes[host].http[connection] else { return }
-        statistics.count(end.outbox.marks)
-        // After `abort`, the driver closes the socket without another step.
-        let isAborted = end.outbox.effects.contains { if case .abort = $0 { true } else { false } }
-        let isFinished = isAborted || end.conversation.status.isFinished
-        end.outbox.removeAll()
-        end.isPerforming = false
-        simNodes[host].http[connection] = isFinished ? nil : end
-        let client = Int(connection.slot)
-        if isFinished, simNodes[host].connected[client] == connection.generation {
-            simNodes[host].connected[client] = 0
-        }
-        if end.conversation.status.wantsFlushReport {
+        if clientNetwork.ports[host].endStep(connection, &environment.statistics) {
+            let client = Int(connection.slot)
             push(
-                .backlog, after: draw(client: client, .microseconds(10), .milliseconds(1)),
+                .backlog,
+                after: clientNetwork.draw(client: client, .microseconds(10), .milliseconds(1)),
                 host: host, other: client, epoch: connection.generation)
         }
-        scheduleHTTPTick(connection, host)
-    }
-
-    mutating func scheduleHTTPTick(_ connection: ConnectionID, _ host: Int) {
-        guard let end = simNodes[host].http[connection], let due = end.conversation.status.deadline,
-            due < end.scheduledTick
-        else { return }
-        simNodes[host].http[connection]?.scheduledTick = due
-        push(
-            .edgeTick, at: max(now, due.nanoseconds), host: host, other: Int(connection.slot),
-            payload: environment.hosts[host].processEpoch, epoch: connection.generation)
+        clientNetwork.ports[host].scheduleTick(connection, in: &environment)
     }
 
     private mutating func perform(
@@ -205,18 +106,16 @@ extension World {
             post(.toNode(.request(connection, .images(piece))), host)
         // One upload in four with a checksum has the wrong one.
         case .verify:
-            stepHTTP(connection, host, .verified(!clientLinks[client].prng.chance(1, in: 4)))
+            stepHTTP(connection, host, .verified(!clientNetwork[streamOf: client].chance(1, in: 4)))
         case .disconnected: post(.toNode(.disconnected(connection)), host)
         case .awaitAnswers:
             push(
                 .clientGone, after: .microseconds(50), host: host, other: client,
                 epoch: connection.generation)
-        case .edge(.write(let bytes)): sendHTTP(bytes, connection, host)
+        case .edge(.write(let bytes)):
+            clientNetwork.write(bytes, connection, host, in: &environment)
         case .edge(.disconnect), .edge(.endOutput), .abort:
-            guard clientLinks[client].epoch == connection.generation else { return }
-            push(
-                .clientClosed, at: arrivalAtClient(client), other: client,
-                epoch: connection.generation)
+            clientNetwork.hangUp(connection, in: &environment)
         // A timeout is legitimate, because the request's bytes may have been delayed.
         case .edge(.refused(.requestTimeout)): break
         case .backlog, .queryNode, .repair, .edge, .sessionAccess, .loadKeys, .submit,
@@ -225,17 +124,43 @@ extension World {
         }
     }
 
-    mutating func sendHTTP(_ bytes: [UInt8], _ connection: ConnectionID, _ host: Int) {
-        let client = Int(connection.slot)
-        guard clientLinks[client].epoch == connection.generation else {
-            return push(
-                .clientGone, after: draw(client: client, .microseconds(100), .milliseconds(5)),
-                host: host, other: client, epoch: connection.generation)
+    // MARK: Between a conversation and its node
+
+    /// Delivers a message now, or with the host's next batch.
+    mutating func post(_ message: ConversationMessage, _ host: Int) {
+        if !clientNetwork.postpones(message, host, in: &environment) { dispatch(message, host) }
+    }
+
+    /// Delivers the late batch.
+    mutating func onMessageBatch(_ host: Int) {
+        let processEpoch = environment.hosts[host].processEpoch
+        for message in clientNetwork.ports[host].takeBatch()
+        where environment.hosts[host].processEpoch == processEpoch && verdict == nil {
+            dispatch(message, host)
         }
-        for segment in World.split(bytes, &clientLinks[client].prng, &environment.statistics) {
-            push(
-                .serverBytes, at: arrivalAtClient(client), other: client,
-                payload: segments.put(segment), epoch: connection.generation)
+        if clientNetwork.ports[host].endBatch() {
+            clientNetwork.scheduleBatch(host, in: &environment)
+        }
+    }
+
+    private mutating func dispatch(_ message: ConversationMessage, _ host: Int) {
+        switch message {
+        case .toNode(let event):
+            deliver(host, event)
+            if case .request(let connection, let request) = event {
+                probeAccess(request, of: Int(connection.slot), host)
+            }
+        case .fromSession(let connection, let event):
+            report(
+                clientNetwork.ports[host].checkSession(connection) { (model) throws(Violation) in
+                    try model.nodeReceived(event)
+                })
+            dispatch(.toNode(event), host)
+        case .echo(let connection, let event): post(.toConversation(connection, event), host)
+        case .toConversation(let connection, .answer(let answer))
+        where isOpenWebSocket(connection, host):
+            sendWebSocketMessage(answer, connection, host)
+        case .toConversation(let connection, let event): stepHTTP(connection, host, event)
         }
     }
 }

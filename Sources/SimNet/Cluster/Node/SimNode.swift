@@ -37,19 +37,6 @@ package struct SimNode: Sendable {
     /// The backups that it is sending.
     var backups: [RunningBackup] = []
 
-    // MARK: Clients
-
-    /// The host's ends of HTTP connections and WebSockets.
-    var http: [ConnectionID: HTTPServerEnd] = [:]
-    /// The messages between these and the node while a batch is late; otherwise nil.
-    var lateBatch: [ConversationMessage]?
-    /// The epoch of each client's open connection, 0 where there is none.
-    var connected: [UInt32]
-    /// Connections whose clients vanished without closing them. The node still considers them open.
-    var vanishedConnections: [ConnectionID] = []
-    /// Clients cannot reach it before this time.
-    var unreachableUntil: Int64 = 0
-
     // MARK: Files
 
     var storage: SimStorage
@@ -80,11 +67,10 @@ package struct SimNode: Sendable {
     private(set) var diskImage: Disk?
 
     /// A node that was never started, with the ID that it has in the settings.
-    init(host: Int, incarnation: Incarnation, _ options: Options, connected: [UInt32]) {
+    init(host: Int, incarnation: Incarnation, _ options: Options) {
         self.host = host
         id = NodeID(UInt32(host + 1))
         self.incarnation = incarnation
-        self.connected = connected
         storage = SimStorage(host: host, writer: nil, space: SimSpace(host: host, options))
     }
 
@@ -233,7 +219,7 @@ package struct SimNode: Sendable {
     mutating func replaceDirectory(
         staysEmpty: Bool, _ options: Options, in environment: inout Environment
     ) {
-        self = SimNode(host: host, incarnation: nextIncarnation, options, connected: connected)
+        self = SimNode(host: host, incarnation: nextIncarnation, options)
         isReplaced = true
         isWiped = staysEmpty
         environment.hosts[host].disk = options.disks.emptyDisk(host)

@@ -78,7 +78,7 @@ extension World {
     }
 
     private func isConnected(_ interest: PairRecorder.Interest) -> Bool {
-        simNodes[interest.host].connected[Int(interest.connection.slot)]
+        clientNetwork.ports[interest.host].connected[Int(interest.connection.slot)]
             == interest.connection.generation
     }
 

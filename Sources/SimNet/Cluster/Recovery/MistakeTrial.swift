@@ -100,12 +100,8 @@ extension World {
         recorder = nil
         costs = nil
         pairs = nil
-        for client in clients.indices {
-            disconnect(client)
-            clientLinks[client].isMuted = true
-        }
         // The operator's own connections belong to no simulated client.
-        lastInheritedGeneration = .max
+        clientNetwork.abandon(in: &environment)
     }
 
     /// The node runs, and tells a load balancer that it is ready.

@@ -128,7 +128,7 @@ extension World {
     /// Passes what a client has seen to `RecoveryChecker`. Returns false if the other checkers must
     /// not see it.
     mutating func observeDuringRecovery(_ observation: Observation, of client: Int) -> Bool {
-        let host = clientLinks[client].host
+        let host = clientNetwork.links[client].host
         do throws(Violation) {
             try recovery?.checker.observed(ClientID(client), observation, from: host)
         } catch {

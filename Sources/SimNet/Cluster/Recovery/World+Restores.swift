@@ -93,6 +93,8 @@ extension World {
         recovery?.checker.replaceDirectory(of: host, by: origin)
         simNodes[host].replaceDirectory(staysEmpty: origin == .empty, options, in: &environment)
         hostCheckers[host] = HostCheckers()
+        clientNetwork.ports[host].reset()
+        clientNetwork.ports[host].unreachableUntil = 0
         environment.hosts[host].status = .down
         if let downtime { push(.restart, after: downtime, host: host) }
     }

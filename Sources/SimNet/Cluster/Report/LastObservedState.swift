@@ -59,7 +59,7 @@ extension Recorder {
         let now = world.now
         timeline.inspectBars(world.environment, host)
         let isOutsideCore = world.phase != .chaos && !world.environment.hosts[host].isCore
-        let until = world.simNodes[host].unreachableUntil
+        let until = world.clientNetwork.ports[host].unreachableUntil
         timeline.updateBar(.unreachable, host, until > now && !isOutsideCore, until: until, now) {
             "clients cannot reach it"
         }

@@ -88,9 +88,9 @@ extension World {
         _ recording: inout Recorder
     ) {
         let client = Int(connection.slot)
-        guard clientLinks.indices.contains(client),
-            simNodes[host].connected[client] == connection.generation,
-            clientLinks[client].epoch == connection.generation
+        guard clientNetwork.links.indices.contains(client),
+            clientNetwork.ports[host].connected[client] == connection.generation,
+            clientNetwork.links[client].epoch == connection.generation
         else { return }
         recording.replySent(host, connection, message, isFanOut: isFanOut, at: now)
     }
@@ -99,7 +99,7 @@ extension World {
     mutating func recordClient(_ client: Int, _ event: ClientEvent, _ effects: [ClientEffect]) {
         guard var recording = recorder.take() else { return }
         defer { recorder = recording }
-        let link = clientLinks[client]
+        let link = clientNetwork.links[client]
         switch event {
         case .message(let message):
             recording.replyReceived(client, link.epoch, message, at: now)

@@ -28,7 +28,7 @@ extension World {
             case .connect:
                 if !exchange(&state.hasConnected, with: true) { orders += settings(of: client) }
                 // This is the host that it has reached, which may not be the one that it dialed.
-                orders.append(.go(clientLinks[client].host))
+                orders.append(.go(clientNetwork.links[client].host))
             case .disconnect: orders.append(.raw(.disconnect))
             case .pauseReading(let pauses): orders.append(.raw(.pauseReading(pauses)))
             case .record(.invoked): state.attempt = nil

@@ -1,27 +1,13 @@
 // The host's end of a WebSocket. It is a `Conversation`, like that of an HTTP connection, so this
 // file has only what differs.
 extension World {
-    /// A client has connected to a host's chat port.
-    mutating func acceptWebSocket(_ connection: ConnectionID, _ host: Int) {
-        var limits = EdgeLimits()
-        limits.pingInterval = options.pingInterval
-        limits.pongTimeout = options.pingInterval * 4 / 5
-        limits.maximumAnonymousMessages = SessionModel.maxAnonymousMessages
-        limits.allowsCompression = true
-        var end = HTTPServerEnd(
-            conversation: Conversation(
-                kind: .webSocket, limits: limits, at: Instant(nanoseconds: now)))
-        end.session = SessionModel(requiresTokens: options.load.tokens)
-        simNodes[host].http[connection] = end
-        scheduleHTTPTick(connection, host)
-    }
 
     func isWebSocket(_ connection: ConnectionID, _ host: Int) -> Bool {
-        simNodes[host].http[connection]?.session != nil
+        clientNetwork.ports[host].http[connection]?.session != nil
     }
 
     func isOpenWebSocket(_ connection: ConnectionID, _ host: Int) -> Bool {
-        simNodes[host].http[connection]?.conversation.status.isOpen == true
+        clientNetwork.ports[host].http[connection]?.conversation.status.isOpen == true
     }
 
     /// Returns false for an event that is the same as over HTTP.
@@ -31,16 +17,16 @@ extension World {
         guard isWebSocket(connection, host) else { return false }
         switch event.kind {
         case .clientBytes:
-            let bytes = segments.take(event.payload)
+            let bytes = clientNetwork.takeBytes(event)
             stepHTTP(connection, host, .edge(.received(bytes)))
             checkRejected(bytes.count, connection, host)
         case .clientRequest:
-            // See `sendWebSocketRequest`.
-            let request = requests.take(event.payload)
+            // See `ClientLink.frames`.
+            let request = clientNetwork.takeRequest(event)
             guard isOpenWebSocket(connection, host) else { break }
             post(.toNode(.request(connection, request)), host)
-        case .edgeTick where simNodes[host].http[connection]?.keysArriveAt ?? .max <= now:
-            simNodes[host].http[connection]?.keysArriveAt = nil
+        case .edgeTick:
+            guard clientNetwork.ports[host].takeKeys(connection, at: now) else { return false }
             stepHTTP(connection, host, .resume)
         default: return false
         }
@@ -59,23 +45,24 @@ extension World {
             post(.fromSession(connection, .request(connection, request)), host)
         case .afterAnswers(let event): post(.echo(connection, event), host)
         case .sendText(let text):
-            checkSession(connection, host) { (model) throws(Violation) in
-                try model.sessionAnswered(text)
-            }
-            write(text, expecting: nil, connection, host)
+            report(
+                clientNetwork.ports[host].checkSession(connection) { (model) throws(Violation) in
+                    try model.sessionAnswered(text)
+                })
+            clientNetwork.writeText(text, expecting: nil, connection, host, in: &environment)
         case .loadKeys:
-            let time = now + draw(client: client, .milliseconds(1), .milliseconds(80)).nanoseconds
-            simNodes[host].http[connection]?.keysArriveAt = time
-            push(
-                .edgeTick, at: time, host: host, other: client,
-                payload: environment.hosts[host].processEpoch, epoch: connection.generation)
+            let time =
+                now
+                + clientNetwork.draw(client: client, .milliseconds(1), .milliseconds(80))
+                .nanoseconds
+            clientNetwork.ports[host].loadKeys(connection, until: time, in: &environment)
         case .backlog(let bytes) where isWebSocket(connection, host):
             post(.toNode(.backlog(connection, bytes: bytes)), host)
         case .edge(.opened), .edge(.closed): return isWebSocket(connection, host)
         case .edge(.refused) where isWebSocket(connection, host):
             // Only junk is refused. A client that has left may have sent some.
-            return clientLinks[client].epoch != connection.generation
-                || clientLinks[client].webSocket?.isGarbled == true
+            return clientNetwork.links[client].epoch != connection.generation
+                || clientNetwork.links[client].webSocket?.isGarbled == true
         default: return false
         }
         return true
@@ -85,26 +72,22 @@ extension World {
     mutating func sendWebSocketMessage(
         _ message: ServerMessage, _ connection: ConnectionID, _ host: Int
     ) {
-        guard let codecs else { return }
-        write(codecs.encodeMessage(message), expecting: message, connection, host)
+        guard let codecs = clientNetwork.codecs else { return }
+        clientNetwork.writeText(
+            codecs.encodeMessage(message), expecting: message, connection, host, in: &environment)
     }
 
-    private mutating func write(
-        _ text: [UInt8], expecting message: ServerMessage?, _ connection: ConnectionID, _ host: Int
-    ) {
+    /// Counts the bytes that arrived. Once all the junk has arrived, the host must have rejected
+    /// it.
+    private mutating func checkRejected(_ count: Int, _ connection: ConnectionID, _ host: Int) {
         let client = Int(connection.slot)
-        guard clientLinks[client].epoch == connection.generation else { return }
-        clientLinks[client].webSocket?.expected.append(message)
-        sendHTTP(WebSocketFrame.encoded(.text, text), connection, host)
-    }
-
-    /// Runs a check of the connection's model, unless the connection has ended.
-    mutating func checkSession(
-        _ connection: ConnectionID, _ host: Int,
-        _ check: (inout SessionModel) throws(Violation) -> Void
-    ) {
-        guard var model = simNodes[host].http[connection]?.session.take() else { return }
-        do throws(Violation) { try check(&model) } catch { fail(error) }
-        simNodes[host].http[connection]?.session = model
+        guard verdict == nil, clientNetwork.links[client].epoch == connection.generation else {
+            return
+        }
+        clientNetwork[webSocketOf: client]?.arrived += count
+        guard let wire = clientNetwork.links[client].webSocket, let end = wire.rejectionDueAt,
+            wire.arrived >= end, isOpenWebSocket(connection, host)
+        else { return }
+        fail("edge", "the node accepts the junk of client \(client)")
     }
 }
