@@ -7,7 +7,6 @@ extension World {
         if let members = finishRecovery() { recovery?.finalMembers = members }
         chooseCore()
         rules.removeAll()
-        candidates = nil
         note { "the faults stop for \($0.coreIDs)" }
         environment.healPaths()
         for host in simNodes.indices where !environment.hosts[host].isCore { applyCondition(host) }

@@ -49,7 +49,7 @@ extension World {
     /// The nodes that must serve are healthy, and reach each other. Messages may still be lost.
     var isClusterHealthy: Bool {
         let serving = simNodes.indices.filter { mustServe($0) }
-        return rules.isEmpty && candidates == nil && (phase == .chaos || !hasLostQuorum)
+        return rules.isEmpty && (phase == .chaos || !hasLostQuorum)
             && serving.allSatisfy { host in
                 isHealthy(host) && serving.allSatisfy { $0 == host || isOpen(from: host, to: $0) }
             }

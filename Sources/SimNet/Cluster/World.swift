@@ -7,6 +7,15 @@
 /// drawn from the random stream of one host, link, disk or client. So a run can be repeated
 /// exactly, and a change to one part leaves the others alone.
 ///
+/// ## Parts
+/// Each part has a folder, and changes only its own state. The methods of `World` connect them, and are
+/// the only code that steps a node or a client.
+///
+/// - `SimNode`: a node's identity, storage and image files, as `LiveNode` has them.
+/// - `ClientNetwork`: the connections of clients.
+/// - Checkers: they get read-only values, and return or throw violations. Those that need no `World` are
+///   in `SimNet/Checks` or with their service.
+///
 /// ## Function
 /// A run begins with the chaos phase, in which safety is checked after each step. In the final phase,
 /// the faults stop for a healthy majority ("core" in identifiers) and continue for the other nodes. That
@@ -25,6 +34,8 @@ public struct World: Sendable {
         case finished
     }
 
+    // MARK: The run
+
     /// The seed of all random choices.
     public let seed: UInt64
     public let options: Options
@@ -34,70 +45,52 @@ public struct World: Sendable {
     private var isLeaving = false
     /// The rolling fingerprint of all events and effects.
     public internal(set) var digest = Digest()
+    /// Replaces the nodes when a test drives disks and links; nil in a normal run.
+    var probe: Probe?
+
+    // MARK: Nodes
+
     /// The nodes, in order of ID. The node of a host that is down keeps its last state.
     public package(set) var nodes: [Node]
-
-    /// The plan's message rules that are in effect.
-    var rules: [ActiveRule] = []
-    /// The hosts whose vote requests arrive; nil for all.
-    var candidates: [Int]?
-    var candidatesUntil: Int64 = 0
-    /// True while a node handles a forged message. The node is right to call the sender faulty.
-    var isForging = false
-    /// Counts rare moments at which a run can be branched.
-    package var moments = Moments()
-    /// Decides when the steps in `options.failingSteps` fail.
-    var stepFailures: StepFailures
-    /// The random stream for backups, and for the messages that `inspectTexts` follows.
-    var backupStream: Prng
-    var blockLosses = BlockLosses()
-    var imageInspections = ImageInspections()
-    /// The voters after the latest change that any node has applied.
-    var voters = (ids: [NodeID](), index: LogIndex.zero)
     /// The drivers of `nodes`, with their storage and files, by host.
     package internal(set) var simNodes: [SimNode]
-    package var clients: [SimClient]
-    var clientNetwork: ClientNetwork
-    /// The numbers of the image clients.
-    let imageClients: [Int]
-    /// Nil unless a second cluster may arise.
-    var recovery: Recovery?
+    /// The voters after the latest change that any node has applied.
+    var voters = (ids: [NodeID](), index: LogIndex.zero)
+    var outbox = Outbox<NodeEffect>()
     var messages = Pool<PeerMessage>(
         empty: .raft(RaftMessage(group: .main, term: .zero, body: .timeoutNow)))
     /// The bytes in flight between peers, in byte mode.
     var segments = Pool<[UInt8]>(empty: [])
-    var outbox = Outbox<NodeEffect>()
-    var clientOutbox = Outbox<ClientEffect>()
-    /// The lines of the trace since the last `takeTrace`; nil without a trace.
-    var trace: [String]?
-    /// See `observeSteps`.
-    var stepObserver: (@Sendable (String) -> Void)?
-    /// Nil unless the clients' actions are recorded as orders.
-    var transcript: Transcript?
-    /// Empty without a trace.
-    var entryTrace = EntryTrace()
-    /// What scripted clients saw since the last `takeObservations`; nil before the first call.
-    var observations: [(client: Int, what: Observation)]?
-    /// The number of messages that matched each rule, including skipped ones, by the rule's index
-    /// in the plan.
-    var ruleMatches: [Int] = []
-    /// Records the run for a report; nil without one.
-    var recorder: Recorder?
-    /// Nil unless costs are measured.
-    var costs: CostMeter?
-    /// Nil unless pairs are recorded.
-    var pairs: PairRecorder?
     /// Translates connection IDs between the world and its nodes.
     package var connectionNames: ConnectionIDMap
-    /// Replaces the nodes when a test drives disks and links; nil in a normal run.
-    var probe: Probe?
     /// Calls to and from other clusters; nil in a world of one cluster.
     package var remoteClusters: RemoteClusters?
     /// Events that come from other clusters.
     var remoteEvents = Pool<NodeEvent>(empty: .tick)
 
+    // MARK: Clients
+
+    package var clients: [SimClient]
+    /// The numbers of the image clients.
+    let imageClients: [Int]
+    var clientNetwork: ClientNetwork
+    var clientOutbox = Outbox<ClientEffect>()
+
+    // MARK: Faults and the operator
+
+    var rules = MessageRules()
+    /// Decides when the steps in `options.failingSteps` fail.
+    var stepFailures: StepFailures
+    /// True while a node handles a forged message. The node is right to call the sender faulty.
+    var isForging = false
     /// False from the first fault, transfer or change of members on.
     package var isCalm = true
+    var blockLosses = BlockLosses()
+    var imageInspections = ImageInspections()
+    /// The random stream for backups, and for the messages that `ErasureChecker` follows.
+    var backupStream: Prng
+
+    // MARK: Checkers
 
     /// The checkers that see the events and effects of nodes, and what clients observe.
     package var checkers: Checkers
@@ -108,8 +101,33 @@ public struct World: Sendable {
     var removalChecker = RemovalChecker()
     var leftoverChecker = LeftoverChecker()
     var progress: ProgressChecker
+    /// Nil unless a second cluster may arise.
+    var recovery: Recovery?
     /// How many promises the operator's mistakes have put to the test.
     var mistakeChecks = 0
+
+    // MARK: Records, which have no effect on the run
+
+    /// Counts rare moments at which a run can be branched.
+    package var moments = Moments()
+    /// The lines of the trace since the last `takeTrace`; nil without a trace.
+    var trace: [String]?
+    /// Empty without a trace.
+    var entryTrace = EntryTrace()
+    /// See `observeSteps`.
+    var stepObserver: (@Sendable (String) -> Void)?
+    /// Nil unless the clients' actions are recorded as orders.
+    var transcript: Transcript?
+    /// What scripted clients saw since the last `takeObservations`; nil before the first call.
+    var observations: [(client: Int, what: Observation)]?
+    /// Records the run for a report; nil without one.
+    var recorder: Recorder?
+    /// Nil unless costs are measured.
+    var costs: CostMeter?
+    /// Nil unless pairs are recorded.
+    var pairs: PairRecorder?
+
+    // MARK: Shorthands
 
     /// The faults, each with its time.
     public package(set) var plan: Plan {
@@ -152,6 +170,8 @@ public struct World: Sendable {
             }
         }
     }
+
+    // MARK: Creating
 
     /// Creates the world of a seed, with drawn options.
     public init(

@@ -30,12 +30,10 @@ extension World {
         switch planned.action {
         case .heal:
             rules.removeAll()
-            candidates = nil
         case .rule(let rule):
-            rules.append(ActiveRule(rule, number, at: now))
+            rules.add(rule, number, at: now)
         case .candidates(let only, let lasting):
-            candidates = only
-            candidatesUntil = lasting.map { now + $0.nanoseconds } ?? .max
+            rules.limitCandidates(to: only, until: lasting.map { now + $0.nanoseconds } ?? .max)
         case .resetClient(let client):
             guard clients.indices.contains(client) else { return }
             guard
@@ -200,54 +198,4 @@ extension World {
         return holders > simNodes.count / 2 && backup.term == raft.term && backup.vote == raft.vote
     }
 
-    // MARK: Rules
-
-    /// What the plan's rules do with a message; nil if none applies.
-    mutating func rule(
-        on message: PeerMessage, _ from: Int, _ to: Int
-    ) -> MessageRule.Effect? {
-        if let candidates, now < candidatesUntil, !candidates.contains(from),
-            MessageKind.preVoteRequest.matches(message)
-                || MessageKind.voteRequest.matches(message)
-        {
-            return .drop
-        }
-        for position in rules.indices where rules[position].applies(message, from, to, now) {
-            let number = rules[position].number
-            while ruleMatches.count <= number { ruleMatches.append(0) }
-            ruleMatches[number] += 1
-            guard rules[position].remainingSkips == 0 else {
-                rules[position].remainingSkips -= 1
-                continue
-            }
-            rules[position].remaining -= 1
-            return rules[position].rule.effect
-        }
-        return nil
-    }
-}
-
-/// A message rule that is in effect.
-struct ActiveRule: Sendable {
-    let rule: MessageRule
-    /// The index in the plan of the fault that created it.
-    let number: Int
-    let until: Int64
-    /// The number of matching messages to skip before it applies.
-    var remainingSkips: Int
-    /// How many more messages it applies to.
-    var remaining: Int
-
-    init(_ rule: MessageRule, _ number: Int, at now: Int64) {
-        self.rule = rule
-        self.number = number
-        until = rule.lasting.map { now + $0.nanoseconds } ?? .max
-        remainingSkips = rule.skip
-        remaining = rule.count ?? .max
-    }
-
-    func applies(_ message: PeerMessage, _ from: Int, _ to: Int, _ now: Int64) -> Bool {
-        remaining > 0 && now < until && (rule.from ?? from) == from && (rule.to ?? to) == to
-            && rule.kind.matches(message)
-    }
 }

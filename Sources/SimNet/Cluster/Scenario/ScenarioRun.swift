@@ -84,7 +84,7 @@ public struct ScenarioRun: Sendable {
             .enumerated()
         {
             guard case .rule = planned.action,
-                number >= world.ruleMatches.count || world.ruleMatches[number] == 0
+                number >= world.rules.matches.count || world.rules.matches[number] == 0
             else { continue }
             lines.append("no message matched '\(planned.text)'")
         }

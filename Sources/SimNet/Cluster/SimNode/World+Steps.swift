@@ -285,7 +285,7 @@ extension World {
             return
         }
         guard let epoch = environment.sendingEpoch(from, to) else { return }
-        if !rules.isEmpty || candidates != nil, let effect = rule(on: message, from, to) {
+        if !rules.isEmpty, let effect = rules.effect(on: message, from, to, at: now) {
             let passes =
                 !options.bytes
                 && !environment.network.paths[environment.network.path(from, to)].isCut
