@@ -94,7 +94,8 @@ package struct ClientNetwork: Sendable {
     /// A connection attempt arrives. Returns true if it is accepted and has no conversation, so that the
     /// caller must announce it to the node.
     mutating func accept(_ event: Scheduled, in environment: inout Environment) -> Bool {
-        let (host, client) = (Int(event.host), Int(event.other))
+        let host = Int(event.host)
+        let client = Int(event.other)
         guard ports[host].unreachableUntil <= environment.now else {
             refuse(event, in: &environment)
             return false
@@ -129,7 +130,8 @@ package struct ClientNetwork: Sendable {
     /// The client closes its connection.
     mutating func disconnect(_ client: Int, in environment: inout Environment) {
         guard links[client].state != .closed else { return }
-        let (host, epoch) = (links[client].host, links[client].epoch)
+        let host = links[client].host
+        let epoch = links[client].epoch
         // It may become unreachable before it can do so.
         if ports[host].connected[client] == epoch, settings.vanishes, environment.phase == .chaos,
             client >= settings.scripted, links[client].webSocket == nil,
