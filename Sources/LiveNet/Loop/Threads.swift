@@ -2,6 +2,8 @@ import ParleyKernel
 import CUV
 import Glibc
 
+// Work outside the loop's thread: starting a thread, awaiting a slow call, and sharing state.
+
 private final class ThreadBody {
     let name: String
     let run: () -> Void

@@ -1,6 +1,8 @@
 import LiveCodecs
 import Protocols
 
+// Wraps what an HTTP route produced for the node, and turns the answer into an HTTP response.
+
 extension ServiceRequest {
     /// Wraps the message that a route produced, as the request's `CommonFields` ask.
     init(

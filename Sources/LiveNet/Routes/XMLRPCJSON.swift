@@ -1,5 +1,7 @@
 import Protocols
 
+// Renders XML-RPC values as JSON. Only appends to the writer.
+
 extension JSONWriter {
     /// Writes an XML-RPC value as JSON, for people and scripts. Bytes are in Base64; a number that JSON
     /// cannot express is a string.

@@ -1,3 +1,5 @@
+// The events, effects, peer messages and notes of the storage machine. Only declares types.
+
 extension NodeStorage {
     /// The input of the machine.
     package enum Event: Sendable {

@@ -1,5 +1,7 @@
 import Glibc
 
+// The monotonic clock, and raising the process's limit on open files.
+
 public func monotonicNanoseconds() -> Int64 {
     var now = timespec()
     clock_gettime(CLOCK_MONOTONIC, &now)

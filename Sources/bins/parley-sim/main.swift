@@ -2,6 +2,8 @@ import ProgramKit
 
 @preconcurrency import Glibc
 
+// The entry point of the simulator, with the table of its commands.
+
 setvbuf(stdout, nil, _IOLBF, 0)
 if let report = TrapReport(Array(CommandLine.arguments.dropFirst())) { exit(report.run()) }
 let parleySim = Program(

@@ -2,6 +2,8 @@ import Glibc
 import ProgramKit
 import TerminalClient
 
+// The top level of the `parley` program, and the start of its `chat` command.
+
 let parley = Program(
     "parley",
     """

@@ -1,5 +1,7 @@
 import LiveCodecs
 
+// Lets command-line tools infer from a node's settings whether to use TLS. Only reads.
+
 extension NodeSettings {
     /// Whether these variables or their `CONFIG_FILE` are those of a node that takes tokens from other
     /// machines only over TLS. For command-line tools.

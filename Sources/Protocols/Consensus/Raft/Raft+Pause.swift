@@ -1,3 +1,6 @@
+// Keeps a pause of this node from counting against its disk or its peers. Changes
+// `electionDeadline`, `quorumCheckAt`, and the times in `durability.writes` and `progress`.
+
 extension Raft {
     /// Extends the timeouts that judge the disk and the peers by a time in which this node did not
     /// listen to them. Leases are not extended: their safety depends on real time.

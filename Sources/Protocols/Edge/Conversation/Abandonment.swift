@@ -1,3 +1,6 @@
+// Recognizes changes whose client hung up while the node was paused, and words the refusals of
+// those and of calls without a usable position. Only reads the codec.
+
 extension ConversationCodec {
     /// How long after a pause the node may still be reading what has queued up in its sockets.
     private static var backlogTime: Interval { .seconds(5) }

@@ -1,3 +1,5 @@
+// Evaluates `If-Match` and `If-None-Match` against an entity tag.
+
 extension HTTPResponse {
     /// The response to a read whose condition fails; nil if the read goes ahead (RFC 9110, 13.2.2).
     ///

@@ -1,3 +1,5 @@
+// Estimates the memory that deferred client input holds.
+
 extension EdgeEffect {
     /// The approximate size of the client input that the effect retains while it is deferred.
     public var heldBytes: Int {

@@ -1,3 +1,5 @@
+// Formats numbers in base 16 with a minimum width.
+
 extension String {
     /// A number in lowercase hexadecimal, padded with zeros to at least `width` digits.
     package init(hex number: UInt64, width: Int) {

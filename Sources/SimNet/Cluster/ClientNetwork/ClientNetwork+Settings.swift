@@ -1,3 +1,5 @@
+// Copies from a run's options what the simulated client connections need; constant afterwards.
+
 extension ClientNetwork {
     /// The options of a run that concern the connections of clients.
     struct Settings: Sendable {

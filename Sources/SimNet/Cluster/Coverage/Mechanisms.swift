@@ -1,3 +1,5 @@
+// Counts which of production's mechanisms a run exercised. Changes only `mechanisms`.
+
 extension Statistics {
     /// Records which of production's mechanisms one run had, and which of them did something.
     mutating func countMechanisms(of options: Options) {

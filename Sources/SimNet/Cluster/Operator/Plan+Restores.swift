@@ -1,3 +1,5 @@
+// Draws from a seed an operator's backups and recovery procedures, mistaken ones included.
+
 extension Plan {
     /// Draws backups, and one procedure of recovery after another.
     static func restores(_ options: Options, seed: UInt64) -> [PlannedFault] {

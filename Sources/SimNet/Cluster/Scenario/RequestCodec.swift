@@ -1,3 +1,5 @@
+// Converts between requests and their text in scenarios, and renders answers as JSON.
+
 extension RequestNotation.Codec {
     /// Uses the codecs of real clients and nodes. Without them, only binary requests can be read.
     init(_ codecs: ByteCodecs?) {

@@ -1,3 +1,5 @@
+// Reads the text of a scenario: its header, options, planned faults and expectations.
+
 extension Scenario {
     /// Parses a scenario; docs/internals/Scenarios.md describes the syntax.
     public static func parse(_ text: String) throws(ScenarioError) -> Scenario {

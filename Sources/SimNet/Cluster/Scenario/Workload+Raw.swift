@@ -1,3 +1,5 @@
+// Creates the client for a script whose orders are raw requests. Only reads the plan.
+
 extension Workload {
     /// The scripted client with this number, if the plan makes it a raw one.
     static func raw(_ number: Int, _ plan: Plan, _ options: Options, _ codecs: ByteCodecs?)

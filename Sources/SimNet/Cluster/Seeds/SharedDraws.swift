@@ -1,3 +1,5 @@
+// The random choices that the seeds of several mixes or subjects have in common.
+
 extension Mix {
     /// What the seeds of the mix draw before their subjects do.
     var draws: Draws {

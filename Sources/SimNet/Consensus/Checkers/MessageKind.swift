@@ -1,3 +1,5 @@
+// Classifies Raft messages by their body; an append without entries counts as a probe.
+
 extension MessageKind {
     package static func kind(of message: RaftMessage) -> MessageKind {
         switch message.body {

@@ -1,3 +1,5 @@
+// Reads the text of a scenario for the explorer: its configuration, checker and steps.
+
 extension Steps {
     /// True if the first word outside comments is `steps`.
     public static func isSteps(_ text: String) -> Bool {

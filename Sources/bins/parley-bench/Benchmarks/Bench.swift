@@ -1,6 +1,8 @@
 import Glibc
 import ProgramKit
 
+// The table of parley-bench's commands with its usage text, and the process's CPU time.
+
 package let bench = Program(
     "parley-bench",
     """

@@ -3,6 +3,8 @@ import SimNet
 
 @preconcurrency import Glibc
 
+// `parley-sim explore`: runs a bounded search, prints the result and writes any counterexample.
+
 let exploreUsage = """
     usage: parley-sim explore [--list]
            parley-sim explore NAME [--json] [--out FILE] [--memory MIB] [--plant N] [--start N]

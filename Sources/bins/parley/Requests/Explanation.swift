@@ -2,6 +2,8 @@ import LiveCodecs
 import Protocols
 import TerminalClient
 
+// Interprets a node's refusal, and rewords its advice for the command line. Only reads.
+
 extension HTTPResponse {
     /// The node's explanation of a refusal, for a user of this program.
     ///

@@ -1,6 +1,8 @@
 import LiveCodecs
 import Protocols
 
+// Tells a node's responses from those of a proxy in front of it. Only reads.
+
 extension HTTPResponse {
     /// False if the response comes from a proxy, load balancer or captive portal. Its status then
     /// says nothing about locks, jobs or values: a 404 from a proxy without a backend does not mean

@@ -1,6 +1,8 @@
 import LiveCodecs
 import Protocols
 
+// The chat requests over WebSocket: their fields, their replies' schemas, and how they are read.
+
 private typealias Fields = RoomFields
 
 // The chat requests over WebSocket. An error lists fields in the order in which they are read.

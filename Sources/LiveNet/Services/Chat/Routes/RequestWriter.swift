@@ -1,6 +1,8 @@
 import LiveCodecs
 import Protocols
 
+// The client's side of the chat routes: encodes requests as JSON.
+
 private typealias Fields = RoomFields
 
 /// Appends the fields of a client's chat request to an open object, for either transport.

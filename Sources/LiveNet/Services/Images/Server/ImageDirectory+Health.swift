@@ -2,6 +2,8 @@ import Glibc
 import LiveLoop
 import Protocols
 
+// Probes the image volume: whether it takes a write, and how much is free. Leaves no file behind.
+
 extension ImageDirectory {
     /// Writes and syncs a file without a name. NFS lacks `O_TMPFILE`, so it has one for a moment.
     static func canWrite(_ count: Int, in path: String) -> Bool {

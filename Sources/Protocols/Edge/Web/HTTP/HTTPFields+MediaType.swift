@@ -1,3 +1,5 @@
+// Parses the `Content-Type` header. Only reads.
+
 extension HTTPFields {
     /// The lowercased `Content-Type` without its parameters (RFC 9110, 8.3.1); nil if it is absent.
     public var mediaType: String? {

@@ -1,3 +1,6 @@
+// Keeps erased data out of a copy of the state. Changes `sessions`, and `Calls` and
+// `IdempotencyKeys` in `services`.
+
 extension ReplicatedState {
     /// Removes the answers that are stored for retries and may quote erased data. No request can be
     /// executed again as a result. Only for a copy of the state.

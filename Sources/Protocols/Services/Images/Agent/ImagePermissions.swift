@@ -1,3 +1,5 @@
+// Who may upload, read and delete an image, by token, owner and the room it is attached to.
+
 extension Images {
     /// With `write own-image*:` a caller may upload images, and read and delete those that it uploaded.
     public static let ownScope = "own-image"

@@ -1,3 +1,5 @@
+// Assigns names to members so that all nodes agree without messages. Keeps no state.
+
 extension NodeID {
     /// The home node of a named object, such as a queue, by rendezvous hashing.
     ///

@@ -4,6 +4,8 @@ import LiveRoutes
 import ProgramKit
 import Protocols
 
+// What loads need to act as clients: send a request, parse a chat reply, await a condition.
+
 extension WebSocketClient {
     func send(_ request: ClientRequest) {
         var text: [UInt8] = []

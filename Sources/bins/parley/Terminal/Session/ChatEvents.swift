@@ -1,5 +1,7 @@
 import Protocols
 
+// The inputs, effects and notifications of the terminal's chat session, and their texts for users.
+
 extension ChatSession {
     /// The input of `step`.
     public enum Input: Equatable, Sendable {

@@ -1,5 +1,7 @@
 import Protocols
 
+// Takes the terminal's session into and out of rooms, and handles the node's replies and errors.
+
 extension RequestError {
     /// True when the same request may succeed in a moment.
     var isTransient: Bool {

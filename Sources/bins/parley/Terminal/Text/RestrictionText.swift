@@ -1,5 +1,7 @@
 import Protocols
 
+// Words the end and the reason of a restriction, such as a mute, for the terminal.
+
 extension RestrictionDetails {
     /// Continues a sentence such as "you are muted" with the end and the reason; empty without both.
     public var text: String { text(ifEndless: "") }

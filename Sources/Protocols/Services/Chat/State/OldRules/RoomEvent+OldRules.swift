@@ -1,3 +1,5 @@
+// Says which old rule suppresses which kind of event.
+
 extension RoomEvent {
     /// While it holds, this event is not emitted: replicas compare a digest of their events. Nil for
     /// the events that are as old as their commands.

@@ -1,3 +1,5 @@
+// Tells since when each stored block of history has been closed. Only reads.
+
 extension Rooms {
     /// The stored blocks that get no more messages, each with the time at which the next one began.
     /// Takes time linear in the state.

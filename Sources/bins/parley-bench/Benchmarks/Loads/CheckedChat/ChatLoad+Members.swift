@@ -1,6 +1,9 @@
 import ProgramKit
 import Protocols
 
+// Checks the rooms' member lists. Makes some receivers leave, joins each room through each node,
+// and changes `memberEvents`, `listsCompared` and `memberFaults` of `report`.
+
 extension ChatLoad {
     /// Lets some receivers leave, then checks that every member and every node has the correct
     /// member list for each room. Mismatches are counted in the report.
