@@ -1,4 +1,4 @@
-// What is true of a node's storage between two steps of the node.
+// What is true of a node's storage between two steps of the node. Only reads.
 
 extension NodeStorage {
     /// The invariants of its tables, and of what it copies from the state. Takes linear time.

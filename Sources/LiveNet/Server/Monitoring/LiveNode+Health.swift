@@ -3,6 +3,7 @@ import LiveLoop
 import Protocols
 
 /// Gives `Health` what it needs, and shows its findings in the log and the metrics.
+/// Changes `health` and `healthCheckedAt`, and measures the image disk. Only reads the node.
 extension LiveNode {
     /// Brings the findings up to date, and returns them.
     @discardableResult

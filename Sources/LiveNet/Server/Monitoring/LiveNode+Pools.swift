@@ -2,6 +2,8 @@ import LiveLoop
 import Protocols
 
 /// Reports which shared resources are nearly exhausted, and by whom.
+/// Changes `poolsCheckedAt` and `poolWarnings`, and has the job sources checked. Only reads the
+/// node.
 extension LiveNode {
     private static let poolCheckInterval = Interval.seconds(5)
     private static let poolWarningInterval = Interval.seconds(60)

@@ -2,6 +2,7 @@ import LiveLoop
 import Protocols
 
 /// Authorization of the requests that the driver answers itself, and access logging.
+/// Changes only `logLimiter`, and writes to the log.
 extension LiveNode {
     /// The problem to respond with if the caller lacks this permission; nil otherwise.
     func refusal(of permission: Permission, by access: Access?, from address: String)

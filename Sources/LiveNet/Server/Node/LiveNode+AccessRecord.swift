@@ -2,6 +2,7 @@ import LiveLoop
 import Protocols
 
 /// Carries the mode that a node without `ACCESS` takes from its cluster to the client loops.
+/// Changes `settings.access`, and ends the node if that mode needs a key that is missing.
 extension LiveNode {
     /// See `Note.accessChanged`.
     func onAccessChanged(to mode: AccessMode) {

@@ -1,6 +1,6 @@
 import Protocols
 
-/// Tells the operator what a restored cluster waits for.
+/// Tells the operator what a restored cluster waits for. Only builds text.
 extension LiveNode {
     func text(of obstacle: FoundingObstacle) -> String {
         switch obstacle {

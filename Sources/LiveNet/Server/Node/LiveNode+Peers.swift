@@ -3,6 +3,7 @@ import LiveLoop
 import Protocols
 
 /// Tells the links where to find the peers.
+/// Creates `links`, changes their addresses, and writes the file `peer-addresses`.
 extension LiveNode {
     private var hintsPath: String { settings.dataDirectory + "/peer-addresses" }
 

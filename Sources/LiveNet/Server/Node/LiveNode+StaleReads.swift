@@ -3,6 +3,7 @@ import LiveRoutes
 import Protocols
 
 /// Answers queries from the local replica.
+/// Changes `deferredReadCount` and counters, and steps the node only to report unreadable blocks.
 extension LiveNode {
     /// How many stale reads may wait for the disk. Each holds up to about 2 MiB of blocks.
     private static let maxDeferredReads = 4

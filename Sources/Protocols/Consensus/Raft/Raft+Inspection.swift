@@ -1,4 +1,4 @@
-/// State that the exhaustive search inspects and that a driver does not need.
+/// State that the exhaustive search inspects and that a driver does not need. Only reads.
 extension Raft {
     /// Hashes only the state that determines the node's future behavior. Instants, the random
     /// state, entry timestamps and absolute write numbers are excluded.

@@ -6,6 +6,8 @@
 /// ```
 ///
 /// The commit index and the durable index are not ordered: the other nodes may form a majority.
+///
+/// Only reads.
 extension Raft {
     /// The invariants whose cost does not depend on the length of the log.
     package func checkInvariants(_ check: inout Invariants) {

@@ -1,4 +1,6 @@
 // What a node needs because it keeps cold blocks only in packs.
+// Passes disk results to the storage, then resumes the agents that waited, or abandons the requests
+// whose blocks are unreadable.
 extension Node {
     /// How many stored blocks one bulk may read. All nodes wait for them, and hold them in memory.
     private static let maxBulkBlocks = 2 * Bulk.maximumCount

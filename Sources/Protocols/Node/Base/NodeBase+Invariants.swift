@@ -1,5 +1,5 @@
 // What is true of a node's requests, clients and peers between two steps. `wakeAt` is the time of
-// the node's next tick.
+// the node's next tick. Only reads.
 
 extension NodeBase {
     /// The invariants that take constant time.

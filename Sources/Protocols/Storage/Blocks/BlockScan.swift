@@ -1,4 +1,5 @@
 // Performs the steps of the `Scrub` on the packs.
+// Changes `scrub` and `damage`, and starts the verification of files.
 extension NodeStorage {
     mutating func verifyBlocks() {
         guard configuration.blockCacheBytes > 0 else { return }

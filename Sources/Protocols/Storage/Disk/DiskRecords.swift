@@ -1,6 +1,6 @@
 // A node that starts has no budget of the members that are down or still catching up. So the leader
 // records in the log those disks that are smaller than another, for as long as they limit the cluster.
-// It also records a disk that is small enough to limit the table of calls.
+// It also records a disk that is small enough to limit the table of calls. Only reads.
 extension NodeStorage {
     /// The next change that the log's records need. A budget of nil removes one.
     package func nextDiskRecord(_ state: some StoredState, at now: Instant) -> (

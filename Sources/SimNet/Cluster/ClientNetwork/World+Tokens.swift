@@ -1,4 +1,6 @@
 // Presents the tokens of clients to the nodes. `ClientLink` draws them.
+// Draws from the streams of `clientNetwork`, changes its links' tokens, and steps the node. May
+// fail the run.
 extension World {
     /// Notifies a node of a new connection and of the client's token.
     mutating func announceConnection(_ connection: ConnectionID, _ host: Int) {

@@ -1,4 +1,6 @@
 // Damage to a data directory, and the rule that keeps it within what a cluster must survive.
+// Changes the host's disk, `simNodes` and `statistics`, and may crash the node. Even `mayDamage`
+// changes something: it clears `images.lost` of the hosts that have recovered.
 extension World {
     /// Applies a fault to a write; true if the node stops because of it.
     mutating func failWrite(_ host: Int, _ fault: Fault) -> Bool {

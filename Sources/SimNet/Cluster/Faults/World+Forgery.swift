@@ -1,4 +1,6 @@
 // Messages that no correct member sends, and that nodes must reject.
+// Draws from the path's stream, sets `isForging`, counts in `statistics`, and steps the node. May
+// fail the run.
 extension World {
 
     /// Sometimes forges a message from a member to the leader that no correct member would send.

@@ -1,4 +1,6 @@
 // Damage to packs strikes any bytes, and lasts until the node repairs it.
+// Changes the host's disk and downtime, the damage recorded in `simNodes`, the checkers and
+// `statistics`. May crash the node or fail the run.
 extension World {
     mutating func damagePacks(_ host: Int, _ kind: PackDamage) {
         guard phase == .chaos, let packs = simNodes[host].storage.writer?.files.packs,

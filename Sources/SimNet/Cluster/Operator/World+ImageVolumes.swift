@@ -2,6 +2,9 @@
 //
 // `SimNode.images` remains the host's volume while something else is at its path. So the other checks
 // still count its files as copies, which nobody may give up.
+//
+// Changes `SimNode.images` and `removalChecker`, draws from `stepFailures`, and steps nodes. May
+// fail the run.
 extension World {
     // MARK: Mistakes
 

@@ -1,4 +1,5 @@
 // The hooks through which a world feeds its recorder. They are called only if it has one.
+// Changes only `recorder`.
 extension World {
     /// Starts to record the run for a report.
     public mutating func beginRecording() {

@@ -1,4 +1,4 @@
-// Turns a recorded run into the data of its HTML report.
+// Turns a recorded run into the data of its HTML report. Only reads.
 extension World {
     /// Renders the run as a self-contained HTML page.
     ///

@@ -1,5 +1,7 @@
 // Byte mode: peers and clients use the real codecs, and streams are split at arbitrary points. The
 // clients are in `ClientNetwork`.
+// Changes the paths of `environment.network`, their streams, `segments`, `statistics` and
+// `recorder`. Schedules events, steps the receiver, and may fail the run.
 extension World {
     /// Appends a message to the stream to a peer.
     mutating func sendBytes(_ message: PeerMessage, _ from: Int, _ to: Int) {

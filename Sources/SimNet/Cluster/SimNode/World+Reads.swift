@@ -1,4 +1,6 @@
 // The requests of a node that keeps old entries and snapshots only on disk.
+// Changes `SimNode.storage`, draws from `stepFailures`, schedules events, sends messages and steps
+// the node. May crash it or fail the run.
 extension World {
     mutating func perform(_ request: StorageRequest, _ host: Int) {
         let rewritten = lend(&simNodes[host].storage) { $0.rewrittenBlocks(of: request) }

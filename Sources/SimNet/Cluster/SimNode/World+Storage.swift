@@ -1,4 +1,6 @@
 // Connects a node's `SimStorage` with the events of its disk, with faults, and with the checkers.
+// Changes the host's `simNodes` and `hostCheckers` entries, `environment`, `costs` and `moments`.
+// May crash the node or fail the run.
 extension World {
     // MARK: The log
 

@@ -1,4 +1,6 @@
 /// Leader election (Raft sections 5.2 and 5.4.1) and pre-vote (thesis 9.6).
+/// Changes the role, term, votes, leader, election timer and `pendingTransfer`. A change of role
+/// also resets replication and `leases`, and a new leader appends an entry.
 extension Raft {
     /// Restarts the election timer with a randomized timeout.
     mutating func resetElectionTimer(_ now: Instant) {

@@ -1,4 +1,6 @@
 /// Log replication on a follower (Raft section 5.3).
+/// Changes `log` with its memberships and `durability`, `commitIndex`, what is known of the leader,
+/// and the election timer. May become a follower, block votes and drop `incoming`.
 extension Raft {
     /// Accepts the sender as the leader of the current term. A term has at most one leader.
     mutating func followLeader(_ sender: NodeID, _ step: inout Step) {

@@ -1,4 +1,6 @@
 /// Log replication on the leader (Raft sections 5.3 and 5.4.2), with pipelining (thesis 10.2).
+/// Appends to `log`, and changes `progress`, `commitIndex`, `uncommittedBytes` and the leader's
+/// timers. Also advances reads, snapshots and transfers, and may step down.
 extension Raft {
     // MARK: Timers
 

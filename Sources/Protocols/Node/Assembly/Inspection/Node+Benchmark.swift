@@ -1,4 +1,4 @@
-// What only benchmarks call, between two steps.
+// What only benchmarks call, between two steps. The closure may change all of `base`.
 extension Node {
     /// Lets a benchmark submit the commands that only nodes may send.
     package mutating func withBase(

@@ -1,4 +1,4 @@
-/// Describes damaged data to an operator, who may not be allowed to know all of it.
+/// Describes damaged data to an operator, who may not be allowed to know all of it. Only reads.
 extension Node {
     /// The state of this node's image files.
     package func imageReport(limit: Int) -> ImageReport {

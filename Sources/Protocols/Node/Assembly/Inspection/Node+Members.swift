@@ -1,4 +1,4 @@
-/// Reports to operators what delays a membership change, and which members lack images.
+/// Reports to operators what delays a membership change, and which members lack images. Only reads.
 extension Node {
     /// What blocks the current membership change, if this node leads.
     public var memberObstacle: MemberObstacle? {

@@ -1,4 +1,4 @@
-/// Usage of the resources that callers share.
+/// Usage of the resources that callers share. Only reads.
 extension Node {
     /// The usage of the state and the request tables. Takes time linear in the callers and keys.
     public var pools: [PoolUsage] {

@@ -1,4 +1,5 @@
 // What only the simulator and tests call, between two steps.
+// Replaces `base.state`, or shrinks the blocks of the state and of Raft. The checks only read.
 extension Node {
     /// For a copy of the node that only checkers see.
     package mutating func replaceState(with state: ReplicatedState) { base.state = state }

@@ -4,6 +4,9 @@
 /// they do not all reconnect to other nodes at once. Until its time, each is served normally. After
 /// that its new requests are refused, and it is closed once the earlier ones are answered. The node
 /// stops when no client is left, its room memberships have ended and another node leads.
+///
+/// Changes `base.maintenance.drain` and draws from `base.prng`. Also ends watches, closes clients,
+/// asks Raft for a transfer and halts the node.
 extension Node {
     /// How much each connection adds to the span.
     static let drainPause = Interval.milliseconds(2)

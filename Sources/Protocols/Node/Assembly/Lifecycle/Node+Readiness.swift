@@ -1,4 +1,5 @@
 /// Decides whether the node can serve, and releases its clients to other nodes when it cannot.
+/// The decision only reads. Releasing abandons requests, ends waits and watches, and drops clients.
 extension Node {
     /// Why the node cannot serve; `nil` when it can.
     public var notReady: NotReady? {

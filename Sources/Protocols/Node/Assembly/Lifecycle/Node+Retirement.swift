@@ -1,4 +1,6 @@
 /// Keeps a member until no data depends on it. See `Retirements`.
+/// Changes `base.maintenance.retirements`, starts verifying blocks and images, has repairs saved,
+/// and drops the clients of a node that retires.
 extension Node {
     /// Called periodically: verifies this node's copies, and tells the leader how far that is.
     mutating func continueRetirements() {

@@ -1,4 +1,5 @@
 /// What admission needs to know about a request that belongs to a `Call`.
+/// Rewrites the request or emits a reply; changes none of the node's tables.
 extension Node {
     /// True if the log would refuse the call for its position. Its client gets the current one.
     func needsPosition(_ info: RequestInfo) -> Bool {

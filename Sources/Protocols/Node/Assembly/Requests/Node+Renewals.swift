@@ -1,4 +1,5 @@
 // Keeps the renewals of locks and jobs the same at all nodes during an update.
+// Changes only the request.
 extension Node {
     /// During an update from cluster version 28, a renewal means what it does to the members that
     /// are not updated yet: it sets the lease, by default to a fixed duration.

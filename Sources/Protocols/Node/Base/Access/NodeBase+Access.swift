@@ -1,4 +1,5 @@
 /// Checks a client's token and permissions, and ends its waits once the token is no longer valid.
+/// The checks only read. `endWaits` ends the client's watch and fails its waiting commands.
 extension NodeBase {
     /// True if the token of an open connection has expired or was revoked since its request was admitted.
     public func hasLostAccess(_ connection: ConnectionID) -> Bool {

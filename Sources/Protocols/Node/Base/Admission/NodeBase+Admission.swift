@@ -1,4 +1,4 @@
-// Tells `Admission` what the node holds.
+// Tells `Admission` what the node holds. Only reads.
 extension NodeBase {
     /// The estimated memory that a command adds to the state, beyond its own bytes.
     package static let commandOverhead = 400

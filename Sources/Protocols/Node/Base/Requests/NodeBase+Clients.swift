@@ -1,4 +1,6 @@
 /// Who a connection's caller is, which sessions it may use, and the cleanup after a client has gone.
+/// The cleanup changes `clients`, `admission`, `tokens`, `watches` and `requests`, and submits
+/// commands that cancel grants.
 extension NodeBase {
     /// Who is charged for the requests of a connection; nil without a token.
     public func caller(of connection: ConnectionID?) -> TextKey? {

@@ -1,4 +1,6 @@
 // Requests that wait for evicted blocks.
+// Changes `preloading`, `requests` and `workSinceTick`, loads and pins blocks in `storage`, charges
+// callers, and proposes the commands whose wait is over.
 extension NodeBase {
     /// Returns false if none of the blocks is evicted. Otherwise loads them, at the caller's expense.
     mutating func awaits(_ needed: [BlockReference], for waiter: BlockWaiter, caller: TextKey?)

@@ -1,4 +1,4 @@
-// What is true of the chat agent between two steps.
+// What is true of the chat agent between two steps. Only reads.
 
 extension ChatAgent {
     package func checkInvariants(_ check: inout Invariants, _ node: AgentContext) {

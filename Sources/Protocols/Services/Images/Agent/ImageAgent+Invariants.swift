@@ -1,4 +1,4 @@
-// What is true of the image agent between two steps.
+// What is true of the image agent between two steps. Only reads.
 
 extension ImageAgent {
     package func checkInvariants(_ check: inout Invariants, _ node: AgentContext) {

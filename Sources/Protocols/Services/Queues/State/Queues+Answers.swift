@@ -1,4 +1,4 @@
-/// Answers to queries, and the completion of stored answers.
+/// Answers to queries, and the completion of stored answers. Only reads the queues.
 extension Queues {
     /// The maximum number of queues in a list.
     private static let listLimit = 500

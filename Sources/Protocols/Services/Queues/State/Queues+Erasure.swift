@@ -1,4 +1,5 @@
 // Finds what removed jobs, schedules and sources have left in blocks and in stored answers.
+// Only reads.
 extension Queues {
     public func quotesErasedData(_ answer: ServiceMessage) -> Bool {
         let name = TextKey(answer.key)

@@ -1,4 +1,4 @@
-// What a node needs to know to admit the requests of workers to a full cluster.
+// What a node needs to know to admit the requests of workers to a full cluster. Only reads.
 extension Queues {
     package enum LeaseStatus {
         case held

@@ -1,4 +1,4 @@
-// What is true of the queues between two entries.
+// What is true of the queues between two entries. Only reads.
 
 extension Queues {
     package func checkInvariants(_ check: inout Invariants) {

@@ -1,4 +1,5 @@
 /// What becomes of the jobs of a block that an operator gives up.
+/// Changes the queue that uses the block, `lastNumber` and `payloads`.
 extension Queues {
     /// Replaces a lost body.
     package static let lostBody = Array("null".utf8)

@@ -5,6 +5,8 @@
 //     without        it joins the `RecentResults`   the job is done, and forgotten
 //
 // Whether there is room is decided before the command is proposed; see `QueueAgent.resolve`.
+//
+// Changes `recent`, and completes or fails the job in its queue.
 extension Queues {
     /// The largest result that nodes without `ClusterFeature.reliableResults` accept.
     package static let maxFormerResultBytes = 64 << 10

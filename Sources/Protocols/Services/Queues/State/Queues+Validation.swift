@@ -1,4 +1,4 @@
-/// What is known about a command before it is applied.
+/// What is known about a command before it is applied. Only reads.
 extension Queues {
     /// Checks the bounds of times, counts and sizes.
     public static func validate(_ command: QueueCommand, for name: String) throws(FieldError) {

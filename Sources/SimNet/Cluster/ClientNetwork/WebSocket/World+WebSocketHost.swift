@@ -1,5 +1,7 @@
 // The host's end of a WebSocket. It is a `Conversation`, like that of an HTTP connection, so this
 // file has only what differs.
+// Changes the port and the link in `clientNetwork`, steps the conversation and schedules events.
+// May fail the run.
 extension World {
 
     func isWebSocket(_ connection: ConnectionID, _ host: Int) -> Bool {

@@ -3,6 +3,8 @@
 /// The client is told that the deletion is in progress, and then, exactly once, how it ended. A
 /// deletion may take longer than any other request, because it waits for votes and possibly for a
 /// leader.
+///
+/// Changes `fanOut`, draws the transaction's id from `node.prng`, and submits `deleteRoom`.
 extension ChatAgent {
     mutating func delete(
         _ room: UniqueID, as user: String, for connection: ConnectionID, _ node: inout AgentContext

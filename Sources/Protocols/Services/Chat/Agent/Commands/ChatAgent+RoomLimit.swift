@@ -1,4 +1,4 @@
-// Shares `ROOM_LIMIT` among the callers who create rooms.
+// Shares `ROOM_LIMIT` among the callers who create rooms. Only reads.
 extension ChatAgent {
     /// Why a new room must be refused, if at all.
     ///

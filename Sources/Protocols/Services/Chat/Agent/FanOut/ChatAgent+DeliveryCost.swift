@@ -1,4 +1,4 @@
-// The author of a message pays for its deliveries.
+// The author of a message pays for its deliveries. Changes only the request's `RequestInfo`.
 extension ChatAgent {
     /// The jobs of as many sources as a room can have.
     private static let maxSourceWork = 16 * Work.sourceJob

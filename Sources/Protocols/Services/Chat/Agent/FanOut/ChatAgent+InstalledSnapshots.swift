@@ -1,4 +1,6 @@
 // Tells clients what they have missed when a snapshot replaces the state.
+// Changes `fanOut`, `inboxes` and `uninformedListeners`, answers pending joins, and may drop
+// clients.
 extension ChatAgent {
     /// A snapshot has skipped entries. Notifies clients of the joins, leaves and deletions among
     /// them, and makes clients catch up from the histories.

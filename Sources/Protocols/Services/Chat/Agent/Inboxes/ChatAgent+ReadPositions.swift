@@ -1,4 +1,5 @@
 // Sends a user's new read positions to the connections that listen for them.
+// Of the agent, changes only `uninformedListeners`.
 extension ChatAgent {
     /// The most rooms and read positions that a node compares when it installs a snapshot.
     private static let maxComparedPositions = 20_000

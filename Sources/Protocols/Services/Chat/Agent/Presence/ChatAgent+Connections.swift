@@ -1,4 +1,5 @@
 // Ends a client's subscriptions and memberships along with its connection.
+// Changes `fanOut`, stops the client's inboxes and submits `disconnect`. `drop` also closes it.
 extension ChatAgent {
     /// Drops a client's local state. Its memberships end with the node's session.
     public mutating func forget(_ connection: ConnectionID) {

@@ -4,6 +4,9 @@
 /// through the log like any other membership change. Between the decision and its outcome, the
 /// client's room requests are refused, so that a delayed copy of the proposal cannot undo anything
 /// that the client does meanwhile.
+///
+/// Changes `idleCheckedAt` and `fanOut`, submits `disconnect`, and drops clients that are no
+/// members.
 extension ChatAgent {
     /// The maximum number of idle connections that the node starts to remove in one period.
     static let idleBatch = 64

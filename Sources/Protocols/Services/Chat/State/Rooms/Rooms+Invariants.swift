@@ -1,4 +1,4 @@
-// What is true of the rooms between two entries.
+// What is true of the rooms between two entries. Only reads.
 
 extension Rooms {
     package func checkInvariants(_ check: inout Invariants) {

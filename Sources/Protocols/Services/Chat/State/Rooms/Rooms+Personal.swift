@@ -5,6 +5,8 @@
 // The state knows nothing about tokens, so the node that receives a deletion marks it
 // `onlyIfPersonal`. The entry that would remove the room checks that, which protects a message that
 // was committed in between.
+//
+// Changes only `isPersonal` of a room in `table`.
 
 extension Rooms {
     /// Ends the room's being personal, for good: it does not track what is deleted or lifted later.

@@ -1,4 +1,5 @@
 // The checks of a new upload, in the order in which `Node` asks for them.
+// The checks change only the request and its `RequestInfo`; `handleIfExempt` handles the request.
 extension ImageAgent {
     /// The command for a new image carries the node's quota, so that uploads started at several nodes
     /// at once cannot exceed it together. A node that only watches must not enforce callers' shares, so it

@@ -4,6 +4,8 @@
 //     safe      │ a │ b │
 //     body      │ a │ b │ c │      a and b are compared by their hashes, and c is added
 //     body      │ a │ x │ c │      refused
+//
+// Changes `uploads`, and advances or ends them.
 extension ImageAgent {
     /// Goes back to the first byte. The lease keeps earlier attempts from adding more meanwhile.
     mutating func beginRepetition(

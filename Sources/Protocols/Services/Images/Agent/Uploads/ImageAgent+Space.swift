@@ -1,5 +1,6 @@
 // A piece beyond the reserved bytes of its upload stays in memory until the log has reserved space for
 // it. See `ImageSpace`.
+// Changes `uploads` and submits `reserve`; the answer continues or ends the upload.
 extension ImageAgent {
     /// The client sends nothing more meanwhile, because it is not asked for another piece.
     mutating func reserveSpace(

@@ -1,4 +1,5 @@
 // Inspects and claims the image directory. See `ImageVolume`.
+// Changes `volume`, `hasListed`, `copies` and `repairs`, and stores the pieces that have waited.
 extension ImageAgent {
     /// Nil until the node belongs to a cluster.
     private func ownMark(_ node: AgentContext) -> DirectoryMark? {
