@@ -1,4 +1,5 @@
 /// The work that a node does at its deadline: timeouts, delayed requests and periodic maintenance.
+/// It runs the timers of Raft, the storage and every agent, so it may change any part of the node.
 extension Node {
     mutating func onTick() {
         base.maintenance.didResume(base.now)

@@ -1,4 +1,6 @@
 // Replaces damaged blocks with the copies of other members. See `BlockDamage` and `Repairs`.
+// Changes `damage`, retries stalled `loads`, writes the repaired blocks, and may ask for a
+// snapshot.
 extension NodeStorage {
     // MARK: Reports
 

@@ -1,4 +1,6 @@
 // Shows a node's data directory and its image files to their checkers, and reports what they find.
+// Changes the checkers and draws from `stepFailures` and `backupStream`; may fail the run.
+// `inspectStorage` also updates the record of pack damage and calls `attendToDamage`.
 extension World {
     // MARK: The data directory
 

@@ -1,4 +1,6 @@
 // The operator who takes backups and restores them.
+// Changes `recovery` and the final phase's plan, and sets wall clocks. Replacing a directory
+// crashes the node and resets its disk, checkers and client port.
 extension World {
     mutating func perform(_ step: RecoveryStep) {
         guard phase == .chaos, !options.ablation.excludes(.backupRestored) else { return }

@@ -1,4 +1,6 @@
 // Disks are measured and can fill up. A write that finds no space waits for it.
+// Changes the hosts' disks and `SimStorage.space`, schedules measurements and steps the node with
+// them. May fail the run.
 extension World {
 
     // MARK: Writing

@@ -1,4 +1,6 @@
 // Performs the operations on image files, and lets some of them fail.
+// Changes `SimNode.images` and the checkers, draws from `stepFailures`, schedules events and steps
+// the node. May fail the run.
 extension World {
     /// A node requests an operation on the file of an image.
     mutating func submitImageOperation(_ step: ImageFileStep, _ number: UInt64, _ host: Int) {

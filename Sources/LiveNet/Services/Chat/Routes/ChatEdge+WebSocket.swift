@@ -5,7 +5,7 @@ import Protocols
 
 private typealias Fields = RoomFields
 
-// The chat requests over WebSocket. An error lists fields in the order in which they are read.
+// An error lists fields in the order in which they are read.
 extension ChatEdge {
     public static let messageTypes = roomTypes + historyTypes + userTypes + [binaryMessageType]
 

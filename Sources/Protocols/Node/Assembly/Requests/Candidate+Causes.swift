@@ -1,4 +1,5 @@
 /// The words with which admission refuses a request. They reveal nothing that the caller may not read.
+/// Only reads.
 extension Node.Candidate {
     /// Why a token does not meet the request's `requirements`; nil if the edge's text says it best.
     func cause(

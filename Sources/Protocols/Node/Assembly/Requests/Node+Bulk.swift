@@ -1,4 +1,5 @@
 /// Admits the operations of a bulk one by one, by the rules for separate requests.
+/// Submits or reads what is admitted as one request, or replies at once.
 extension Node {
 
     /// Submits the bulk with each refused operation replaced by its error. `message` contains it.

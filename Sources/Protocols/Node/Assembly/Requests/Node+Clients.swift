@@ -1,4 +1,6 @@
 /// Client connections and their requests.
+/// Changes `base.clients`, starts admitted requests in `base` or an agent, and tells the chat and
+/// image agents when a client has gone.
 extension Node {
     mutating func onConnected(_ connection: ConnectionID) {
         base.clients.open(connection, base.now)

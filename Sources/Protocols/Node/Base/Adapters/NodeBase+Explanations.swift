@@ -4,6 +4,8 @@
 ///
 /// These are replicated and part of the digest, so they have only a code. The cause is looked up in
 /// the state just before the reply. It reveals nothing that the caller may not read.
+///
+/// Only reads the state, and records each cause for the reply.
 extension NodeBase {
     /// Call it before the reply that reports the error.
     package mutating func explain(

@@ -2,6 +2,9 @@
 ///
 /// Every node charges for every entry, so a caller gains nothing by using all of them. Queries are
 /// charged only by the node that answers them.
+///
+/// Changes `admission.budgets` and `workSinceTick`, delays or refuses requests, reports deliveries
+/// to peers, and proposes unfinished commands again.
 extension NodeBase {
     /// After this much work, entries and reads wait for the next tick, so that the driver can deliver
     /// the messages of other members.

@@ -1,4 +1,6 @@
 // Drives `NodeStorage`.
+// Changes `storage`, `isStorageSettled` and `raft.condition`, and lends it `state`. Its effects
+// step Raft, submit commands, resume reads, and change `admission` and `maintenance`.
 extension NodeBase {
     package typealias Woken = [(waiter: BlockWaiter, isLoaded: Bool)]
 

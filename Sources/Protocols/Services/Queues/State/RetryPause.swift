@@ -1,4 +1,5 @@
 /// How often a job is tried, and how long it pauses between two attempts.
+/// Only constants and calculations; no queue changes.
 extension Queues {
     /// With the default pauses, these attempts take about ten hours.
     public static let defaultAttempts = 25

@@ -1,4 +1,6 @@
 // Chat's part in the admission of a request, in the order in which `Node` asks for it.
+// The checks change the request and its `RequestInfo`, and draw ids. The handlers pass a call to
+// `federation` or queue a listing.
 extension ChatAgent {
     /// Fills in the validity, the cost and the size of a chat request.
     public func describe(_ action: ChatRequest, in info: inout RequestInfo, _ node: AgentContext) {

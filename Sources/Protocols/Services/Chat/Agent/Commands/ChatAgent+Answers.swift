@@ -1,4 +1,6 @@
 // Turns command outcomes into replies.
+// Changes `fanOut` as clients join and leave, continues joins of foreign rooms, and may end
+// memberships or drop clients.
 extension ChatAgent {
     mutating func onAnswer(
         _ result: Result<ChatAnswer, Refusal>, to pending: PendingChange, _ node: inout AgentContext

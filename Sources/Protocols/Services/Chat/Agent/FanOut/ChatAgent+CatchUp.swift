@@ -1,4 +1,6 @@
 // Starts the delivery of a room's events, and sends clients what they have missed.
+// Changes the subscriptions, cursors and budget in `fanOut`, has blocks loaded, and drops a client
+// whose history cannot be sent.
 extension ChatAgent {
     /// Confirms a join or a watch of an existing room with `reply`, and starts sending the history.
     mutating func beginDelivery(

@@ -1,4 +1,5 @@
 // Sends each event of an applied entry to the room's clients on this node, which `FanOut` tracks.
+// Changes `fanOut`, `inboxes` and `federation`, and may drop clients.
 extension ChatAgent {
     /// If this were inlined, its caller would copy the event.
     @inline(never)

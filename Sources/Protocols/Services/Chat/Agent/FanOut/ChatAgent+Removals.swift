@@ -1,4 +1,5 @@
 // Applies removals from private rooms, bans and mutes to open connections.
+// Ends watches and memberships in `fanOut`.
 extension ChatAgent {
     /// Ends the delivery to a removed user, before any later event of the same entry.
     mutating func onUserRemoved(

@@ -1,4 +1,5 @@
 /// Requests that need no membership: history pages and watches.
+/// Changes `reads`, and the watches and subscriptions in `fanOut`.
 extension ChatAgent {
     /// A request that waits for a linearizable read.
     struct RoomRequest: Equatable, Sendable {

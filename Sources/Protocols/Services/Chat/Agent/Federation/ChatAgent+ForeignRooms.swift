@@ -1,5 +1,7 @@
 // Listing and joining the rooms of other clusters. This file and Federation+Messages.swift are the
 // interface between `ChatAgent` and `Federation`.
+// Changes `federation` and `lists`, submits joins and leaves, and completes joins in `fanOut`. May
+// drop clients.
 extension ChatAgent {
     /// Runs due federation work, and answers the clients that waited for it. Called after every
     /// event.

@@ -3,6 +3,8 @@
 /// A signal to a private room must not reach a user who was removed before it was sent. So the
 /// sending node first catches up with the leader, and the receiving nodes hold the signal until
 /// they have applied as much. The same holds for a public room in which anybody is restricted.
+///
+/// Changes `heldSignals` and the budgets `localSignals` and `peerSignals`, and adds to `reads`.
 extension ChatAgent {
     /// A signal that waits until this node has applied the log up to `index`.
     struct HeldSignal: Equatable, Sendable {

@@ -4,6 +4,8 @@
 // connections. That is 0 for users of other clusters, and `Room.leaving` for a local user whose
 // leave the host has not yet reported. A user with a local connection is a member, unless the
 // host reports a ban.
+//
+// Adds mirrors to `table`, and changes their history and members, and `byteCount`.
 
 extension Rooms {
     /// The valid sequence numbers of another cluster's messages.

@@ -1,5 +1,6 @@
 // The snapshot format of rooms, their histories and their memberships, and the shift of sequence
 // numbers after a restore. Reading throws `malformed` for items that are out of order or inconsistent.
+// Reading inserts rooms and memberships. The shift changes histories, message keys and outboxes.
 extension Rooms {
     /// Reads the next room.
     mutating func readRoom(

@@ -7,6 +7,8 @@
 /// events   a1 b1 | a2 a3 b2 | a4        the queue is full between the bars
 /// jobs     a1 b1              gap(a, from 2) gap(b, from 2) a4
 /// ```
+///
+/// Changes `sources` and `lastNumber`, and sends jobs to the sources' queues.
 extension Queues {
     /// How many gaps an event may send to make way for its job. The leader sends the rest.
     private static let maxGapsPerEvent = 4
