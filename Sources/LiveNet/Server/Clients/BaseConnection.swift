@@ -43,7 +43,10 @@ class BaseConnection {
 
     /// Which of the client's requests the node serves.
     final var filter: ClientFilter {
-        server.settings.filter(isLoopback: stream.isLoopback, isCaughtUp: server.view.isAccessKnown)
+        // These come first, or each request would copy all settings.
+        let isLoopback = stream.isLoopback
+        let isCaughtUp = server.view.isAccessKnown
+        return server.settings.filter(isLoopback: isLoopback, isCaughtUp: isCaughtUp)
     }
 
     /// Browsers and most WebSocket libraries hide the response, so the operator is told too.
