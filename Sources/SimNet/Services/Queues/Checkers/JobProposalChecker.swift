@@ -40,8 +40,8 @@ package struct JobProposalChecker: Checker {
     ) throws(Violation) {
         if case .diskUsage(let usage) = event, usage.free < 128 << 20 { wasDiskShort = true }
         if case .wallClock(let time) = event { readings[id] = (time, localTime) }
-        if case .request(_, .service(let message, _)) = event, message.service == Queues.number,
-            !didApply
+        if case .request(_, .service(let message, _)) = event, !didApply,
+            message.service == Queues.number || message.service == Batch.service
         {
             try checkRequest(message, id, node, localTime)
         }
@@ -65,6 +65,7 @@ package struct JobProposalChecker: Checker {
         if !node.state.effectiveVersion.supports(.retryPauses) {
             message = message.withFormerJobDefaults.withDowngradedJobRenewal
         }
+        if let batch = message.batch { return try checkResults(of: batch, id, node, now) }
         guard let sent = message.command(to: Queues.self),
             let (number, pending) = node.base.requests.commands.last,
             pending.deadline == now + node.configuration.limits.requestTimeout,
@@ -112,6 +113,26 @@ package struct JobProposalChecker: Checker {
             allowed = (room == false ? [] : [sent]) + (room == true ? [] : [sent.withoutPayload])
         }
         try Self.require(allowed.contains(logged), "\(id) proposes \(logged) instead of \(allowed)")
+    }
+
+    /// The rules for results also hold for the commands of a batch.
+    private mutating func checkResults(
+        of batch: Batch, _ id: NodeID, _ node: Node, _ now: Instant
+    ) throws(Violation) {
+        guard let (number, pending) = node.base.requests.commands.last,
+            pending.deadline == now + node.configuration.limits.requestTimeout,
+            case .service(let proposal) = pending.operation, let logged = proposal.batch,
+            lastRequests[id] != (now, number)
+        else { return }
+        lastRequests[id] = (now, number)
+        for (sent, logged) in zip(batch.commands, logged.commands) where sent.key == logged.key {
+            guard case .complete(let receipt, let result?)? = sent.command(to: Queues.self),
+                logged.command(to: Queues.self) == .complete(receipt, result: nil)
+            else { continue }
+            exercised += 1
+            try Self.require(
+                mayDrop(result, of: sent, node), "\(id) drops the result of job \(receipt.message)")
+        }
     }
 
     /// Only small disks cost a job its result, and only one without `keep`.

@@ -16,6 +16,8 @@ package struct RetryChecker: QueueHistoryChecker {
     private struct Job: Sendable {
         var latest: Attempt?
         var hasDefaultAttempts = false
+        /// It was sent with a `backoff` of zero.
+        var hasNoPause = false
         /// A worker may have chosen a delay, or the job may have been lost.
         var isExempt = false
     }
@@ -61,6 +63,7 @@ package struct RetryChecker: QueueHistoryChecker {
         switch (request.command, answer) {
         case (.send(let new)?, .sent(let id, isRepeated: false)):
             jobs[id, default: Job()].hasDefaultAttempts = new.attempts == Queues.unspecifiedAttempts
+            jobs[id]?.hasNoPause = new.options.ownBackoff == .zero
         case (.receive(let options)?, .received(let deliveries)):
             for delivery in deliveries { try check(delivery, options, request, now) }
         default: break
@@ -88,6 +91,9 @@ package struct RetryChecker: QueueHistoryChecker {
         try Self.require(
             !job.hasDefaultAttempts || details.attempts == 25,
             "job \(id) of queue \(request.queue) has \(details.attempts) attempts by default")
+        try Self.require(
+            !job.hasNoPause || details.options.ownBackoff == .zero,
+            "job \(id) of queue \(request.queue) has lost its backoff of zero")
         // An unconfirmed delivery may have been refunded, and one that nobody saw have failed.
         if let earlier = job.latest, !job.isExempt, !revivedQueues.contains(request.queue),
             earlier.delivery.count < delivery.count, !earlier.delivery.isProvisional
