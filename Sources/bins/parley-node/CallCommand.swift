@@ -7,7 +7,7 @@ import ProgramKit
 import Protocols
 
 /// `parley-node call METHOD URL [ARGUMENT ...]`: makes one XML-RPC call and prints the result as
-/// JSON.
+/// JSON. The call may change the rooms of the node at that URL.
 struct CallCommand {
     static let usage = """
         usage: parley-node call [--timeout SECONDS] METHOD URL [ARGUMENT ...]

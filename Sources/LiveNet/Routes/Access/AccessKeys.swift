@@ -2,7 +2,7 @@ import LiveCodecs
 import Protocols
 import COpenSSL
 
-/// Verifies tokens and returns the permissions that they grant.
+/// Signs tokens, verifies them, and returns the permissions that they grant.
 ///
 /// ## Overview
 /// A token is a JWT (RFC 7519). A backend signs with a key derived from the cluster key and the

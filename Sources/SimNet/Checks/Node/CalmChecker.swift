@@ -11,13 +11,13 @@ package struct CalmChecker: Checker {
         let term: Term
         let hasLeader: Bool
         let isBehind: Bool
+    }
 
-        package init(_ node: Node) {
-            id = node.configuration.id
-            term = node.raft.term
-            hasLeader = node.raft.leader != nil
-            isBehind = node.base.lag.isBehind
-        }
+    /// This is no initializer, because that would take a copy of the node.
+    package static func status(of node: Node) -> Status {
+        Status(
+            id: node.configuration.id, term: node.raft.term, hasLeader: node.raft.leader != nil,
+            isBehind: node.base.lag.isBehind)
     }
 
     /// The term in which all nodes first followed one leader.

@@ -41,10 +41,10 @@ extension World {
         // A full disk may keep a node from answering.
         isCalm = !options.mayLackSpace && statistics.faults.allSatisfy { $0 == 0 }
         guard isCalm else { return nil }
-        let status = lend(&nodes[host]) { CalmChecker.Status($0) }
+        let status = lend(&nodes[host], to: CalmChecker.status)
         do throws(Violation) {
             try checkers.calm.stepped(
-                status, all: (0..<nodes.count).map { lend(&nodes[$0]) { CalmChecker.Status($0) } })
+                status, all: (0..<nodes.count).map { lend(&nodes[$0], to: CalmChecker.status) })
             return nil
         } catch {
             return error
