@@ -10,5 +10,5 @@
 5.000 damage node1 everywhere
 6.000 damage node1 everywhere
        the faults stop for node1 node2 node3
-       committed to 309
+       committed to 413
        held

@@ -9,6 +9,7 @@
 2.000 client0 at node1
 2.000 client1 at node3
 2.000 client2 at node3
+2.000 client3 at node3
 2.100 client0 send POST /lock/door?ttl=15
 2.100 client2 send POST /queue/jobs {"n":1}
       committed to 15
@@ -16,6 +17,7 @@
       client2 gets queue jobs: sent(1, isRepeated: false)
 2.500 client1 send POST /lock/door?wait=15
 2.500 client2 send GET /queue/jobs/messages/$id?wait=15
+2.500 client3 send GET /lock/gate?index=2542400525830158&wait=15
       committed to 17
 3.000 partition node3 | rest
       committed to 19

@@ -3,5 +3,5 @@
       committed to 1
       node1 leads in term 2
       the faults stop for node1
-       committed to 85
+       committed to 71
        held
