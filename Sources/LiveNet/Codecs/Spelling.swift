@@ -1,4 +1,5 @@
 /// Finds the name that was meant by a misspelled one. Case and separators do not count.
+/// Serves the names of settings and flags, of fields in requests, and of upload metadata.
 package enum Spelling {
     /// A name in lower case without separators: `dataDir`, `data-dir` and `DATA_DIR` are the same.
     package static func folded(_ name: String) -> String {

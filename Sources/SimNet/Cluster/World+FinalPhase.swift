@@ -1,4 +1,6 @@
 // The end of a run: the faults stop for a majority, which must then finish its remaining work.
+// Changes `phase`, `progress`, `verdict` and which hosts are `isCore`. Clears faults, cuts off or
+// crashes hosts, and quiesces or removes the clients.
 extension World {
     /// Begins the final phase: the faults stop for the healthy majority and continue for the other
     /// hosts.

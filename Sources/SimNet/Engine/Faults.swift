@@ -1,4 +1,6 @@
 /// The kinds of faults in a simulated world. Each is counted when it takes effect.
+///
+/// Add new kinds at the end, because the raw value selects a fault's random stream.
 public enum Fault: UInt8, CaseIterable, Sendable {
     // Network
     case messageLost
@@ -47,7 +49,7 @@ public enum Fault: UInt8, CaseIterable, Sendable {
     case segmented
     // A directory reverts to an older copy
     case setBack
-    // Network. Add new kinds at the end, because the raw value selects a fault's random stream.
+    // Network.
     case messageEchoed
     // Between a node and its client threads
     case lateBatch

@@ -1,8 +1,9 @@
 import LiveCodecs
 import Protocols
 
-/// The public keys in a PEM file, a JWK set, a single JWK (RFC 7517), or a JSON object that maps
-/// key IDs to certificates, as Firebase publishes it.
+/// The public keys of an identity provider, with which a node verifies that issuer's tokens. They
+/// come from a PEM file, a JWK set, a single JWK (RFC 7517), or a JSON object that maps key IDs to
+/// certificates, as Firebase publishes it.
 public struct KeySet: Equatable, Sendable {
     /// A token without `kid` is tried with every key, so their number is limited.
     static let maximumCount = 100

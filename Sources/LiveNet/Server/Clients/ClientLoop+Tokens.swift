@@ -4,6 +4,7 @@ import Protocols
 import Synchronization
 
 /// Authentication: which tokens are valid at this node. `Node` does the authorization.
+/// Adds to `keyWaiters`, counts `unauthenticated` requests, and has the node log refusals.
 extension ClientLoop {
     /// The access granted by a token sent on this connection; nil if the node requires no token.
     func access(by token: HTTPToken?, from id: ConnectionID) throws(HTTPProblem) -> Access? {

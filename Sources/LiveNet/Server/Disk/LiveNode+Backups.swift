@@ -4,6 +4,8 @@ import LiveRoutes
 import Protocols
 
 // The node's side of `GET /backup`, and the time of the last complete backup.
+// Changes `encodingBackups` and `lastBackupTime`, starts threads, and writes the file
+// `last-backup`.
 extension LiveNode {
     /// Each has a thread, and a copy of the state.
     private static let maxEncodingBackups = 4

@@ -158,6 +158,7 @@ enum BlockRoutes {
     }
 }
 
+// Steps the node to verify its data, give up blocks or images, or adopt the image directory.
 extension LiveNode {
     func blockReport(for access: Access?) -> HTTPResponse {
         BlockRoutes.report.response((self, node.base, access))

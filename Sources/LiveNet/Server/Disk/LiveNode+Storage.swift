@@ -7,6 +7,8 @@ final class DeferredSends {
 }
 
 // What a node needs because it keeps old entries and snapshots only on disk.
+// Changes `deferredSends` and `blocksSent`, and steps the node with the disk's usage. A reload
+// closes the clients' connections and ends the node.
 extension LiveNode {
     /// Sends a message, after reading what it lacks. Appends keep their order.
     func send(_ message: PeerMessage, to peer: NodeID) {

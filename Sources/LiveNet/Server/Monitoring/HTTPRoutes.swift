@@ -3,6 +3,8 @@ import LiveRoutes
 import Protocols
 
 /// The routes that describe the node itself: health, status, metrics.
+/// Also admits stale reads and backups. Some routes refresh the health checks, found a cluster,
+/// confirm a backup, or verify, give up or adopt data; the others only read.
 extension LiveNode {
     /// The methods that the node's own routes allow at this path.
     static func methods(at path: [String]) -> [HTTPMethod] {

@@ -2,6 +2,8 @@ import LiveLoop
 import Protocols
 
 /// Log lines for the node's operator.
+/// Changes `logLimiter`, `hasWarnedOfMissingKey` and `refusals.blockedQueues`. Some notes also
+/// update the peers' addresses or the access mode, or close `links`.
 extension LiveNode {
     /// Warns at startup if the limit on open files is low.
     func warnIfFewDescriptors(_ descriptorLimit: DescriptorLimit) {

@@ -5,6 +5,7 @@ import LiveRoutes
 import Protocols
 
 /// The `/metrics` route: JSON, or the Prometheus text format for clients that accept plain text.
+/// Only reads the node, but refreshes `sourceMonitor` and the health findings, which may log.
 extension LiveNode {
     func metrics(_ request: HTTPRequest) -> HTTPResponse {
         let accepts = request.fields["accept"] ?? ""

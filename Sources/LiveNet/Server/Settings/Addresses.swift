@@ -1,7 +1,8 @@
 import LiveLoop
 import Protocols
 
-/// Parses member lists in any of these formats:
+/// Parses the member lists of `PEERS`, `ALL_NODES`, `PEER_NODES` and the settings file. Its helpers
+/// also split other list settings, and find the number in `NODE_ID`. The formats:
 ///
 /// ```
 /// 1=host:port,2=host:port        node2:http://host:port, node3: http://host:port

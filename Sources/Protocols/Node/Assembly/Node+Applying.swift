@@ -1,5 +1,7 @@
 // Advances the replicated state, by committed entries or by an installed snapshot, and passes the results
 // to the clients and agents that wait for them.
+// Changes `base.state`, the node's session, pending requests and watches, and steps the storage and
+// all agents. May close connections, or halt the node.
 extension Node {
     /// Applies a bounded number of committed entries.
     mutating func applyCommitted() {

@@ -18,6 +18,7 @@ struct Recovery: Sendable {
 }
 
 // Shows each node to the checkers of its own cluster.
+// Changes `recovery` and `checkers`, and steps the nodes once `recovery` is set. May fail the run.
 extension World {
     /// Enables `RecoveryChecker`, unless the first cluster is not founded yet. Call it before any
     /// fault that may lead to a second cluster.

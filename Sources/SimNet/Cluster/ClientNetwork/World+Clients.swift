@@ -1,4 +1,6 @@
 // Steps the clients, and hands what `ClientNetwork` delivers to them and to the nodes.
+// Changes `clients`, `clientNetwork` and `digest`, steps nodes, and shows the checkers what clients
+// observe. May fail the run.
 extension World {
     // MARK: At the host
 

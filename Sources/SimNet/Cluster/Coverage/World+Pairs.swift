@@ -18,6 +18,7 @@ struct PairRecorder: Sendable {
     var applied = 0
 }
 
+// Changes only `pairs`.
 extension World {
     /// Makes the result include the pair coverage. Call it before the run.
     package mutating func beginRecordingPairs() { pairs = PairRecorder() }

@@ -7,6 +7,8 @@ struct BlockLosses: Sendable {
 }
 
 // A block is destroyed on every node, and an operator responds to damage.
+// Overwrites blocks on the hosts' disks, keeps `blockLosses`, and steps nodes to verify and give up
+// blocks. May fail the run.
 extension World {
     /// Picks a block that every node has only in its packs, and changes a byte in all its copies.
     mutating func destroyBlock(_ host: Int) {

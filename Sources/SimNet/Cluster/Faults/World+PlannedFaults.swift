@@ -1,4 +1,6 @@
 // The faults and orders that only Parley has. The environment injects the others.
+// Changes `rules`, `clientNetwork`, `isCalm`, and the hosts' disks, clocks and `simNodes`. Steps
+// and crashes nodes, counts in `statistics`, and may mute the checkers.
 extension World {
     package mutating func willInject(_ planned: PlannedFault, _ number: Int) {
         if case .order = planned.action {} else { isCalm = false }

@@ -22,6 +22,7 @@ package struct RemoteClusters: Sendable {
     package init(_ configuration: FederationConfiguration) { self.configuration = configuration }
 }
 
+// Appends to `remoteClusters.effects`, keeps `remoteEvents`, and steps the node that receives one.
 extension World {
     /// A node calls another cluster, answers one, or closes its connection.
     mutating func sendToCluster(_ effect: NodeEffect, _ host: Int) {

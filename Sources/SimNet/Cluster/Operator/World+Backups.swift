@@ -25,6 +25,8 @@ struct RunningBackup: Sendable {
 
 // Backups take from a millisecond to half a minute. Each reads all of its bytes at its end, when the
 // node has had the most time to remove them. It is then restored, and compared with the node's state.
+// Changes the host's `backups` and storage pins, draws from `backupStream`, and reports unreadable
+// blocks to the node. May fail the run.
 extension World {
 
     mutating func scheduleBackup(_ host: Int) {

@@ -6,6 +6,8 @@ struct ImageInspections: Sendable {
 
 // The operator who attends to images. An image that faults have destroyed must be listed in the
 // node's `ImageReport`, and no other may be given up.
+// Keeps `imageInspections`, damages images, steps nodes to verify and give them up, and tells
+// `imageChecker` and the clients what is lost. May fail the run.
 extension World {
     /// About once a second, compares all files with the log, attends to damage, and causes more.
     mutating func inspectImages() {

@@ -1,5 +1,6 @@
 // How faults damage the log and the other files that recovery verifies. `World.mayDamage` decides
 // whether they may.
+// Changes the host's disk and its last append, draws from its fault stream, and records the damage.
 extension SimNode {
     /// Picks a random file, with the length up to which recovery must detect damage to it.
     func verifiedFile(logOnly: Bool, in environment: inout Environment) -> (

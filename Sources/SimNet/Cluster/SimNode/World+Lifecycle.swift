@@ -1,4 +1,6 @@
 // The life cycle of a node: it starts, handles events, and goes down.
+// Creates `nodes[host]`, changes the host's disk, `simNodes` entry, checkers and client
+// connections, and dispatches the scheduled events. May fail the run.
 extension World: Driver {
     // MARK: Start and stop
 

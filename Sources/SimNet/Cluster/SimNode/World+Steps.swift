@@ -1,4 +1,6 @@
 // Steps a node and performs its effects.
+// Changes the node, its `simNodes` entry, `digest`, `voters` and the checkers, and schedules its
+// messages and disk work. May crash the host, empty its directory, or fail the run.
 extension World {
     /// Steps a node and performs its effects.
     mutating func step(_ host: Int, _ event: NodeEvent) {

@@ -2,6 +2,9 @@
 ///
 /// The driver has verified the token. This code decides what it permits now, since it may have
 /// expired or been revoked. Every request passes through here, so none can bypass the check.
+///
+/// Changes the access mode, the connections' tokens and their deadlines, and the wall time. Drops
+/// connections, and ends pending commands, reads and waits.
 extension Node {
     /// Why the caller lacks this permission; nil if it has it. For requests that drivers answer
     /// themselves, such as metrics.

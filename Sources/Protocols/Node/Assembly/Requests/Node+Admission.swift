@@ -1,4 +1,6 @@
 /// The checks that a request, or an operation of a bulk, passes before any work is done for it.
+/// Rewrites the request, charges the limits in `base.admission`, and may defer it behind a read. An
+/// agent may handle it at once. Only reads the replicated state.
 extension Node {
     /// A request on its way through admission.
     struct Candidate {

@@ -1,4 +1,6 @@
 /// Executes the commands that belong to a `Call`.
+/// Changes the records in `Calls` and whatever the command changes, and cancels the wait of an
+/// earlier attempt.
 extension ReplicatedState {
     /// What a client presents with its next calls. Every later entry has a higher position, also
     /// in a cluster that is restored from a backup.

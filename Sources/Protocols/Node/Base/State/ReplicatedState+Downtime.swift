@@ -1,5 +1,7 @@
 // Counts the time in which cluster time stood still (decision 0055).
 
+// Changes `services.downtime` and `clockOrigins`, and has the services hide or expire what has
+// ended by calendar time.
 extension ReplicatedState {
     /// Keeps calendar time far from an overflow, whatever the clocks do.
     private static let maxDowntime = Interval.seconds(100 * 366 * 24 * 3_600)

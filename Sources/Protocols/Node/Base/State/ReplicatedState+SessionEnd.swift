@@ -2,6 +2,9 @@
 ///
 /// A node may have 65,536 waiting commands and any number of memberships. From cluster version 14 on,
 /// an entry releases a slice of them, and the leader's next `expireSessions` continues.
+///
+/// Changes the tickets, outcomes and `closing` list of `sessions`, and has the services cancel
+/// waits and release the rest.
 extension ReplicatedState {
     /// Called when a session has ended, and again for as long as it is in `Sessions.closing`.
     mutating func endSession(

@@ -4,6 +4,9 @@
 /// sent: a1 a2 a3 b1 x     line: a1 b1 x
 /// a1 is acknowledged      line: b1 x a2      a2 gets a new number as its turn, behind all others
 /// ```
+///
+/// Changes the order, turn and predecessor of messages, and `holds`. Refusing a stale receipt may
+/// deliver further jobs.
 extension Queue {
     /// Puts a message at the end of its group. `order` must be a new number.
     @inline(__always)

@@ -1,4 +1,6 @@
 /// How jobs end, and the lookups that wait for that.
+/// Changes or removes messages, adds and answers `watchers`, counts in `control.totals`, and
+/// advances groups. A purge replaces the whole queue.
 extension Queue {
     /// Ends an acknowledged message.
     mutating func complete(_ number: UInt64, _ entry: inout AppliedEntry, _ work: inout QueueWork) {

@@ -2,6 +2,8 @@
 ///
 /// A name has at most two unfinished jobs: one, and the successor that was sent while it ran. The
 /// successor waits because they share a group, or else because of `JobDetails.predecessor`.
+///
+/// Cancels and appends messages, and ends their delays.
 extension Queue {
     /// Removes the waiting jobs with the message's name, and sends the message in their place.
     mutating func send(

@@ -36,6 +36,8 @@ struct QueueBlocks: Sendable {
 }
 
 /// Sealing moves the oldest payloads of a long queue into a block, which a node may then evict.
+/// Changes `unsealed`, `unsealedBytes`, `blocks` and the payloads of messages. Appends blocks to
+/// the `PayloadStore`, and keeps or releases them there.
 extension Queue {
     /// A queue keeps as many bytes inline as this many blocks hold.
     private static let inlineBlocks = 4

@@ -28,6 +28,8 @@ package struct SparseBlock: Equatable, Sendable {
 // block. Applying an entry never reads a block, so the command carries the payloads.
 //
 //     block 7   | a | b | c | d |   a, b and d are gone   ──►   block 12   | c |
+//
+// Appends a block to `payloads`, and points the moved jobs' bodies and results at it.
 extension Queues {
     /// Visits up to `limit` blocks, and sets `position` to the next one, or to nil at the end.
     package func sparseBlocks(

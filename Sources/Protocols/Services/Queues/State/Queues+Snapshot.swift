@@ -1,5 +1,6 @@
 /// The snapshot format of queues, their payload blocks, schedules and sources. Each item is a separate
 /// part, so that writing and restoring can be spread over many steps.
+/// Writing only reads. Restoring fills the queues and all else that the parts hold.
 extension Queues {
     /// The first byte of a part.
     private enum PartKind: UInt8 {

@@ -1,4 +1,5 @@
 // Steps a client with what it reads from its WebSocket, and sends what it asks for.
+// Changes the client and its link in `clientNetwork`. May fail the run.
 extension World {
     // MARK: Sending
 

@@ -1,4 +1,5 @@
 // Serves clients' reads, from the local file or from other members.
+// Changes `readers`, `overdueRead` and the reads in `fileOperations`. Writes no file.
 extension ImageAgent {
     /// Reads up to the end of a piece.
     mutating func read(_ reader: Reader, _ node: inout AgentContext) {

@@ -23,6 +23,8 @@ package struct ImageReport: Equatable, Sendable {
 }
 
 // Fetches the pieces that the local files lack, and supplies those of other members. See `Repairs`.
+// Changes `repairs`, `repairOperations`, `copies` and `damage`, writes fetched pieces, and answers
+// `readers`. Submits the removal of images that an operator gives up.
 extension ImageAgent {
     /// Repairs take at most this many places in the disk's queue, which clients' requests share.
     private static let maxRepairs = 32

@@ -1,4 +1,6 @@
 // Finds damage in the local files, and tells the log and the operator.
+// Changes `scrub`, `scan`, `survey`, `damage` and `orphanedFiles`, restarts `copies` and retries
+// `repairs`. Restores the names of files, and submits `lose` commands.
 extension ImageAgent {
     // MARK: Reading all files
 

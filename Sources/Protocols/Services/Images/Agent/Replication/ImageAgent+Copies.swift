@@ -1,4 +1,6 @@
 // The local copies of images: storing pieces as they arrive, and fetching those that were missed.
+// Changes `copies`, `repairs`, `damage` and the pending writes and holds. Writes, names and deletes
+// files, and submits `hold` commands. Also runs the agent's periodic work.
 extension ImageAgent {
     /// True if the local disk has the image up to `end`.
     func has(_ id: String, through end: UInt64, _ node: AgentContext) -> Bool {

@@ -1,4 +1,6 @@
 // The upload path, from a client's pieces to the log entry that makes them safe.
+// Changes `uploads`, stores pieces here and on peers, and submits `take` and `add` commands. Also
+// passes on clients' reads, and drops the `readers` of a closed connection.
 extension ImageAgent {
     package mutating func onRequest(
         _ request: ImageRequest, from connection: ConnectionID, _ node: inout AgentContext

@@ -19,6 +19,7 @@ package struct ImageDiskReport: Equatable, Sendable {
 }
 
 // Performs what `ImageDiskHealth` decides.
+// Changes `disk`, starts test writes, and tells peers when this node cannot store pieces.
 extension ImageAgent {
     mutating func watchDisk(_ node: inout AgentContext) {
         disk.update(oldestOperation: fileOperations.first?.key, at: node.now)
