@@ -139,8 +139,7 @@ extension ScenarioRun {
 
     @Test("every planted bug that a scenario claims to catch exists")
     func catchesArePlanted() throws {
-        let planted = Self.folder.deletingLastPathComponent().deletingLastPathComponent()
-            .appendingPathComponent("Planted")
+        let planted = Self.folder.deletingLastPathComponent().appendingPathComponent("Planted")
         let bugs = try FileManager.default.contentsOfDirectory(atPath: planted.path)
             .filter { $0.hasSuffix(".bug") }.compactMap { Int($0.prefix { $0 != "-" }) }
         for name in Self.names {
