@@ -42,12 +42,7 @@ class BaseConnection {
     var heldBytes: Int { 0 }
 
     /// Which of the client's requests the node serves.
-    final var filter: ClientFilter {
-        // These come first, or each request would copy all settings.
-        let isLoopback = stream.isLoopback
-        let isCaughtUp = server.view.isAccessKnown
-        return server.settings.filter(isLoopback: isLoopback, isCaughtUp: isCaughtUp)
-    }
+    final var filter: ClientFilter { server.filter(isLoopback: stream.isLoopback) }
 
     /// Browsers and most WebSocket libraries hide the response, so the operator is told too.
     final func log(_ refusal: ClientFilter.Refusal) {

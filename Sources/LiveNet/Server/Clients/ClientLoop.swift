@@ -126,6 +126,12 @@ final class ClientLoop {
         }
     }
 
+    /// Each step of an HTTP connection asks for this, so the settings must not be copied.
+    func filter(isLoopback: Bool) -> ClientFilter {
+        let isCaughtUp = view.isAccessKnown
+        return lend(&settings) { $0.filter(isLoopback: isLoopback, isCaughtUp: isCaughtUp) }
+    }
+
     /// Closes all connections, including those that the node has not heard of yet: their tokens were
     /// handled under the other mode.
     func setAccess(_ mode: AccessMode) {

@@ -7,7 +7,6 @@ extension NodeSettings {
     public var servesOnlyLoopback: Bool { filter(isLoopback: false).refusalOfAddress != nil }
 
     /// The filter for a client. It depends on `access`, so it must not be kept.
-    @inline(__always)
     func filter(isLoopback: Bool, isCaughtUp: Bool = true) -> ClientFilter {
         ClientFilter(
             isClosed: access == .closed, hasAccessSetting: configuredAccess != nil,

@@ -1,3 +1,5 @@
+/// What a fuzzer compares after feeding bytes to a client's connection. It changes no connection.
+///
 /// An effect of the edge, without what a client must not depend on: reason phrases, the order of
 /// header fields, the wording of problems, and how bytes are divided into writes.
 enum Output: Equatable {

@@ -1,3 +1,5 @@
+// A load of HTTP requests, with its measurements. Most kinds of work write to the servers.
+
 import Glibc
 import LiveLoop
 import ProgramKit
