@@ -420,7 +420,8 @@ package struct ClientNetwork: Sendable {
         return junk
     }
 
-    /// The host writes a text. `message` is what the client must read; nil for an answer of the session.
+    /// The node sends a WebSocket text message. `message` is what the client must read; nil for an
+    /// answer of the session.
     mutating func writeText(
         _ text: [UInt8], expecting message: ServerMessage?, _ connection: ConnectionID, _ host: Int,
         in environment: inout Environment
