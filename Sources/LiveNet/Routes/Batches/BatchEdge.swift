@@ -22,7 +22,7 @@ public enum BatchEdge: ServiceEdge {
         HTTPRoute(
             "batch", .post, "/batch",
             "Do several operations or none",
-            body: .object([operations], example: OperationList.example),
+            headers: TraceFields.all, body: .object([operations], example: OperationList.example),
             responses: [
                 .ok("all is done", done),
                 HTTPResponseSpec(409, "nothing was done: an operation failed"),

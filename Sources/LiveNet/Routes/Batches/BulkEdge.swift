@@ -20,7 +20,8 @@ public enum BulkEdge: ServiceEdge {
     public static let routes: [HTTPRoute] = [
         HTTPRoute(
             "bulk", .post, "/bulk", "Do several independent operations",
-            headers: [noKey], body: .object([operations], example: OperationList.example),
+            headers: [noKey] + TraceFields.all,
+            body: .object([operations], example: OperationList.example),
             responses: [
                 .ok("each operation is answered", responses),
                 HTTPResponseSpec(501, "not all members support bulks yet; nothing was done"),

@@ -25,6 +25,8 @@ public final class RouteRequest {
     }
 
     let context: Context
+    /// The `trace` of the batch or bulk around this request.
+    let outerTrace: TraceContext?
     /// The router parses each target into this one.
     var target = HTTPTarget()
     private(set) var routeID = ""
@@ -42,10 +44,16 @@ public final class RouteRequest {
     /// The invalid fields that matter only together with another one.
     private var deferred: [(field: AnyField, problem: HTTPProblem)] = []
 
-    public init(_ reader: JSONReader) { context = Context(reader) }
+    public init(_ reader: JSONReader) {
+        context = Context(reader)
+        outerTrace = nil
+    }
 
     /// For an operation of a batch or bulk.
-    init(within outer: RouteRequest) { context = outer.context }
+    init(within outer: RouteRequest) {
+        context = outer.context
+        outerTrace = outer.trace
+    }
 
     /// Reads a request that the node answers itself.
     public convenience init(_ request: HTTPRequest, to route: HTTPRoute) throws(HTTPProblem) {

@@ -25,6 +25,8 @@ public struct ClusterFeature: Sendable {
     public static let mirroredChanges = Self(version: 29)
     /// A job has 25 attempts by default, and pauses between them even without a backoff.
     public static let retryPauses = Self(version: 29)
+    /// A job keeps the `TraceContext` of its sender.
+    public static let jobTraces = Self(version: 29)
     /// A large upload gets its space as its bytes arrive. Before, it reserves its declared length.
     public static let gradualReservations = Self(version: 29)
     /// A member whose disk takes no images tells the others.

@@ -69,7 +69,7 @@ extension QueueEdge {
     }
 
     private static func httpRequest(for new: NewMessage, _ name: String) -> HTTPRequest {
-        HTTPRequest(
+        var request = HTTPRequest(
             .post, "queue", name,
             query: [
                 "delay": new.at == nil ? secondsText(new.delay) : nil,
@@ -82,6 +82,11 @@ extension QueueEdge {
                 "group": new.options.group.unlessEmpty, "key": new.jobKey.unlessEmpty,
                 "replace": new.replaces ? "true" : nil,
             ], body: new.body)
+        if let trace = new.trace {
+            request.fields.append(TraceFields.parent.name, trace.parent)
+            if !trace.state.isEmpty { request.fields.append(TraceFields.state.name, trace.state) }
+        }
+        return request
     }
 
     /// The request for a command with one receipt; nil for all others.

@@ -8,7 +8,7 @@ extension QueueEdge {
             query: [delay, at] + QueueFields.options + [
                 QueueFields.group, QueueFields.limit, dedup, QueueFields.key, replaces,
             ],
-            body: .data(example: #"{"data": "hello"}"#),
+            headers: TraceFields.all, body: .data(example: #"{"data": "hello"}"#),
             responses: [
                 .ok("the job is in the queue", sent), HTTPResponseSpec(429, "the queue is full"),
             ],
@@ -111,6 +111,7 @@ extension QueueEdge {
         if let key = request[dedup] { message.deduplicationID = key }
         message.jobKey = request[QueueFields.key] ?? ""
         message.replaces = request[replaces]
+        message.trace = request.trace
         return message
     }
 

@@ -79,6 +79,8 @@ enum QueueShapes {
         $0.optional(QueueFields.backoff) { $0.options.ownBackoff }
         $0.optional("schedule", schedule) { $0.origin?.schedule }
         $0.optional("scheduled_at", scheduledAt) { $0.origin?.due }
+        $0.optional("traceparent", "The W3C trace context of the send.") { $0.trace?.parent }
+        $0.optional("tracestate", "Accompanies `traceparent`.") { $0.trace?.state.unlessEmpty }
     }
 
     static let job = Shape<(queue: String, job: JobView, now: ClusterTime)>(named: "Job") {

@@ -3,7 +3,8 @@
 extension ServiceMessage {
     private static let formerDefaultAttempts = 5
 
-    /// A send, schedule or source with the options that a node of cluster version 28 would give it.
+    /// A send, schedule or source with the options that a node of cluster version 28 would give it,
+    /// and without a trace.
     package var withFormerJobDefaults: ServiceMessage {
         // Most commands need not be decoded.
         guard body.first == 0 || body.first ?? 0 >= QueueCommand.firstJobKind else { return self }
@@ -14,6 +15,7 @@ extension ServiceMessage {
         switch command(to: Queues.self) {
         case .send(var new)?:
             downgrade(&new.attempts, &new.options)
+            new.trace = nil
             return .queue(key, .send(new))
         case .schedule(let id, var definition, let firstRun, let creator)?:
             downgrade(&definition.attempts, &definition.options)

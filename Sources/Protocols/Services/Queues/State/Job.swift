@@ -65,6 +65,7 @@ public struct DeliveryDetails: Wire {
     public var origin: JobOrigin?
     /// Empty for none.
     public var name: String
+    public var trace: TraceContext?
 }
 
 extension DeliveryDetails {
@@ -74,6 +75,7 @@ extension DeliveryDetails {
 
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: attempts, options)
+        if let trace { writer.write(kind: traceMarker, trace) }
         if !name.isEmpty { writer.write(kind: addedFieldsMarker, name) }
         writer.write(fields: origin)
     }
@@ -81,8 +83,11 @@ extension DeliveryDetails {
     public init(from reader: inout ByteReader) throws(DecodeError) {
         let attempts: Int = try reader.read()
         let options: JobOptions = try reader.read()
+        let trace = reader.hasAddedFields(traceMarker) ? try TraceContext(from: &reader) : nil
         let name = reader.hasAddedFields() ? try reader.string() : ""
-        self.init(attempts: attempts, options: options, origin: try reader.read(), name: name)
+        self.init(
+            attempts: attempts, options: options, origin: try reader.read(), name: name,
+            trace: trace)
     }
 }
 

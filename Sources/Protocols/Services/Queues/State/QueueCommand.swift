@@ -91,12 +91,14 @@ public enum QueueCommand: Wire {
             options.isProvisional = false
             options.readBlocks = nil
             return .receive(options)
-        case .send(var new) where new.at != nil:
-            new.delay = .zero
+        case .send(var new):
+            if new.at != nil { new.delay = .zero }
+            // An instrumented HTTP client gives each attempt a span of its own.
+            new.trace = nil
             return .send(new)
         case .putSource(let id, let definition, _, _): return .putSource(id, definition)
         case .deleteSource(let id, _): return .deleteSource(id)
-        case .send, .acknowledge, .giveBack, .extend, .revive, .purge, .purgeDead,
+        case .acknowledge, .giveBack, .extend, .revive, .purge, .purgeDead,
             .refund, .cancelJob, .retryJob, .awaitJob, .configure, .unschedule, .runSchedule,
             .cancelNamed, .releaseJobs, .runSource, .allowSourceJobs, .repack, .acknowledgeEach:
             return self
@@ -204,12 +206,15 @@ public struct NewMessage: Wire {
     /// The message is not delivered until this time. The node that receives the request sets
     /// `delay` from it.
     public var at: WallTime?
+    public var trace: TraceContext?
 
     /// Takes the place of the priority to signal that options follow. Without them, a message is
     /// encoded as in older cluster versions.
     private static let optionsMarker = -64
     /// The same for `jobKey`, `replaces` and `at`, which precede the options.
     private static let jobKeyMarker = -63
+    /// The same for `trace`, which comes first.
+    private static let traceMarker = -62
 }
 
 // The extension keeps the memberwise initializer. Any other ends with a copy of the whole message.
@@ -244,13 +249,15 @@ extension NewMessage {
 
     var hasAddedFields: Bool { !jobKey.isEmpty || replaces || at != nil }
 
-    /// True for an encoded `send` whose message `hasAddedFields`. It does not copy the body.
+    /// True for an encoded `send` whose message `hasAddedFields` or a trace. It does not copy the
+    /// body.
     static func hasAddedFields(inCommand bytes: [UInt8]) -> Bool {
         var reader = ByteReader(bytes)
         do throws(DecodeError) {
             guard try reader.byte() == 0 else { return false }
             try reader.skip(try reader.count(limit: reader.remaining))
-            return try Int(from: &reader) == jobKeyMarker
+            let marker = try Int(from: &reader)
+            return marker == jobKeyMarker || marker == traceMarker
         } catch {
             return false
         }
@@ -258,6 +265,7 @@ extension NewMessage {
 
     public func write(to writer: inout ByteWriter) {
         writer.write(body)
+        if let trace { writer.write(fields: Self.traceMarker, trace) }
         if hasAddedFields { writer.write(fields: Self.jobKeyMarker, jobKey, replaces, at) }
         if !options.isDefault { writer.write(fields: Self.optionsMarker, options) }
         writer.write(fields: priority, delay, attempts, limit, deduplicationID)
@@ -270,6 +278,11 @@ extension NewMessage {
         var replaces = false
         var at: WallTime?
         var options = JobOptions()
+        var trace: TraceContext?
+        if priority == Self.traceMarker {
+            trace = try TraceContext(from: &reader)
+            priority = try reader.read()
+        }
         if priority == Self.jobKeyMarker {
             jobKey = try reader.string()
             replaces = try reader.flag()
@@ -285,7 +298,7 @@ extension NewMessage {
         try self.init(
             body: body, priority: priority, delay: reader.read(), attempts: reader.read(),
             limit: reader.read(), deduplicationID: reader.read(), options: options, jobKey: jobKey,
-            replaces: replaces, at: at)
+            replaces: replaces, at: at, trace: trace)
     }
 }
 

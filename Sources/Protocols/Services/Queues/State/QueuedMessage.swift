@@ -83,9 +83,13 @@ extension QueuedMessage {
     init(_ new: __shared NewMessage, origin: JobOrigin?, at stamp: ClusterTime) {
         let at = new.delay > .zero ? new.at : nil
         var details: Box<JobDetails>?
-        if !new.options.isDefault || origin != nil || !new.jobKey.isEmpty || at != nil {
+        if !new.options.isDefault || origin != nil || !new.jobKey.isEmpty || at != nil
+            || new.trace.isSome
+        {
             details = Box(
-                JobDetails(options: new.options, origin: origin, name: new.jobKey, at: at))
+                JobDetails(
+                    options: new.options, origin: origin, name: new.jobKey, at: at, trace: new.trace
+                ))
         }
         self.init(
             body: .inline(new.body), sentAt: stamp, boxedDetails: details,
@@ -157,7 +161,7 @@ extension QueuedMessage {
     var deliveryDetails: DeliveryDetails {
         DeliveryDetails(
             attempts: Int(attempts), options: boxedDetails?.value.options ?? JobOptions(),
-            origin: boxedDetails?.value.origin, name: name)
+            origin: boxedDetails?.value.origin, name: name, trace: boxedDetails?.value.trace)
     }
 
     var jobState: JobState {
@@ -271,6 +275,7 @@ struct JobDetails {
     var name = ""
     /// See `NewMessage.at`. Nil once the delay has ended.
     var at: WallTime?
+    var trace: TraceContext?
     /// Sorts the jobs of a group: the job's own number, or a later one if it was a dead letter.
     var order: UInt64 = 0
     /// The place of a group's first job in the line for workers; nil for the jobs behind it.
@@ -285,10 +290,10 @@ struct JobDetails {
     var isResultDropped = false
     var history: [FailedDelivery] = []
 
-    /// Charged for a job with options, an origin, a name or a time, when it is sent.
+    /// Charged for a job with options, an origin, a name, a time or a trace, when it is sent.
     var overhead: QueueSize {
         if !name.isEmpty || at != nil { return QueueSize(200) }
-        guard !options.isDefault || origin != nil else { return QueueSize() }
+        guard !options.isDefault || origin != nil || trace.isSome else { return QueueSize() }
         return QueueSize(estimated: options.group.isEmpty ? 24 : 112, nominal: 200)
     }
 
@@ -296,7 +301,8 @@ struct JobDetails {
     var contentBytes: Int {
         let names = 2 * options.group.utf8.count + (origin?.schedule.utf8.count ?? 0)
         let errors = history.reduce(0) { $0 + $1.textBytes }
-        return names + 3 * name.utf8.count + errors + (progress?.count ?? 0) + (result?.count ?? 0)
+        let data = (progress?.count ?? 0) + (result?.count ?? 0) + (trace?.byteCount ?? 0)
+        return names + 3 * name.utf8.count + errors + data
     }
 
     mutating func record(_ failure: FailedDelivery) {
@@ -309,6 +315,7 @@ struct JobDetails {
 extension JobDetails: Wire {
     func write(to writer: inout ByteWriter) {
         options.write(to: &writer)
+        if let trace { writer.write(kind: traceMarker, trace) }
         if !name.isEmpty || at != nil { writer.write(kind: addedFieldsMarker, name, at) }
         if let predecessor { writer.write(kind: addedFieldsMarker, predecessor) }
         writer.write(fields: origin, order, turn)
@@ -318,6 +325,7 @@ extension JobDetails: Wire {
 
     init(from reader: inout ByteReader) throws(DecodeError) {
         options = try reader.read()
+        if reader.hasAddedFields(traceMarker) { trace = try TraceContext(from: &reader) }
         if reader.hasAddedFields() {
             name = try reader.read()
             at = try reader.read()

@@ -146,6 +146,8 @@ extension Queues {
     /// so queues can be drained while the state is full.
     public static func traits(of command: QueueCommand) -> CommandTraits {
         switch command {
+        case .send(let new) where new.trace.isSome:
+            CommandTraits(since: ClusterFeature.jobTraces.version, needsResolving: new.at != nil)
         case .send(let new): CommandTraits(needsResolving: new.at != nil)
         case .receive(let options):
             CommandTraits(

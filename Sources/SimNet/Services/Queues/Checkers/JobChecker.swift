@@ -125,7 +125,9 @@ package struct JobChecker: QueueHistoryChecker {
         try requireNotCanceled(id, request)
         let job = jobs[id] ?? Job()
         if let sent = job.sent {
-            let details = job.expectedDetails(delivery.details?.attempts, delivery.details?.options)
+            var details = job.expectedDetails(delivery.details?.attempts, delivery.details?.options)
+            // An older cluster drops the trace. `JobProposalChecker` judges that.
+            if delivery.details?.trace != nil { details.trace = sent.trace }
             try Self.require(
                 job.mayHave(delivery.body) && delivery.details ?? details == details
                     && (1...details.attempts).contains(delivery.count),

@@ -107,7 +107,9 @@ extension QueueModel.Queue {
 }
 
 extension QueueModel.Job {
-    private var isPlain: Bool { options == JobOptions() && view.origin == nil && !isIndexed }
+    private var isPlain: Bool {
+        options == JobOptions() && view.origin == nil && !isIndexed && trace == nil
+    }
     private var isIndexed: Bool { !view.name.isEmpty || view.at != nil }
 
     fileprivate var nominalBytes: Int { contentBytes + (isPlain ? 300 : 500) }
@@ -115,7 +117,7 @@ extension QueueModel.Job {
     private var contentBytes: Int {
         var bytes = 2 * options.group.utf8.count + (view.origin?.schedule.utf8.count ?? 0)
         bytes += (view.body?.count ?? 0) + (view.progress?.count ?? 0) + (view.result?.count ?? 0)
-        bytes += 3 * view.name.utf8.count
+        bytes += 3 * view.name.utf8.count + (trace.map { 25 + $0.state.utf8.count } ?? 0)
         for failure in view.history {
             for text in [failure.reportedError, failure.worker, failure.trace] {
                 bytes += text?.utf8.count ?? 0

@@ -22,6 +22,7 @@ package struct QueueModel: Sendable {
         /// Its place in the line for workers. Nil while it is behind another member of its group.
         var turn: UInt64?
         var predecessor: UInt64?
+        var trace: TraceContext?
 
         /// Jobs with the same key run one at a time, as if they had a group of their own.
         var group: String {
@@ -34,6 +35,7 @@ package struct QueueModel: Sendable {
             var details = DeliveryDetails(
                 attempts: view.attempts, options: options, origin: view.origin)
             details.name = view.name
+            details.trace = trace
             return details
         }
     }

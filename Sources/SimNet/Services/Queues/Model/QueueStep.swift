@@ -122,6 +122,7 @@ struct QueueStep {
             view.at = new.at
         }
         var job = QueueModel.Job(view: view, options: options, readySince: stamp, order: id)
+        job.trace = new.trace
         job.predecessor = keepsGroup ? running?.view.id : nil
         if let awaited = replaced.last?.predecessor,
             queue.holds.contains(where: { $0.receipt.message == awaited })

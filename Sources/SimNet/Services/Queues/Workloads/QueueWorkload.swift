@@ -98,7 +98,15 @@ package struct QueueWorkload: ServiceWorkload {
         if prng.chance(1, in: 8) { message.deduplicationID = "k\(prng.below(3))" }
         if prng.chance(2, in: 3) { message.options = jobOptions(&prng) }
         if prng.chance(1, in: 6) { message.options.ownBackoff = .zero }
+        if prng.chance(1, in: 4) { message.trace = trace(&prng) }
         return message
+    }
+
+    private func trace(_ prng: inout Prng) -> TraceContext? {
+        let id = String(prng.int(in: 1 << 60..<1 << 62), radix: 16)
+        var trace = TraceContext(parent: "00-\(id)\(id)-\(id)-01")
+        if prng.chance(1, in: 3) { trace?.state = "sim=\(id)" }
+        return trace
     }
 
     func jobOptions(_ prng: inout Prng) -> JobOptions {
