@@ -9,19 +9,6 @@ from reference_markdown import table
 
 Object = dict[str, Any]
 
-#: By the first part of an operation's ID. All other operations come under OTHERS.
-SECTIONS = {
-    "room": "Rooms",
-    "user": "Rooms",
-    "queue": "Queues",
-    "lock": "Locks",
-    "cache": "Cache",
-    "register": "Registers",
-    "batch": "Batches",
-    "bulk": "Batches",
-    "image": "Images",
-}
-OTHERS = "Cluster"
 INTRODUCTION = """\
 Every node serves this description at `/openapi.yaml`. The headings are the operation IDs that the
 libraries' `call` and `operation` take. In a name in a path, write a slash as `%2F`.
@@ -99,8 +86,6 @@ def meaning(name: str, schema: Object) -> str:
     for extension, words in RELATIONS.items():
         if others := schema.get(extension):
             sentences.append(f"{words} {either(list(map(literal, others)))}.")
-    if "default" in schema:
-        sentences.append(f"Default: {literal(schema['default'])}.")
     return " ".join(sentences)
 
 
@@ -195,13 +180,13 @@ def errors(api: Object) -> list[str]:
 
 
 def routes(api: Object) -> str:
-    sections: dict[str, list[str]] = {title: [] for title in [*SECTIONS.values(), OTHERS]}
+    sections: dict[str, list[str]] = {tag["name"]: [] for tag in api["tags"]}
     for path, methods in api["paths"].items():
         for method, call in methods.items():
             name = call["operationId"]
             notes = "".join(f" {note}" for key, note in NOTES.items() if call.get(key))
             heading = f"### {name}\n\n`{method.upper()} {path}`: {call['summary']}.{notes}\n"
-            title = SECTIONS.get(name.split(".")[0], OTHERS)
+            [title] = call["tags"]
             sections[title] += [heading, *request(call), *responses(call)]
     sections["Objects"] = list(objects(api))
     sections["Errors"] = errors(api)

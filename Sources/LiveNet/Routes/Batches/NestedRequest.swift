@@ -34,7 +34,8 @@ struct OperationList: Equatable, Sendable {
             "headers": .object([:])("Its header fields.").optional,
             "query": .object([:])("Parameters, besides those in the path.").optional,
             "idempotency_key": NestedRequest.key.schema.optional,
-        ], named: "Operation")
+        ], named: "Operation"
+    ).closed
 }
 
 /// One operation of a batch or bulk, as if it were a separate request.

@@ -188,7 +188,13 @@ extension FieldType<WallTime> {
         .time,
         "a date and time (RFC 3339), such as 2027-01-31T09:00:00Z or 2027-01-31T10:00:00+01:00"
     ) { raw throws(HTTPProblem) in
-        let text = try raw.text().withoutSurroundingSpace.asName.uppercased()
+        var text = try raw.text().withoutSurroundingSpace.asName.uppercased()
+        // `strftime` writes an offset as +0100, and so do generated Python clients.
+        if text.count >= 24, let sign = text.suffix(5).first, "+-".contains(sign),
+            !text.suffix(4).contains(":")
+        {
+            text.insert(":", at: text.index(text.endIndex, offsetBy: -2))
+        }
         let zone = text.dropFirst(19)
         guard let time = CivilTime.parse(text) else {
             let repaired = text.prefix(19) + String(zone.map { $0 == " " ? "+" : $0 })

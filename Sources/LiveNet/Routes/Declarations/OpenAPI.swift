@@ -11,7 +11,9 @@ public enum OpenAPI {
             introduction, "x-cluster-version: \(NodeConfiguration.newestVersion)",
             "x-error-statuses:",
         ]
-        lines += statuses.map { "  \($0): \($1.code)" }.sorted() + ["paths:"]
+        lines += statuses.map { "  \($0): \($1.code)" }.sorted() + ["tags:"]
+        lines += tags.map { "  - {name: \($0.name), description: \(Schema.literal($0.summary))}" }
+        lines.append("paths:")
         var paths: Set<String> = []
         for path in routes.map(\.path) where paths.insert(path).inserted {
             lines += ["  \(path):"] + routes.filter { $0.path == path }.flatMap(operation)
@@ -41,12 +43,27 @@ public enum OpenAPI {
             The length of a string counts its bytes in UTF-8, unless it has `x-unit`.
             A change with an unknown field is refused.
             Any JSON response may have `ignored`, which lists the request's fields that had no effect.
+            `x-default` is the value of an absent field. It is not a `default`, which generated clients
+            would send, even beside another name or place for the same field.
             `x-retry` says how a request is retried after a lost response: `repeat` it, use the same `key`,
             make a new `attempt`, or `never` retry it.
             `x-cluster-version` is the newest cluster version that this node supports.
         # An open node needs no token.
         security: [{bearer: []}, {}]
         """
+
+    /// Generated clients and the reference group the operations by these. `prefixes` are the first
+    /// parts of their IDs. The last tag has all other operations.
+    private static let tags: [(name: String, prefixes: [String], summary: String)] = [
+        ("Rooms", ["room", "user"], "Chat rooms, their messages and their users."),
+        ("Queues", ["queue"], "Jobs, schedules and sources."),
+        ("Locks", ["lock"], "Locks with leases and fences."),
+        ("Cache", ["cache"], "Values and counters that may expire."),
+        ("Registers", ["register"], "Strings with versions."),
+        ("Batches", ["batch", "bulk"], "Several operations in one request."),
+        ("Images", ["image"], "Resumable uploads, and downloads."),
+        ("Cluster", [], "Members, health, backups, repairs and revoked tokens."),
+    ]
 
     private static let clusterVersion = """
             ClusterVersion:
@@ -61,7 +78,9 @@ public enum OpenAPI {
 
     private static func operation(_ route: HTTPRoute) -> [String] {
         var lines = ["operationId: \(route.id)", "summary: \(Schema.literal(route.summary))"]
-        lines.append("x-retry: \(route.retry.rawValue)")
+        let prefix = String(route.id.prefix { $0 != "." })
+        let tag = tags.first { $0.prefixes.contains(prefix) } ?? tags[tags.count - 1]
+        lines += ["tags: [\(tag.name)]", "x-retry: \(route.retry.rawValue)"]
         if route.isShareable { lines.append("x-shareable: true") }
         let isPublic = HTTPRequest(method: route.method, target: route.path).isPublic
         if isPublic { lines.append("security: []") }
@@ -84,16 +103,22 @@ public enum OpenAPI {
     }
 
     private static func parameter(_ field: AnyField, in place: String) -> [String] {
-        [
+        let schema = schema(of: field)
+        return [
             "  - name: \(field.name)", "    in: \(place)", "    required: \(field.isRequired)",
-            "    description: \(Schema.literal(field.schema.description))",
-            "    schema: \(schema(of: field)("").text)",
+            "    description: \(Schema.literal(schema.description))",
+            "    schema: \(schema("").text)",
         ]
     }
 
     private static func schema(of field: AnyField) -> Schema {
         var schema = field.isRequired ? field.schema : field.schema.optional
-        if let text = field.defaultText { schema.keywords.append("default: \(text)") }
+        if let json = field.defaultText {
+            schema.keywords.append("x-default: \(json)")
+            let isWord = json.hasPrefix("\"") && json != "\"\""
+            let shown = isWord ? String(json.dropFirst().dropLast()) : json
+            schema = schema("\(schema.description) Default: `\(shown)`.")
+        }
         if let other = field.prerequisite { schema = schema.with("x-requires", [other.name]) }
         if let other = field.excluded ?? field.original, other.name != field.name {
             schema = schema.with("x-excludes", [other.name])
@@ -112,7 +137,8 @@ public enum OpenAPI {
                 "requestBody: {required: \(isRequired), content: {\(type): {schema: \(schema.text)\(example)}}}"
         }
         let fields = body.fields.filter(\.isDocumented)
-        let object = Schema.object(Schema.Properties(fields.map { ($0.name, schema(of: $0)) }))
+        let members = Schema.Properties(fields.map { ($0.name, schema(of: $0)) })
+        let object = Schema.object(members).closed
         return switch body {
         case .none: []
         case .ignored: ["x-ignores-body: true"]

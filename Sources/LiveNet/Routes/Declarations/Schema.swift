@@ -31,11 +31,13 @@ public struct Schema: Sendable {
     private var name: String?
     private var isNullable = false
     private var isOptional = false
+    private var isClosed = false
 
     public static let any = Schema()
     public static let string = Schema(type: "string")
     public static let boolean = Schema(type: "boolean")
-    public static let number = Schema(type: "number")
+    /// Without a format, generated clients use 32 bits.
+    public static let number = Schema(type: "number", keywords: ["format: double"])
     public static let integer = Schema(type: "integer", keywords: ["format: int64"])
     public static let time = Schema(type: "string", keywords: ["format: date-time"])
     /// A body that is not text.
@@ -76,6 +78,10 @@ public struct Schema: Sendable {
     /// The member may be absent.
     public var optional: Schema { setting(\.isOptional, true) }
 
+    /// An object in a request. Those in responses may gain members, which generated clients accept
+    /// only if the schema says so.
+    var closed: Schema { setting(\.isClosed, true) }
+
     public func with(_ keyword: String, _ value: some JSONValue) -> Schema {
         setting(\.keywords, keywords + ["\(keyword): \(Self.literal(value))"])
     }
@@ -106,13 +112,17 @@ public struct Schema: Sendable {
         let required = properties.requiredNames
         if !required.isEmpty { entries.append("required: [\(required.joined(separator: ", "))]") }
         let members = properties.all.map { "\($0.name): \($0.schema.text)" }
-        if !members.isEmpty { entries.append("properties: \(Self.mapping(members))") }
+        if !members.isEmpty {
+            entries.append("properties: \(Self.mapping(members))")
+            if !isClosed { entries.append("additionalProperties: true") }
+        }
         return Self.mapping(entries)
     }
 
     /// The definitions of the named objects in this schema.
     var components: [String] {
-        let own = name.map { ["\($0): \(Schema.object(properties).text)"] } ?? []
+        let definition = Schema.object(properties).setting(\.isClosed, isClosed)
+        let own = name.map { ["\($0): \(definition.text)"] } ?? []
         return own + (items + properties.all.map(\.schema)).flatMap(\.components)
     }
 

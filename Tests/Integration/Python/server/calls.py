@@ -65,7 +65,7 @@ def sample(schema: Object) -> Any:
         values = [[sample(schema.get("items", {}))]]
     else:
         values = [{} if "object" in types else f"name{next(_numbers)}"]
-    return next((each for each in values if each != schema.get("default")), values[0])
+    return next((each for each in values if each != schema.get("x-default")), values[0])
 
 
 def text_of(value: object) -> str:

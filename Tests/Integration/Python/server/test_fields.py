@@ -232,7 +232,7 @@ def prepared(route: Route, field: Field) -> Call:
 def valid_values(field: Field, usual: Any) -> list[Any]:
     schema, is_json = field.schema, field.location == "body"
     values = [usual, *schema.get("examples", []), *schema.get("enum", [])]
-    values += [schema[each] for each in ["default", "minimum", "maximum"] if each in schema]
+    values += [schema[each] for each in ["x-default", "minimum", "maximum"] if each in schema]
     # A string with examples has a syntax of its own, which a filler would not have.
     if "examples" not in schema:
         values += [sample(schema)] if isinstance(usual, str) else []

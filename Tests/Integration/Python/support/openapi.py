@@ -74,7 +74,7 @@ def _resolved(part: Any) -> Any:
     if reference := result.pop("$ref", None):
         *_, section, name = reference.split("/")
         return _resolved(description()["components"][section][name]) | result
-    return {"additionalProperties": False} | result if result.get("properties") else result
+    return result | {"additionalProperties": False} if result.get("properties") else result
 
 
 def record(port: int, exchange: Exchange) -> None:
