@@ -6,7 +6,8 @@ extension AllowedOrigins {
     /// The header fields of all responses to an allowed origin.
     static let fields: HTTPFields = [
         "Access-Control-Allow-Origin": "*", "Vary": "Origin",
-        "Access-Control-Expose-Headers": "ETag, Age, Retry-After, Location, WWW-Authenticate",
+        "Access-Control-Expose-Headers":
+            "ETag, Age, Retry-After, Location, WWW-Authenticate, Parley-TTL",
     ]
 
     /// The request headers that every route allows. The wildcard does not cover Authorization.

@@ -47,7 +47,7 @@ extension HTTPProblem {
     /// The members that some problems add.
     private static let extensions =
         BatchEdge.failure.properties + existingRoom.properties + LockEdge.deadlock.properties
-        + LockEdge.claims.properties + CacheEdge.miss.properties + definite.properties
+        + LockEdge.claims.properties + CacheShapes.miss.properties + definite.properties
     static let schema = Schema.object(shape.properties + extensions.optional, named: "Problem")
 
     public var response: HTTPResponse { response(with: Shape { _ in }, ()) }

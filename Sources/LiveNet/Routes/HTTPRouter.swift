@@ -182,6 +182,9 @@ public enum HTTPRouter {
         if var serviceRequest = try ServiceRoutes.match(request, target, into: read) {
             if let job = try QueueEdge.job(in: request.fields) { serviceRequest.job = job }
             try serviceRequest.readAttempt(in: request.fields)
+            if serviceRequest.service == CacheEdge.service, CacheEdge.prefersJSON(request.fields) {
+                serviceRequest.needsJSON = true
+            }
             guard !serviceRequest.isStaleRead else {
                 return .queryNode(.staleRead(serviceRequest))
             }

@@ -25,6 +25,10 @@ extension ServiceEdge {
     }
 
     public static func encode(answer: ServiceMessage, into out: inout [UInt8]) {
+        encodeBinary(answer: answer, into: &out)
+    }
+
+    static func encodeBinary(answer: ServiceMessage, into out: inout [UInt8]) {
         out.text(#"{"type":"#, name + "_answer")
         out.text(#","data":{"message":"#, hexString(answer.encoded()))
     }
@@ -39,11 +43,21 @@ extension ServiceEdge {
     }
 
     public static func encode(request: ServiceMessage, into out: inout [UInt8]) {
+        encodeBinary(request: request, into: &out)
+    }
+
+    static func encodeBinary(request: ServiceMessage, into out: inout [UInt8]) {
         out.text(#"{"type":"#, name)
         out.text(#","data":{"message":"#, hexString(request.encoded()))
     }
 
     public static func message(
+        _ type: String, _ reader: JSONReader
+    ) throws(ChatJSON.DecodeError) -> ServerMessage? {
+        try binaryMessage(type, reader)
+    }
+
+    static func binaryMessage(
         _ type: String, _ reader: JSONReader
     ) throws(ChatJSON.DecodeError) -> ServerMessage? {
         switch type {

@@ -57,6 +57,8 @@ public struct ResponseContext {
     public var indexes: [UInt64] = []
     /// The causes of errors that the node has found, by position in a bulk; 0 for other requests.
     public var causes: [Int: FailureCause] = [:]
+    /// The body must be JSON, because it is part of a bulk, or the client accepts nothing else.
+    public var needsJSON = false
     /// Counts a refusal that admission has not seen.
     public var onRefusal: (Limit) -> Void = { _ in }
     /// An array that the response's body may overwrite.

@@ -45,6 +45,9 @@ package struct StateSummary: Equatable, Sendable {
     /// False while an old log is replayed, whose state has no place for packs.
     package var mayEvict = true
     package var byteCount = 0
+    /// Cached values that the leader drops when room is short. They take space in memory and in
+    /// snapshots, but count toward no limit.
+    package var evictableValueBytes = 0
     package var snapshotExcess = 0
     /// The part of that which records calls and removals.
     package var recordBytes = 0

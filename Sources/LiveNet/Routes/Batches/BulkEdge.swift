@@ -117,6 +117,7 @@ public enum BulkEdge: ServiceEdge {
         in context: ResponseContext, to body: inout [UInt8]
     ) {
         var context = context
+        context.needsJSON = true
         var indexes = context.indexes[...]
         let causes = context.causes
         body.reserveCapacity(results.items.reduce(16) { $0 + 128 + ($1.message?.body.count ?? 0) })

@@ -31,6 +31,7 @@ public class AnyField: @unchecked Sendable {
     private(set) var activators: [AnyField] = []
     private(set) var isRequiredWithoutToken = false
     private(set) var isList = false
+    private(set) var hasPriorityOverEcho = false
 
     /// A field without a description is accepted, but not documented.
     var isDocumented: Bool { !schema.description.isEmpty }
@@ -67,6 +68,12 @@ public class AnyField: @unchecked Sendable {
     /// The field is required on a node that has no token to take it from.
     func requiredWithoutToken() -> Self {
         isRequiredWithoutToken = true
+        return self
+    }
+
+    /// A value in the query replaces the one in a response that is sent back as the body.
+    func overridesEcho() -> Self {
+        hasPriorityOverEcho = true
         return self
     }
 

@@ -64,7 +64,7 @@ public final class HTTPRoute: Sendable {
         {
             own + others.filter { other in isWanted && !own.contains { $0.name == other.name } }
         }
-        let isChange = method != .get && method != .head
+        let isChange = method != .get && method != .head && retry != .unchanged
         self.id = id
         self.method = method
         self.path = template
@@ -189,20 +189,22 @@ public enum HTTPBody: Sendable {
     case object([AnyField], example: String, repair: (@Sendable ([UInt8]) -> [UInt8]?)? = nil)
     /// Any JSON object, stored as is.
     case data(example: String)
-    /// Raw bytes of this media type.
+    /// Any bytes, stored as they are. They must have this media type.
+    case raw(String)
+    /// The same, but they are streamed.
     case bytes(String, isRequired: Bool)
 
     var fields: [AnyField] {
         switch self {
         case .optional(let fields), .object(let fields, _, _): fields
-        case .none, .ignored, .data, .bytes: []
+        case .none, .ignored, .data, .raw, .bytes: []
         }
     }
 
     var example: String? {
         switch self {
         case .object(_, let example, _), .data(let example): example
-        case .none, .ignored, .optional, .bytes: nil
+        case .none, .ignored, .optional, .raw, .bytes: nil
         }
     }
 }

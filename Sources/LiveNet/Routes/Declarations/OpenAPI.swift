@@ -145,6 +145,7 @@ public enum OpenAPI {
         case .optional: [line(object, isRequired: false)]
         case .object: [line(object)]
         case .data: ["x-body-is-data: true", line(object)]
+        case .raw(let type): [line(.bytes, type: type)]
         case .bytes(let type, let isRequired): [line(.bytes, type: type, isRequired: isRequired)]
         }
     }

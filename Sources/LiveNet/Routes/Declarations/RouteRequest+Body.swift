@@ -5,9 +5,15 @@ import Protocols
 extension RouteRequest {
     func readBody(of request: HTTPRequest, _ route: HTTPRoute) throws(HTTPProblem) {
         var body = request.body
+        if case .raw(let type) = route.body, request.fields.mediaType == type { return data = body }
         if body.first == 0xEF, body.starts(with: "\u{FEFF}".utf8) { body.removeFirst(3) }
         switch route.body {
         case .ignored: break
+        case .raw(let type):
+            throw HTTPProblem(
+                .unsupportedMediaType, "Another type",
+                "\(route.title) needs the Content-Type \(type), and a request of its own. Send JSON with POST."
+            )
         case .bytes(let type, _) where request.fields.mediaType == type:
             dataLength = request.fields["content-length"].flatMap { UInt64($0) } ?? 0
         case .bytes(let type, let isRequired):

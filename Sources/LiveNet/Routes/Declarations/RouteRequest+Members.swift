@@ -49,6 +49,13 @@ extension RouteRequest {
                 if index == nil, !isNull { unknown.append(name) }
             }
             guard let index, !isNull || fields[index].acceptsNull else { continue }
+            if place == .body, fields[index].hasPriorityOverEcho, has(fields[index]),
+                route.echoes.names(
+                    in: positions.map { member($0).name }, known: fields.map(\.memberName)
+                ).contains(name)
+            {
+                continue
+            }
             try add(
                 RawValue(field: fields[index], content: value, isParameter: index >= bodyFieldCount)
             )

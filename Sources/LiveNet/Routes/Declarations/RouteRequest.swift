@@ -34,7 +34,7 @@ public final class RouteRequest {
     private(set) var key = ""
     /// The second name in the path, for example the ID of a schedule; empty if the route has none.
     private(set) var item = ""
-    /// The JSON object of a route with `HTTPBody.data`.
+    /// The body of a route with `HTTPBody.data` or `HTTPBody.raw`.
     var data: [UInt8] = []
     /// The announced length of a body with `HTTPBody.bytes`, which is streamed later.
     var dataLength: UInt64 = 0

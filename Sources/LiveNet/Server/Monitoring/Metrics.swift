@@ -59,7 +59,12 @@ extension LiveNode {
             Metric(
                 "image_disk_writable", node.imageDiskReport.trouble == nil ? 1 : 0,
                 "0 while the node cannot write images."),
-            Metric("state_bytes", node.state.byteCount, "An estimate of the state in memory."),
+            Metric(
+                "state_bytes", node.state.byteCount,
+                "An estimate of the state in memory, without evictable values."),
+            Metric(
+                "evictable_bytes", node.state.services.evictableBytes,
+                "The memory of the cached values that may be evicted."),
             Metric(
                 "state_limit_bytes", settings.limits.stateBytes,
                 "The state size at which writes are refused."),

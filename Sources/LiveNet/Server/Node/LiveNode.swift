@@ -419,7 +419,9 @@ public final class LiveNode: PeerLinkOwner {
             if proposes, let next = node.deadline, next <= loop.now { step(.tick) }
             checkPools(now)
             if now - healthCheckedAt >= Health.period { checkHealth() }
-            if trimmer.isDue(now) { trimmer.check(stateBytes: withNode { $0.state.byteCount }) }
+            if trimmer.isDue(now) {
+                trimmer.check(stateBytes: withNode { $0.state.residentByteCount })
+            }
         }
         links.onDeadline(now)
         certificate?.check(now)

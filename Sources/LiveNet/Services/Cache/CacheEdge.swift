@@ -11,37 +11,46 @@ public enum CacheEdge: ServiceEdge {
     public static var service: UInt8 { Cache.number }
     public static var name: String { "cache" }
 
-    public static let routes = [
+    public static let routes = valueRoutes + manyRoutes
+
+    private static let valueRoutes = [
         HTTPRoute(
-            "cache.get", .get, "/cache/{key}", "Read a value", query: [isLoad],
+            "cache.get", .get, "/cache/{key}", "Read a value", query: [isLoad] + KeyFields.ofValue,
             headers: CommonFields.readConditions,
             responses: [
-                .ok("the value", value, headers: CommonFields.entityTag + CommonFields.age),
-                CommonFields.notModified, HTTPResponseSpec(404, "there is no value"),
-                CommonFields.conditionFailed,
+                .ok(
+                    "the value. Bytes come as they are, unless `Accept` names JSON",
+                    CacheShapes.value,
+                    headers: CommonFields.entityTag + CommonFields.age + lifetimeHeader
+                ).with(bytesType, .bytes),
+                CommonFields.notModified, noValue, CommonFields.conditionFailed,
             ], isShareable: true
         ) { ServiceMessage(Cache.self, $0.key, query: $0[isLoad] ? CacheQuery.load : .value) },
         HTTPRoute(
-            "cache.set", .post, "/cache/{key}", "Write a value", query: [lifetime, missVersion],
+            "cache.set", .post, "/cache/{key}", "Write a value", query: writeFields,
             headers: CommonFields.writeConditions,
-            body: .object([data], example: #"{"data": "any JSON value"}"#),
-            echoes: [value.schema],
-            responses: [
-                .ok("it is written", written, headers: CommonFields.entityTag),
-                CommonFields.conditionFailed,
-            ], isShareable: true
-        ) {
-            if let version = $0[missVersion] {
-                return .cache($0.key, .fill($0[data], missVersion: version, life: $0[lifetime]))
-            }
-            return .cache(
-                $0.key, .put($0[data], ifVersion: $0[CommonFields.ifMatch], life: $0[lifetime]))
+            body: .object([data, encoding], example: #"{"data": "any JSON value"}"#),
+            echoes: [CacheShapes.value.schema], responses: writeResponses, isShareable: true
+        ) { request throws(HTTPProblem) in
+            guard request[encoding] != nil else { return write(request[data], [], request) }
+            return write(try bytes(inBase64: request[data]), .binary, request)
         },
+        HTTPRoute(
+            "cache.set_bytes", .put, "/cache/{key}", "Write a value of bytes", query: writeFields,
+            headers: CommonFields.writeConditions, body: .raw(bytesType), responses: writeResponses
+        ) { write($0.data, .binary, $0) },
+        HTTPRoute(
+            "cache.touch", .patch, "/cache/{key}", "Change the lifetime of a value",
+            query: [lifetime],
+            responses: [
+                .ok("it is changed", CacheShapes.touched, headers: CommonFields.entityTag), noValue,
+            ], isShareable: true
+        ) { .cache($0.key, .touch(life: $0[lifetime])) },
         HTTPRoute(
             "cache.delete", .delete, "/cache/{key}", "Delete a value",
             headers: CommonFields.writeConditions,
             responses: [
-                .ok("there is no value now", deleted),
+                .ok("there is no value now", CacheShapes.deleted),
                 HTTPResponseSpec(404, "there was none"), CommonFields.conditionFailed,
             ], isShareable: true
         ) { .cache($0.key, .remove(ifVersion: $0[CommonFields.ifMatch])) },
@@ -49,31 +58,67 @@ public enum CacheEdge: ServiceEdge {
             "cache.invalidate", .post, "/cache/invalidate/{key}",
             "For clients of older systems: no copy is ever out of date here, so nothing is dropped",
             body: .ignored,
-            responses: [.ok("the copy is current", invalidated)]
+            responses: [.ok("the copy is current", CacheShapes.invalidated)]
         ) { ServiceMessage(Cache.self, $0.key, query: CacheQuery.invalidation) },
         HTTPRoute(
             "cache.increment", .post, "/cache/{key}/increment",
-            "Add to an integer; a missing value counts as 0", query: [amount, firstLifetime],
+            "Add to an integer; a missing value counts as 0",
+            query: [amount, firstLifetime, mustExist],
             responses: [
-                .ok("the new value", sum, headers: CommonFields.entityTag),
+                .ok("the new value", CacheShapes.sum, headers: CommonFields.entityTag),
                 HTTPResponseSpec(409, "the value is not an integer, or the sum would overflow"),
+                HTTPResponseSpec(412, "there is no value, despite `if_exists`"),
             ], isShareable: true
-        ) { .cache($0.key, .increment(by: $0[amount], life: $0[firstLifetime])) },
-        HTTPRoute(
-            "cache.list", .get, "/cache", "List the keys, without their values",
-            query: [CommonFields.after],
-            responses: [.ok("one page", page)]
-        ) { ServiceMessage(Cache.self, $0[CommonFields.after] ?? "", query: CacheQuery.list) },
+        ) {
+            .cache(
+                $0.key,
+                .increment(by: $0[amount], life: $0[firstLifetime], mustExist: $0[mustExist]))
+        },
     ]
 
+    private static let manyRoutes = [
+        HTTPRoute(
+            "cache.get_many", .post, "/cache", "Read many values at one instant",
+            body: .object([keys], example: #"{"keys": ["a", "b"]}"#),
+            responses: [.ok("the values", CacheShapes.values)], retry: .unchanged
+        ) { .cached(keys: $0[keys]) },
+        HTTPRoute(
+            "cache.list", .get, "/cache", "List the keys, without their values",
+            query: KeyFields.ofList,
+            responses: [.ok("one page", CacheShapes.page), KeyFields.tooManyKeys]
+        ) { request throws(HTTPProblem) in
+            let query = CacheQuery.list(try KeyFields.listing(request))
+            return ServiceMessage(Cache.self, request[KeyFields.prefix] ?? "", query: query)
+        },
+        HTTPRoute(
+            "cache.delete_prefix", .delete, "/cache", "Delete all values with a prefix, at once",
+            query: [prefix], responses: [.ok("they are deleted", CacheShapes.prefixDeleted)]
+        ) { .cache($0[prefix], .removePrefix) },
+    ]
+
+    // MARK: Fields
+
+    private static let bytesType = "application/octet-stream"
     private static let data = Field(
         required: "data", .json.null(means: Array("null".utf8)),
         "The value.")
+    private static let encoding = Field(
+        "encoding", .choice("base64"),
+        "Stores the bytes that `data` encodes, as in a batch or bulk.")
     private static let lifetimes = FieldType.seconds(Cache.minLifetime...Cache.maxLifetime)
     private static let lifetime = Field(
-        "ttl", lifetimes, "Seconds until the value expires. Without it, the value stays.")
+        "ttl", lifetimes, "Seconds until the value expires. Without it, the value stays."
+    ).overridesEcho()
     private static let firstLifetime = Field(
         "ttl", lifetimes, "Seconds until the value expires, unless it already has a lifetime.")
+    private static let keepsLifetime = Field(
+        "keep_ttl", .boolean, default: false,
+        "A value that has a lifetime keeps it. Otherwise `ttl` applies.")
+    private static let isEvictable = Field(
+        "evictable", .boolean, default: false,
+        "The value is only a copy, which the cluster drops when it needs the room.")
+    private static let mustExist = Field(
+        "if_exists", .boolean, default: false, "Succeeds only if there is a value.")
     private static let isLoad = Field(
         "load", .boolean, default: false,
         "You will compute a missing value, so a 404 has the `miss_version` with which to store it.")
@@ -83,78 +128,54 @@ public enum CacheEdge: ServiceEdge {
     ).excludes(CommonFields.ifMatch)
     private static let amount = Field(
         "by", .integer(Int.min...Int.max), default: 1, "The amount, which may be negative.")
+    private static let keys = Field(
+        required: "keys", .list(of: .reference, 1...Cache.maxKeysPerRead), "The keys to read.")
+    private static let prefix = Field(
+        required: "prefix", .reference, "The beginning of the keys. It must not be empty.")
+    private static let writeFields: [AnyField] = [
+        lifetime, keepsLifetime, isEvictable, mustExist, missVersion,
+    ]
 
-    private static let key = Schema.string("The key of the value.")
-    private static let expiry = Schema.number("Seconds until the value expires, if it does.")
-    private static let value = Shape<(key: String, value: CachedValue, isLocalRead: Bool)> {
-        $0.member("key", key) { $0.key }
-        $0.member("data", "The value.") { RawJSON(stored: $0.value.bytes) }
-        $0.member("source", "`cache (LRU)` if the node answered without asking another one.") {
-            $0.isLocalRead ? "cache (LRU)" : "database (cached for future)"
-        }
-        $0.member("cache_state", "Always `S`, for clients of older systems.") { _ in "S" }
-        $0.member("version", CommonFields.version) { $0.value.version }
-    }
-    static let miss = Shape<UInt64> {
-        $0.member("miss_version", "For a read with `load`: send it with the computed value.") { $0 }
-    }
-    private static let written = Shape<(key: String, data: RawJSON?, version: UInt64)> {
-        $0.status("data updated")
-        $0.member("key", key) { $0.key }
-        $0.member("new_data", "The value.") { $0.data }
-        $0.member("cache_state", "Always `M`, for clients of older systems.") { _ in "M" }
-        $0.member("version", CommonFields.version) { $0.version }
-    }
-    private static let sum = Shape<(key: String, sum: Int, version: UInt64, ttl: Interval?)> {
-        $0.member("key", key) { $0.key }
-        $0.member("data", "The sum.") { $0.sum }
-        $0.member("version", CommonFields.version) { $0.version }
-        $0.optional("ttl", expiry) { $0.ttl }
-    }
-    private static let page = Shape<(item: CachedKey, now: ClusterTime)> {
-        $0.member("key", key) { $0.item.key }
-        $0.member("version", CommonFields.version) { $0.item.version }
-        $0.member("bytes", "The size of the value.") { $0.item.byteCount }
-        $0.member("expires_in", expiry) { $0.item.end.map($0.now.until) }
-    }.page("values", "The keys, in order.")
-    private static let deleted = done("data deleted")
-    private static let invalidated = done("cache invalidated")
+    private static let lifetimeHeader: Schema.Properties = [
+        "Parley-TTL": .number("For bytes: seconds until the value expires, if it does.")
+    ]
+    private static let noValue = HTTPResponseSpec(404, "there is no value")
+    private static let writeResponses = [
+        .ok("it is written", CacheShapes.written, headers: CommonFields.entityTag),
+        CommonFields.conditionFailed,
+    ]
 
-    private static func done(_ status: String) -> Shape<String> {
-        Shape {
-            $0.status(status)
-            $0.member("key", key) { $0 }
-        }
+    private static func write(
+        _ value: [UInt8], _ kind: CacheOptions, _ request: RouteRequest
+    ) -> ServiceMessage {
+        var options = kind
+        if request[isEvictable] { options.insert(.evictable) }
+        if request[keepsLifetime] { options.insert(.keepsLifetime) }
+        if request[mustExist] { options.insert(.mustExist) }
+        let life = request[lifetime]
+        let command: CacheCommand =
+            if let version = request[missVersion] {
+                .fill(value, missVersion: version, life: life, options: options)
+            } else {
+                .put(value, ifVersion: request[CommonFields.ifMatch], life: life, options: options)
+            }
+        return .cache(request.key, command)
     }
 
-    public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
-        switch message.command(to: Cache.self) {
-        case .put(let value, let version, let lifetime)?:
-            HTTPRequest(
-                .post, "cache", message.key, query: ["ttl": lifetime.map(secondsText)],
-                body: body(with: value)
-            ).ifVersion(version)
-        case .fill(let value, let version, let lifetime)?:
-            HTTPRequest(
-                .post, "cache", message.key,
-                query: ["ttl": lifetime.map(secondsText), "miss_version": "\(version)"],
-                body: body(with: value))
-        case .remove(let version)?: HTTPRequest(.delete, "cache", message.key).ifVersion(version)
-        case .increment(let amount, let lifetime)?:
-            HTTPRequest(
-                .post, "cache", message.key, "increment",
-                query: ["by": "\(amount)", "ttl": lifetime.map(secondsText)])
-        case nil where message.body == CacheQuery.list.encoded():
-            HTTPRequest(.get, "cache", query: ["after": message.key.unlessEmpty])
-        case nil where message.body == CacheQuery.load.encoded():
-            HTTPRequest(.get, "cache", message.key, query: ["load": "true"])
-        case nil: HTTPRequest(.get, "cache", message.key)
-        }
+    private static func bytes(inBase64 json: [UInt8]) throws(HTTPProblem) -> [UInt8] {
+        guard json.first == UInt8(ascii: "\""),
+            let bytes = Base64.decode(JSONScanner.string(json[...]).utf8)
+        else { throw .invalid("data", "With encoding, data must be a string in Base64.") }
+        return bytes
     }
 
-    private static func body(with value: [UInt8]) -> [UInt8] {
-        Array("{\"data\":".utf8) + value + Array("}".utf8)
+    /// True if a client that reads bytes wants them in JSON, as one that is generated does.
+    static func prefersJSON(_ fields: HTTPFields) -> Bool {
+        fields.contains("accept")
+            && fields.tokens(of: "accept").contains { $0.hasPrefix("application/json") }
     }
+
+    // MARK: Responses
 
     private static func absent(_ key: String) -> HTTPProblem {
         HTTPProblem(.notFound, "No such key", "\(key) has no value.")
@@ -165,33 +186,75 @@ public enum CacheEdge: ServiceEdge {
         _ answer: ServiceMessage, in context: ResponseContext
     ) -> HTTPResponse {
         let key = answer.key
-        switch answer.answer(of: Cache.self) {
-        case .value(let value)?:
-            return Self.value.response((key, value, context.isLocalRead)).tagged(value.version)
+        let decoded = answer.answer(of: Cache.self)
+        switch decoded {
+        case .value(let value, let now)?
+        where value.options.contains(.binary) && !context.needsJSON:
+            return response(bytesOf: value, at: now)
+        case .value(let value, let now)?:
+            return CacheShapes.value.response(((key, value, now), context.isLocalRead))
+                .tagged(value.version)
+        case .values(let values, let now)?: return response(values, to: context.request, at: now)
         case .absent?: return absent(key).response
-        case .missed(let version)?: return absent(key).response(with: miss, version)
+        case .missed(let version)?: return absent(key).response(with: CacheShapes.miss, version)
         case .outdated?:
             let detail = "\(key) may have changed since it was read, so the value is not stored."
             return HTTPProblem(HTTPStatus(412), "Outdated value", detail).response
         case .written(let version)?:
-            let data = context.request.command(to: Cache.self)?.bytes.map { RawJSON($0) }
-            return written.response((key, data, version)).tagged(version)
-        case .removed?: return deleted.response(key)
+            let command = context.request.command(to: Cache.self)
+            let data = command?.options.contains(.binary) == true ? nil : command?.bytes
+            return CacheShapes.written.response((key, data.map { RawJSON($0) }, version))
+                .tagged(version)
+        case .touched(let version)?:
+            return CacheShapes.touched.response((key, version)).tagged(version)
+        case .removed?: return CacheShapes.deleted.response(key)
+        case .prefixRemoved?: return CacheShapes.prefixDeleted.response(key)
         case .changed(let version)?:
             let now = version == 0 ? "has no value" : "has version \(version)"
             return HTTPProblem(HTTPStatus(412), "Another version", "\(key) \(now).").response
                 .tagged(version)
-        case .current?: return invalidated.response(key)
+        case .current?: return CacheShapes.invalidated.response(key)
         case .list(let keys, let next, let time)?:
-            return page.response((keys.map { ($0, time) }, next))
+            let isFirst =
+                if case .list(let listing)? = query(context.request) { listing.after.isEmpty } else
+                { false }
+            return CacheShapes.page.response(
+                (keys.map { ($0, time) }, next, isFirst ? decoded?.index : nil))
+        case .tooManyKeys?: return KeyFields.tooManyKeysProblem.response
         case .incremented(let sum, let version, let lifetime)?:
-            return Self.sum.response((key, sum, version, lifetime)).tagged(version)
+            return CacheShapes.sum.response((key, sum, version, lifetime)).tagged(version)
         case .notInteger?:
             return HTTPProblem(.conflict, "Not an integer", "\(key) is not a 64-bit integer.")
                 .response
         case .overflow?:
             return HTTPProblem(.conflict, "Overflow", "The sum would not fit in 64 bits.").response
-        case nil: return HTTPProblem(.outcomeUnknown).response
+        case .evicted?, nil: return HTTPProblem(.outcomeUnknown).response
         }
+    }
+
+    private static let bytesFields: HTTPFields = [
+        "Content-Type": bytesType, "Cache-Control": "no-store", "X-Content-Type-Options": "nosniff",
+    ]
+
+    private static func response(bytesOf value: CachedValue, at now: ClusterTime) -> HTTPResponse {
+        var response = HTTPResponse(.ok, fields: bytesFields, body: value.bytes)
+        if let lifetime = CacheShapes.lifetime(of: value, at: now) {
+            response.fields.append("Parley-TTL", secondsText(lifetime))
+        }
+        return response.tagged(value.version)
+    }
+
+    private static func response(
+        _ values: [CachedValue?], to request: ServiceMessage, at now: ClusterTime
+    ) -> HTTPResponse {
+        guard case .values(let keys)? = query(request) else {
+            return HTTPProblem(.outcomeUnknown).response
+        }
+        let items = zip(keys, values).compactMap { key, value in value.map { (key, $0, now) } }
+        return CacheShapes.values.response((items, Array(keys.dropFirst(values.count))))
+    }
+
+    static func query(_ message: ServiceMessage) -> CacheQuery? {
+        message.isQuery ? try? CacheQuery(decoding: message.body) : nil
     }
 }

@@ -1,7 +1,7 @@
 import LiveCodecs
 import Protocols
 
-/// Registers over HTTP: `GET` and `PUT /registers/{key}`. The entity tag is the version.
+/// Registers over HTTP: `GET`, `PUT` and `DELETE /registers/{key}`. The entity tag is the version.
 ///
 /// ```
 /// PUT /registers/color  If-Match: "3"  {"value": "blue"}
@@ -9,19 +9,17 @@ import Protocols
 /// ```
 public enum RegisterEdge: ServiceEdge {
     public static var service: UInt8 { Registers.number }
-    /// Unused: registers have their own WebSocket message types.
     public static var name: String { "register" }
-    /// Registers can be read and replaced, but not deleted.
     public static let routes = [
         HTTPRoute(
-            "register.get", .get, "/registers/{key}", "Read a register",
+            "register.get", .get, "/registers/{key}", "Read a register", query: KeyFields.ofValue,
             headers: CommonFields.readConditions,
             responses: [
                 .ok("its value", read, headers: CommonFields.entityTag + CommonFields.age),
-                CommonFields.notModified, HTTPResponseSpec(404, "it was never written"),
+                CommonFields.notModified, HTTPResponseSpec(404, "it does not exist"),
                 CommonFields.conditionFailed,
             ], isShareable: true
-        ) { ServiceMessage(Registers.self, $0.key, query: Nothing()) },
+        ) { ServiceMessage(Registers.self, $0.key, query: .value) },
         HTTPRoute(
             "register.set", .put, "/registers/{key}", "Replace a register",
             headers: CommonFields.writeConditions,
@@ -31,6 +29,24 @@ public enum RegisterEdge: ServiceEdge {
                 CommonFields.conditionFailed,
             ],
             isShareable: true, handler: write),
+        HTTPRoute(
+            "register.delete", .delete, "/registers/{key}", "Delete a register",
+            headers: CommonFields.writeConditions,
+            responses: [
+                .ok("it is deleted", deleted), HTTPResponseSpec(404, "there was none"),
+                CommonFields.conditionFailed,
+            ], isShareable: true
+        ) {
+            ServiceMessage(
+                Registers.self, $0.key, command: .remove(ifVersion: $0[CommonFields.ifMatch]))
+        },
+        HTTPRoute(
+            "register.list", .get, "/registers", "List the registers, with their values",
+            query: KeyFields.ofList, responses: [.ok("one page", page), KeyFields.tooManyKeys]
+        ) { request throws(HTTPProblem) in
+            let query = RegisterQuery.list(try KeyFields.listing(request))
+            return ServiceMessage(Registers.self, request[KeyFields.prefix] ?? "", query: query)
+        },
     ]
 
     private static let sizeRule = "With its key, it has at most \(Registers.registerLimit) bytes."
@@ -45,6 +61,14 @@ public enum RegisterEdge: ServiceEdge {
         $0.member("key", registerName) { $0.key }
         $0.member("version", CommonFields.version) { $0.version }
     }
+    private static let deleted = Shape<String> { $0.member("key", registerName) { $0 } }
+    private static let page = read.watchablePage("registers", "The registers, in order.")
+
+    private static func listing(_ message: ServiceMessage) -> KeyListing? {
+        guard message.isQuery, case .list(let listing)? = try? RegisterQuery(decoding: message.body)
+        else { return nil }
+        return listing
+    }
 
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         func write(_ value: [UInt8]) -> HTTPRequest {
@@ -55,7 +79,11 @@ public enum RegisterEdge: ServiceEdge {
         return switch message.command(to: Registers.self) {
         case .set(let value)?: write(value)
         case .compareAndSet(let version, let value)?: write(value).ifVersion(version)
-        case nil: HTTPRequest(.get, "registers", message.key)
+        case .remove(let version)?:
+            HTTPRequest(.delete, "registers", message.key).ifVersion(version)
+        case nil:
+            listing(message).map { KeyFields.request(for: $0, of: message.key, at: "registers") }
+                ?? HTTPRequest(.get, "registers", message.key)
         }
     }
 
@@ -78,23 +106,30 @@ public enum RegisterEdge: ServiceEdge {
     public static func response(_ answer: ServiceMessage, in context: ResponseContext)
         -> HTTPResponse
     {
-        switch answer.answer(of: Registers.self) {
-        case .value(let content)? where content.version == 0:
-            return HTTPProblem(.notFound, "No such register", "\(answer.key) was never written.")
+        let decoded = answer.answer(of: Registers.self)
+        switch decoded {
+        case .value(RegisterValue())?, .absent?:
+            return HTTPProblem(.notFound, "No such register", "\(answer.key) does not exist.")
                 .response
         case .value(let content)?:
             return read.response((answer.key, content)).tagged(content.version)
         case .written(let version)?: return written.response((answer.key, version)).tagged(version)
         case .mismatch(let content)?:
-            let now = content.version == 0 ? "was never written" : "has version \(content.version)"
+            let now = content.version == 0 ? "does not exist" : "has version \(content.version)"
             return HTTPProblem(HTTPStatus(412), "Another version", "\(answer.key) \(now).")
                 .response.tagged(content.version)
+        case .removed?: return deleted.response(answer.key)
+        case .list(let registers, let next)?:
+            let index = listing(context.request)?.after == "" ? decoded?.index : nil
+            return page.response((registers.map { ($0.key, $0.content) }, next, index))
+        case .tooManyKeys?: return KeyFields.tooManyKeysProblem.response
         case nil: return HTTPProblem(.outcomeUnknown).response
         }
     }
 }
 
-/// Registers over WebSocket: `register_get`, `register_set` and `register_cas`.
+/// Registers over WebSocket: `register_get`, `register_set` and `register_cas`. Simulated clients
+/// also delete and list them, in the default messages.
 extension RegisterEdge {
     private static let keyField = Field(required: "key", .string, "")
     private static let expectedVersion = Field(required: "expected_version", .unsigned, "")
@@ -109,6 +144,7 @@ extension RegisterEdge {
         writeType("register_cas", [keyField, value, expectedVersion]) {
             .compareAndSet(expectedVersion: $0[expectedVersion], value: $1)
         },
+        binaryMessageType,
     ]
 
     private static func writeType(
@@ -138,6 +174,7 @@ extension RegisterEdge {
         case .written(let version)?:
             out.text(#"{"type":"register_written","data":{"#)
             written.appendMembers(of: (answer.key, version), to: &out)
+        case .removed?, .absent?, .list?, .tooManyKeys?: encodeBinary(answer: answer, into: &out)
         case nil:
             let error = RequestError.outcomeUnknown
             encode(failure: "\(error.explanation)", error, answer.key, into: &out)
@@ -164,6 +201,8 @@ extension RegisterEdge {
 
     public static func encode(request: ServiceMessage, into out: inout [UInt8]) {
         switch request.command(to: Registers.self) {
+        case .remove?: encodeBinary(request: request, into: &out)
+        case nil where listing(request) != nil: encodeBinary(request: request, into: &out)
         case nil: out.text(#"{"type":"register_get","data":{"key":"#, request.key)
         case .set(let value)?:
             out.text(#"{"type":"register_set","data":{"key":"#, request.key)
@@ -179,6 +218,7 @@ extension RegisterEdge {
         _ type: String, _ reader: JSONReader
     ) throws(ChatJSON.DecodeError) -> ServerMessage? {
         guard type.hasPrefix("register_") else { return nil }
+        if type == "register_answer" { return try binaryMessage(type, reader) }
         let key = reader.string("data", "key")
         if type == "register_error" {
             // There is no key if the request had none.

@@ -58,6 +58,7 @@ public struct ServiceRequest: Equatable, Sendable {
         var message: ServiceMessage
         let service: UInt8
         let waits: Bool
+        var needsJSON = false
         var extras: Box<Extras>?
     }
 
@@ -98,6 +99,11 @@ public struct ServiceRequest: Equatable, Sendable {
     public var unknownParameters: [String] { extras?.value.unknownParameters ?? [] }
     /// The operations of a bulk, or why they are invalid; empty for other requests.
     public var operations: [Result<ServiceRequest, HTTPProblem>] { extras?.value.operations ?? [] }
+    /// The client accepts only JSON, even for a value of bytes.
+    public var needsJSON: Bool {
+        get { fields.value.needsJSON }
+        set { fields.value.needsJSON = newValue }
+    }
     /// The job whose handler makes the request.
     public var job: JobLease? {
         get { extras?.value.job }

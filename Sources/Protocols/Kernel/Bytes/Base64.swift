@@ -6,22 +6,36 @@ public enum Base64 {
     /// Encodes with padding.
     public static func encode(_ bytes: [UInt8]) -> String {
         var text: [UInt8] = []
-        text.reserveCapacity((bytes.count + 2) / 3 * 4)
-        for start in stride(from: 0, to: bytes.count, by: 3) {
-            let part = bytes[start..<min(start + 3, bytes.count)]
-            let bits = part.reduce(0) { $0 << 8 | UInt32($1) } << UInt32(8 * (3 - part.count))
-            for position in 0..<4 {
-                text.append(
-                    position > part.count
-                        ? UInt8(ascii: "=") : digits[Int(bits >> UInt32(18 - 6 * position)) & 63])
+        append(bytes, to: &text)
+        return String(decoding: text, as: UTF8.self)
+    }
+
+    /// The same into a buffer.
+    public static func append(_ bytes: [UInt8], to text: inout [UInt8]) {
+        let digits = digits
+        text.append(atMost: (bytes.count + 2) / 3 * 4) { text in
+            for start in stride(from: 0, to: bytes.count, by: 3) {
+                let rest = bytes.count - start
+                let second = rest > 1 ? Int(bytes[start + 1]) : 0
+                let bits =
+                    Int(bytes[start]) << 16 | second << 8 | (rest > 2 ? Int(bytes[start + 2]) : 0)
+                text.put(byte: digits[bits >> 18])
+                text.put(byte: digits[bits >> 12 & 63])
+                text.put(byte: rest > 1 ? digits[bits >> 6 & 63] : UInt8(ascii: "="))
+                text.put(byte: rest > 2 ? digits[bits & 63] : UInt8(ascii: "="))
             }
         }
-        return String(decoding: text, as: UTF8.self)
     }
 
     /// Returns nil if a character is not in the alphabet. Padding is optional.
     public static func decode(_ text: some Collection<UInt8>) -> [UInt8]? {
+        decode(array: Array(text))
+    }
+
+    /// Not generic, so that it is optimized even if its caller is not.
+    private static func decode(array text: [UInt8]) -> [UInt8]? {
         var bytes: [UInt8] = []
+        bytes.reserveCapacity(text.count / 4 * 3 + 2)
         var bits: UInt32 = 0
         var count = 0
         for character in text where character != UInt8(ascii: "=") {

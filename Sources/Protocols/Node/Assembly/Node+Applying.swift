@@ -66,6 +66,7 @@ extension Node {
             if ReplicatedState.mayRevoke(report.changed) { endRevokedAccess() }
         }
         base.expireState()
+        evictIfNeeded()
     }
 
     private mutating func performEffects(charging charges: inout [Work.Charge]) {

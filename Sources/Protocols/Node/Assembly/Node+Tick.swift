@@ -49,6 +49,7 @@ extension Node {
             agents.queues.runPeriodicWork(&$0)
         }
         base.proposePending(before: base.now - base.configuration.limits.proposalRetry)
+        evictIfNeeded()
         base.detectFailures()
         base.checkForRollback()
         continueRetirements()

@@ -16,6 +16,10 @@ public enum Services {
         types[Int(request.service)]?.traits(ofEncoded: request) ?? CommandTraits(isValid: false)
     }
 
+    public static func reach(of request: ServiceMessage) -> KeyReach {
+        types[Int(request.service)]?.reach(of: request) ?? .key
+    }
+
     /// The first cluster version that supports the service.
     public static func since(_ service: UInt8) -> UInt32 { versions[Int(service)] }
 

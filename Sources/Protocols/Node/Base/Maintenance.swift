@@ -31,6 +31,8 @@ package struct Maintenance: Equatable, Sendable {
     var accessReport: UInt64?
     /// The number of the node's last `expireSessions` request.
     var expiry: UInt64?
+    /// The number of the node's last request that evicts cached values.
+    package var eviction: UInt64?
     /// When the leader must next propose `expireSessions`.
     var expiryAt: Instant?
     /// When to resume deferred work.

@@ -73,6 +73,10 @@ extension NodeBase {
             watchLoads.change(watch.caller, waiting: 1)
         }
         check(
+            "a change finds the watchers of its prefixes",
+            watches.prefixes.reduce(0) { $0 + $1.value }
+                == watches.table.count { $0.value.isPrefix })
+        check(
             "an ended watch is in no index",
             watches.byKey.count == watches.count && watches.deadlines.count == watches.count)
         check(

@@ -233,7 +233,7 @@ public struct NodeBase: Equatable, Sendable {
             case .restore(let snapshot): restore(snapshot)
             case .storage(let request):
                 stepStorage(.raftRequest(request))
-                let kept = state.byteCount + (restoration?.value.size ?? 0)
+                let kept = state.residentByteCount + (restoration?.value.size ?? 0)
                 if case .writeSnapshot = request, !configuration.limits.mayRestore(beside: kept) {
                     raft.evictIncomingChunks()
                 }

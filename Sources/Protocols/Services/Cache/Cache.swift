@@ -9,12 +9,11 @@
 /// Each node holds all values in memory. To answer without contacting the leader, a node needs a
 /// read lease, which the leader grants for 200 ms at a time; see `Leases`.
 public struct Cache: Service {
-    private var table = CacheTable()
-    private var removals = RecentRemovals()
+    var table = CacheTable()
+    var removals = RecentRemovals()
     /// The version of the last write; 0 under `OldRule.fenceAsCacheVersion`.
-    private var lastVersion: UInt64 = 0
-    /// The maximum number of keys in a list.
-    private var listLimit = StateLimits().cacheKeysPerPage
+    var lastVersion: UInt64 = 0
+    private(set) var pageLimits = PageLimits(StateLimits())
 
     public static let number: UInt8 = 5
     public static let name = "cache"
@@ -28,11 +27,14 @@ public struct Cache: Service {
     public static let maxValueBytes = 1 << 20
     public static let minLifetime = Interval.milliseconds(100)
     /// Applies only to values that expire.
-    public static let maxLifetime = Interval.seconds(366 * 24 * 3_600)
+    public static let maxLifetime = Interval.seconds(3_660 * 24 * 3_600)
+    /// The same without `ClusterFeature.cacheOptions`.
+    private static let earlierMaxLifetime = Interval.seconds(366 * 24 * 3_600)
+    public static let maxKeysPerRead = 1_000
 
     public init() {}
 
-    public mutating func configure(_ limits: StateLimits) { listLimit = limits.cacheKeysPerPage }
+    public mutating func configure(_ limits: StateLimits) { pageLimits = PageLimits(limits) }
 
     package mutating func shrinkBlocks(to length: Int) {
         table.shrinkBlocks(to: length)
@@ -40,15 +42,21 @@ public struct Cache: Service {
 
     package func checkInvariants(_ check: inout Invariants) {
         table.checkInvariants(&check, lastVersion: lastVersion > 0 ? lastVersion : .max)
-        removals.checkInvariants(&check, lastVersion: lastVersion)
+        removals.checkInvariants(&check)
+        check("a new miss follows all removals", removals.lastVersion <= lastVersion)
     }
 
     public var count: Int { table.count }
     public var byteCount: Int { table.byteCount }
+    public var evictableBytes: Int { table.evictableBytes }
     public var nominalByteCount: Int { table.nominalByteCount }
     /// Removals do not count against the state's limit, or deleting could fill a cluster.
-    public var snapshotExcess: Int { removals.snapshotBytes }
-    public var nextExpiry: ClusterTime? { table.nextExpiry }
+    public var snapshotExcess: Int {
+        removals.snapshotBytes + table.sweeps.count * PrefixSweep.snapshotBytes
+    }
+    public var nextExpiry: ClusterTime? {
+        earliest(table.nextExpiry, table.sweeps.first?.value.since)
+    }
 
     public subscript(key: String) -> CachedValue? { table[TextKey(key)] }
 
@@ -59,48 +67,63 @@ public struct Cache: Service {
         try ensure("data", bytes: bytes.count, atMost: maxValueBytes)
     }
 
-    /// A value must be JSON, and live long enough to be read.
+    /// A value must be JSON unless it is binary, and live long enough to be read.
     public static func checkAdmission(_ command: CacheCommand, for key: String) throws(FieldError) {
+        if case .evict = command { try ensure(false, "only the leader evicts") }
         if let life = command.life { try ensure("ttl", life, in: minLifetime...maxLifetime) }
-        guard let bytes = command.bytes else { return }
+        guard let bytes = command.bytes, !command.options.contains(.binary) else { return }
         try ensure(JSONSyntax.isValue(bytes), "data must be JSON")
     }
 
     /// True if the value was written or removed.
     public static func isSuccess(_ answer: CacheAnswer) -> Bool {
         switch answer {
-        case .written, .removed, .incremented: true
-        case .value, .absent, .changed, .current, .list, .notInteger, .overflow, .missed, .outdated:
+        case .written, .removed, .incremented, .touched, .prefixRemoved, .evicted: true
+        case .value, .absent, .changed, .current, .list, .notInteger, .overflow, .missed, .outdated,
+            .values, .tooManyKeys:
             false
         }
     }
 
     /// An unconditional `put` always succeeds; everything else depends on the current value.
     public func cannotFail(_ command: CacheCommand, of key: String, isFirst: Bool) -> Bool {
-        if case .put(_, nil, _) = command { return true }
-        if case .increment(let amount, _) = command {
-            guard let value = table[TextKey(key)] else { return isFirst }
+        let mustExist = command.options.contains(.mustExist)
+        switch command {
+        case .put(_, nil, _, _) where !mustExist: return true
+        case .increment(let amount, _, _):
+            guard let value = table[TextKey(key)] else { return isFirst && !mustExist }
             return isFirst && value.integer?.addingReportingOverflow(amount).overflow == false
+        // The removal of another key in the same batch may leave a fill in doubt. The last two
+        // succeed, but they leave the commands for other keys in doubt.
+        case .fill, .removePrefix, .evict: return false
+        case .put, .remove, .touch:
+            let version = table.version(of: TextKey(key))
+            if version == 0, mustExist || command.bytes == nil { return false }
+            return isFirst && command.expected ?? version == version
         }
-        // The removal of another key in the same batch may leave it in doubt.
-        if case .fill = command { return false }
-        let version = table.version(of: TextKey(key))
-        if case .remove = command, version == 0 { return false }
-        return isFirst && command.expected ?? version == version
     }
 
-    /// Removals are accepted even when the state is full.
+    /// Removals and new lifetimes are accepted even when the state is full.
     public static func traits(of command: CacheCommand) -> CommandTraits {
-        switch command {
-        case .put, .increment: CommandTraits()
-        case .remove: CommandTraits(growsState: false)
-        case .fill: CommandTraits(since: ClusterFeature.recentRemovals.version)
+        var traits =
+            switch command {
+            case .put, .increment: CommandTraits()
+            case .remove: CommandTraits(growsState: false)
+            case .fill: CommandTraits(since: ClusterFeature.recentRemovals.version)
+            case .touch, .removePrefix, .evict:
+                CommandTraits(growsState: false, since: ClusterFeature.cacheOptions.version)
+            }
+        let options = command.options
+        if !options.isEmpty || command.life ?? .zero > earlierMaxLifetime {
+            traits.since = ClusterFeature.cacheOptions.version
         }
+        traits.isEvictable = options.contains(.evictable)
+        return traits
     }
 
     public static func entrySharing(of command: CacheCommand) -> EntrySharing { .always }
 
-    /// Writes or removes a value, unless its version differs from the expected one.
+    /// Executes a command, unless the value's version differs from the expected one.
     public mutating func apply(
         _ command: CacheCommand, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<CacheAnswer> {
@@ -110,25 +133,53 @@ public struct Cache: Service {
             let version = table.version(of: key)
             guard version == expected else { return .done(.changed(version: version)) }
         }
-        switch command {
-        case .fill(_, let missVersion, _) where isOutdated(key, missedAt: missVersion):
-            return .done(.outdated)
-        case .put(let bytes, _, let lifetime), .fill(let bytes, _, let lifetime):
-            let version = nextVersion(entry)
-            let stamp = entry.calendarTime
-            table.set(key, CachedValue(bytes, version: version, end: lifetime.map { stamp + $0 }))
-            return .done(.written(version: version))
-        case .remove: return .done(remove(key, &entry))
-        case .increment(let amount, let lifetime):
-            return .done(increment(key, by: amount, lifetime: lifetime, &entry))
+        if command.options.contains(.mustExist), table.version(of: key) == 0 {
+            return .done(.changed(version: 0))
         }
+        switch command {
+        case .fill(_, let missVersion, _, _) where isOutdated(key, missedAt: missVersion):
+            return .done(.outdated)
+        case .put(let bytes, _, let lifetime, let options),
+            .fill(let bytes, _, let lifetime, let options):
+            return .done(put(bytes, to: key, lifetime: lifetime, options, &entry))
+        case .remove: return .done(remove(key, &entry))
+        case .increment(let amount, let lifetime, _):
+            return .done(increment(key, by: amount, lifetime: lifetime, &entry))
+        case .touch(let lifetime): return .done(touch(key, lifetime: lifetime, entry))
+        case .removePrefix: return .done(remove(prefix: key, &entry))
+        case .evict(let bytes): return .done(evict(keeping: bytes, &entry))
+        }
+    }
+
+    private mutating func put(
+        _ bytes: [UInt8], to key: TextKey, lifetime: Interval?, _ options: CacheOptions,
+        _ entry: inout AppliedEntry
+    ) -> CacheAnswer {
+        let stamp = entry.calendarTime
+        let kept = options.contains(.keepsLifetime) ? table[key]?.end : nil
+        let value = CachedValue(
+            bytes, version: nextVersion(entry), end: kept ?? lifetime.map { stamp + $0 },
+            options: options.intersection(.stored))
+        table.set(key, value)
+        return .written(version: value.version)
+    }
+
+    private mutating func touch(
+        _ key: TextKey, lifetime: Interval?, _ entry: borrowing AppliedEntry
+    ) -> CacheAnswer {
+        guard var value = table[key] else { return .absent }
+        let stamp = entry.calendarTime
+        value.end = lifetime.map { stamp + $0 }
+        table.set(key, value)
+        return .touched(version: value.version)
     }
 
     /// This cache cannot tell what followed a version that it has not issued, as after a restore.
     private func isOutdated(_ key: TextKey, missedAt version: UInt64) -> Bool {
         // A value that has ended is not among the removals until it is swept.
         if table.storedVersion(of: key) > version { return true }
-        return version > lastVersion || removals.mayContain(key, after: version)
+        return version > lastVersion || removals.version(of: key) > version
+            || removals.containsPrefix(of: key, after: version)
     }
 
     private mutating func remove(_ key: TextKey, _ entry: inout AppliedEntry) -> CacheAnswer {
@@ -142,7 +193,36 @@ public struct Cache: Service {
         return isPresent ? .removed(version: version) : .absent
     }
 
-    /// Removes a value, and outdates the misses before `version`. Every value must go this way.
+    /// Takes constant time: the values are only hidden, and `expire` sweeps them away.
+    private mutating func remove(prefix: TextKey, _ entry: inout AppliedEntry) -> CacheAnswer {
+        let version = nextVersion(entry)
+        removals.record(prefix: prefix, at: version, limit: entry.limits.cacheRemovals)
+        table.beginSweep(of: prefix, below: version, at: entry.calendarTime)
+        entry.work += Work.ordinary
+        return .prefixRemoved
+    }
+
+    private mutating func evict(keeping bytes: Int, _ entry: inout AppliedEntry) -> CacheAnswer {
+        var count = 0
+        while count < entry.limits.expiriesPerEntry, table.evictableBytes > bytes,
+            let key = table.oldestEvictableKey
+        {
+            count += 1
+            drop(key, &entry)
+        }
+        return .evicted(count: count)
+    }
+
+    /// Removes a value that no client has deleted.
+    private mutating func drop(_ key: TextKey, _ entry: inout AppliedEntry) {
+        entry.work += Work.item
+        // Only a miss from before the write is outdated, so old values push out no deletion.
+        discard(key, at: table.storedVersion(of: key), entry)
+        entry.changed.append(ServiceKey(Self.number, key))
+    }
+
+    /// Removes a value, and outdates the misses before `version`. Every value must go this way,
+    /// unless the removal of its prefix has been recorded.
     private mutating func discard(
         _ key: TextKey, at version: UInt64, _ entry: borrowing AppliedEntry
     ) {
@@ -158,6 +238,7 @@ public struct Cache: Service {
         let stamp = entry.calendarTime
         var sum = amount
         var end = lifetime.map { stamp + $0 }
+        var options: CacheOptions = []
         // An expired value that is not removed yet must not swallow a count of the next window.
         if let value = table[key], value.end.map({ $0 > stamp }) ?? true {
             guard let result = value.integer?.addingReportingOverflow(amount) else {
@@ -165,10 +246,12 @@ public struct Cache: Service {
             }
             guard !result.overflow else { return .overflow }
             sum = result.partialValue
+            options = value.options
             if value.end != nil || !entry.version.supports(.lifetimeByIncrement) { end = value.end }
         }
         let version = nextVersion(entry)
-        table.set(key, CachedValue(Array(String(sum).utf8), version: version, end: end))
+        table.set(
+            key, CachedValue(Array(String(sum).utf8), version: version, end: end, options: options))
         return .incremented(sum, version: version, life: end.map { $0 - stamp })
     }
 
@@ -180,138 +263,23 @@ public struct Cache: Service {
         return lastVersion
     }
 
-    /// Removes the values that are due, in the order of their expiry and then of their keys.
+    /// Removes the values that are due, in the order of their expiry and then of their keys. Then
+    /// continues the sweeps of removed prefixes.
     public mutating func expire(_ entry: inout AppliedEntry) {
         var budget = entry.limits.expiriesPerEntry
-        while budget > 0, let end = nextExpiry, end <= entry.calendarTime,
+        while budget > 0, let end = table.nextExpiry, end <= entry.calendarTime,
             let key = table.nextExpiringKey
         {
             budget -= 1
-            entry.work += Work.item
-            // Only a miss from before the write is outdated, so old values push out no deletion.
-            discard(key, at: table.storedVersion(of: key), entry)
-            entry.changed.append(ServiceKey(Self.number, key))
+            drop(key, &entry)
         }
+        table.sweep(&entry)
     }
 
     public mutating func hide(endedBy time: ClusterTime) { table.hide(endedBy: time) }
 
-    /// True if the key's value has ended, but is not removed yet.
+    /// True if the key's value has ended or its prefix was removed, but it is still stored.
     package func hides(_ key: String) -> Bool {
         table.version(of: TextKey(key)) != table.storedVersion(of: TextKey(key))
-    }
-
-    // MARK: - Queries
-
-    public static func isList(_ query: CacheQuery) -> Bool { query == .list }
-
-    /// A cluster that records no removals cannot promise anything about a miss.
-    public static func downgrade(_ query: ServiceMessage, to version: UInt32) -> ServiceMessage {
-        let isLoad = (try? CacheQuery(decoding: query.body)) == .load
-        return isLoad && !version.supports(.recentRemovals) ? .cached(query.key) : query
-    }
-
-    public func answer(_ query: CacheQuery, of key: String, at time: ClusterTime) -> CacheAnswer {
-        switch query {
-        case .value: return self[key].map { .value($0) } ?? .absent
-        case .load: return self[key].map { .value($0) } ?? .missed(version: lastVersion)
-        case .invalidation: return .current
-        case .list:
-            var keys: [CachedKey] = []
-            // Hidden values count toward the limit, since there may be millions.
-            for (count, (key, value)) in table.elements(from: TextKey(key)).enumerated() {
-                guard count < listLimit else { return .list(keys, next: key.text, at: time) }
-                if !table.hides(value.end) { keys.append(CachedKey(key.text, value)) }
-            }
-            return .list(keys, next: nil, at: time)
-        }
-    }
-
-    /// Only an increment answers with the value.
-    public func quotesErasedData(_ answer: ServiceMessage) -> Bool {
-        guard case .incremented(_, let version, _)? = answer.answer(of: Cache.self) else {
-            return false
-        }
-        return self[answer.key]?.version != version
-    }
-
-    /// Saves the copy of a value that `answer(_:of:at:)` would make.
-    public func answer(encoded query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
-        guard let decoded = try? CacheQuery(decoding: query.body) else { return nil }
-        if decoded == .value { return table.encodedAnswer(for: TextKey(query.key)) }
-        return answer(decoded, of: query.key, at: time).encoded()
-    }
-
-    // MARK: - Snapshots
-
-    /// The first byte of a part.
-    private enum PartKind: UInt8 {
-        case value = 1
-        case lastVersion
-        case removalFloor
-        case removal
-    }
-
-    /// Writes the last version and the removals if there are any, then the values in key order.
-    public struct Parts: SnapshotParts {
-        fileprivate var lastVersion: UInt64?
-        fileprivate var removalFloor: UInt64?
-        fileprivate var removals: OrderedMap<RecentRemovals.Record, Nothing>.Iterator
-        fileprivate var values: MergedIterator<TextKey, CachedValue>
-
-        public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
-            if let version = lastVersion.take() {
-                writer.item { $0.write(kind: PartKind.lastVersion.rawValue, version) }
-                return true
-            }
-            if let floor = removalFloor.take() {
-                writer.item { $0.write(kind: PartKind.removalFloor.rawValue, floor) }
-                return true
-            }
-            if let record = removals.next()?.key {
-                writer.item {
-                    $0.write(kind: PartKind.removal.rawValue, record.first, record.second)
-                }
-                return true
-            }
-            guard let (key, value) = values.next() else { return false }
-            writer.item { $0.write(kind: PartKind.value.rawValue, key.text, value) }
-            return true
-        }
-    }
-
-    public func makeParts() -> Parts {
-        Parts(
-            lastVersion: lastVersion > 0 ? lastVersion : nil,
-            removalFloor: removals.floor > 0 ? removals.floor : nil,
-            removals: removals.records.makeIterator(), values: table.elements(from: .lowest))
-    }
-
-    /// Restores the next part. Keys must arrive in ascending order.
-    public mutating func restore(
-        _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
-    ) throws(DecodeError) {
-        if kind == PartKind.lastVersion.rawValue, lastVersion == 0, count == 0 {
-            lastVersion = try reader.stream.read()
-            guard lastVersion > 0 else { throw .malformed }
-            return
-        }
-        guard kind == PartKind.value.rawValue else { return try restoreRemoval(kind, &reader) }
-        let key = TextKey(try reader.stream.read())
-        guard table.isAfterLast(key) else { throw .malformed }
-        let value: CachedValue = try reader.stream.read()
-        table.set(key, value)
-    }
-
-    private mutating func restoreRemoval(
-        _ kind: UInt8, _ reader: inout SnapshotReader
-    ) throws(DecodeError) {
-        let version: UInt64 = try reader.stream.read()
-        guard version <= lastVersion, count == 0 else { throw .malformed }
-        switch PartKind(rawValue: kind) {
-        case .removalFloor?: try removals.restore(floor: version)
-        case .removal?: try removals.restore(Pair(version, try reader.stream.read() as UInt64))
-        default: throw .malformed
-        }
     }
 }

@@ -1,203 +1,172 @@
-/// A command to one value of the cache.
+/// A command to the cache.
 public enum CacheCommand: Wire {
     /// Replaces a value; without `life` it does not expire. With `ifVersion`, only if the
     /// value has that version; 0 means absent.
-    case put([UInt8], ifVersion: UInt64?, life: Interval?)
+    case put([UInt8], ifVersion: UInt64?, life: Interval?, options: CacheOptions = [])
     /// Removes a value; with `ifVersion`, only if it has that version.
     case remove(ifVersion: UInt64?)
-    /// Adds to an integer. A missing value counts as 0. `life` applies unless the value has an end.
-    case increment(by: Int, life: Interval?)
+    /// Adds to an integer. A missing value counts as 0, unless it `mustExist`. `life` applies unless
+    /// the value has an end.
+    case increment(by: Int, life: Interval?, mustExist: Bool = false)
     /// Stores a value that was computed after `CacheAnswer.missed`, unless the key may have changed
     /// since.
-    case fill([UInt8], missVersion: UInt64, life: Interval?)
+    case fill([UInt8], missVersion: UInt64, life: Interval?, options: CacheOptions = [])
+    /// Replaces the lifetime of a value, and keeps its version.
+    case touch(life: Interval?)
+    /// Removes all values whose keys begin with the command's key.
+    case removePrefix
+    /// Removes the evictable values that were written first, until the rest takes at most this many
+    /// bytes, or `StateLimits.expiriesPerEntry` are gone. Only a leader proposes it.
+    case evict(keeping: Int)
 
     /// The value that it writes, unless that depends on the current one.
     public var bytes: [UInt8]? {
         switch self {
-        case .put(let bytes, _, _), .fill(let bytes, _, _): bytes
-        case .remove, .increment: nil
+        case .put(let bytes, _, _, _), .fill(let bytes, _, _, _): bytes
+        case .remove, .increment, .touch, .removePrefix, .evict: nil
         }
     }
 
-    var life: Interval? {
+    public var life: Interval? {
         switch self {
-        case .put(_, _, let life), .increment(_, let life), .fill(_, _, let life): life
-        case .remove: nil
+        case .put(_, _, let life, _), .increment(_, let life, _), .fill(_, _, let life, _),
+            .touch(let life):
+            life
+        case .remove, .removePrefix, .evict: nil
+        }
+    }
+
+    public var options: CacheOptions {
+        switch self {
+        case .put(_, _, _, let options), .fill(_, _, _, let options): options
+        case .increment(_, _, let mustExist): mustExist ? .mustExist : []
+        case .remove, .touch, .removePrefix, .evict: []
         }
     }
 
     /// The version that the value must have.
     var expected: UInt64? {
         switch self {
-        case .put(_, let version, _), .remove(let version): version
-        case .increment: nil
+        case .put(_, let version, _, _), .remove(let version): version
+        case .increment, .touch, .removePrefix, .evict: nil
         case .fill: 0
         }
     }
 
+    /// The first byte of `removePrefix`.
+    static let removePrefixKind: UInt8 = 8
+
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .put(let value, let version, let life): writer.write(kind: 0, version, life, value)
+        case .put(let value, let version, let life, let options) where options.isEmpty:
+            writer.write(kind: 0, version, life, value)
         case .remove(let version): writer.write(kind: 1, version)
-        case .increment(let amount, let life): writer.write(kind: 2, amount, life)
-        case .fill(let value, let version, let life): writer.write(kind: 3, version, life, value)
+        case .increment(let amount, let life, let mustExist):
+            writer.write(kind: mustExist ? 5 : 2, amount, life)
+        case .fill(let value, let version, let life, let options) where options.isEmpty:
+            writer.write(kind: 3, version, life, value)
+        case .put(let value, let version, let life, let options):
+            writer.write(kind: 4, options, version, life, value)
+        case .fill(let value, let version, let life, let options):
+            writer.write(kind: 6, options, version, life, value)
+        case .touch(let life): writer.write(kind: 7, life)
+        case .removePrefix: writer.write(byte: Self.removePrefixKind)
+        case .evict(let bytes): writer.write(kind: 9, bytes)
         }
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        switch try reader.byte() {
-        case 0:
+        let kind = try reader.byte()
+        var options: CacheOptions = []
+        if kind == 4 || kind == 6 {
+            options = try reader.read()
+            guard !options.isEmpty else { throw .malformed }
+        }
+        switch kind {
+        case 0, 4:
             let version: UInt64? = try reader.read()
             let life: Interval? = try reader.read()
-            self = .put(try reader.read(), ifVersion: version, life: life)
+            self = .put(try reader.read(), ifVersion: version, life: life, options: options)
         case 1: self = .remove(ifVersion: try reader.read())
-        case 2: self = .increment(by: try reader.read(), life: try reader.read())
-        case 3:
+        case 2, 5:
+            self = .increment(by: try reader.read(), life: try reader.read(), mustExist: kind == 5)
+        case 3, 6:
             let version: UInt64 = try reader.read()
             let life: Interval? = try reader.read()
-            self = .fill(try reader.read(), missVersion: version, life: life)
+            self = .fill(try reader.read(), missVersion: version, life: life, options: options)
+        case 7: self = .touch(life: try reader.read())
+        case Self.removePrefixKind: self = .removePrefix
+        case 9: self = .evict(keeping: try reader.read())
         default: throw .malformed
         }
+    }
+}
+
+/// The options of a write. The value keeps the `stored` ones until it is replaced.
+public struct CacheOptions: OptionSet, Wire {
+    public let rawValue: UInt8
+
+    /// The value is only a copy, which the cluster may drop to make room.
+    public static let evictable = Self(rawValue: 1)
+    /// The value is any bytes, and not JSON.
+    public static let binary = Self(rawValue: 2)
+    /// The write's lifetime applies only unless the value has one.
+    public static let keepsLifetime = Self(rawValue: 4)
+    /// The write fails if there is no value.
+    public static let mustExist = Self(rawValue: 8)
+
+    public static let stored: Self = [.evictable, .binary]
+
+    public init(rawValue: UInt8) { self.rawValue = rawValue }
+
+    public func write(to writer: inout ByteWriter) { writer.write(byte: rawValue) }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        rawValue = try reader.byte()
+        guard rawValue < 16 else { throw .malformed }
     }
 }
 
 /// A query about the cache.
-public enum CacheQuery: UInt8, WireCase {
+public enum CacheQuery: Wire {
     /// The value of a key.
-    case value = 0
+    case value
     /// For clients of legacy systems, which invalidate copies explicitly. Always answers `current`,
     /// because no node has a stale value.
-    case invalidation = 1
-    /// The keys in order, starting at this key.
-    case list = 2
+    case invalidation
+    /// The keys that begin with the query's key.
+    case list(KeyListing)
     /// The value of a key, for a client that computes it if it is `missed`.
-    case load = 3
-}
+    case load
+    /// The values of several keys, of which the first is the query's key.
+    case values([String])
 
-/// The result of a command or a query.
-public enum CacheAnswer: Wire {
-    case value(CachedValue)
-    case absent
-    /// The value was written with this version.
-    case written(version: UInt64)
-    /// The value was removed. This version is greater than those of all earlier writes.
-    case removed(version: UInt64)
-    /// Nothing was done, because the value has this version instead of the expected one; 0 means
-    /// absent.
-    case changed(version: UInt64)
-    /// No node has a stale value.
-    case current
-    /// Keys in order, as of the time `at`. `next` is the first that did not fit.
-    case list([CachedKey], next: String?, at: ClusterTime)
-    /// The value is now this integer, and expires after `life`.
-    case incremented(Int, version: UInt64, life: Interval?)
-    /// Nothing was added, because the value is not a 64-bit integer.
-    case notInteger
-    /// Nothing was added, because the sum would not be a 64-bit integer.
-    case overflow
-    /// There is no value, and every later change of the cache has a greater version.
-    case missed(version: UInt64)
-    /// Nothing was stored, because the key may have been removed since the miss.
-    case outdated
-
-    /// The first byte of `value`.
-    static let valueKind: UInt8 = 0
+    /// The first bytes of `list` and `values`.
+    static let listKind: UInt8 = 2
+    static let valuesKind: UInt8 = 4
 
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .value(let value): writer.write(kind: Self.valueKind, value)
-        case .absent: writer.write(byte: 1)
-        case .written(let version): writer.write(kind: 2, version)
-        case .removed(let version): writer.write(kind: 3, version)
-        case .changed(let version): writer.write(kind: 4, version)
-        case .current: writer.write(byte: 5)
-        case .list(let keys, let next, let time): writer.write(kind: 6, keys, next, time)
-        case .incremented(let sum, let version, let life): writer.write(kind: 7, sum, version, life)
-        case .notInteger: writer.write(byte: 8)
-        case .overflow: writer.write(byte: 9)
-        case .missed(let version): writer.write(kind: 10, version)
-        case .outdated: writer.write(byte: 11)
+        case .value: writer.write(byte: 0)
+        case .invalidation: writer.write(byte: 1)
+        case .list(let listing): writer.write(kind: Self.listKind, listing)
+        case .load: writer.write(byte: 3)
+        case .values(let keys): writer.write(kind: Self.valuesKind, keys)
         }
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
-        case Self.valueKind: self = .value(try reader.read())
-        case 1: self = .absent
-        case 2: self = .written(version: try reader.read())
-        case 3: self = .removed(version: try reader.read())
-        case 4: self = .changed(version: try reader.read())
-        case 5: self = .current
-        case 6: self = .list(try reader.read(), next: try reader.read(), at: try reader.read())
-        case 7: self = try reader.read(Self.incremented)
-        case 8: self = .notInteger
-        case 9: self = .overflow
-        case 10: self = .missed(version: try reader.read())
-        case 11: self = .outdated
+        case 0: self = .value
+        case 1: self = .invalidation
+        case Self.listKind: self = .list(try reader.read())
+        case 3: self = .load
+        case Self.valuesKind:
+            let keys: [String] = try reader.read()
+            guard (1...Cache.maxKeysPerRead).contains(keys.count) else { throw .malformed }
+            self = .values(keys)
         default: throw .malformed
         }
-    }
-}
-
-/// A value with its version.
-public struct CachedValue: ExpiringValue {
-    public var bytes: [UInt8]
-    /// Identifies the write. Every later write to the cache has a greater version, even after a
-    /// removal.
-    public var version: UInt64
-    /// When the value expires; nil if it does not.
-    public var end: ClusterTime?
-
-    /// The nominal size; see `Service.nominalByteCount`.
-    public var weight: Int { Self.nominalOverhead + bytes.count }
-
-    static let nominalOverhead = 160
-
-    /// The value if it is a 64-bit integer, whose text has at most 20 bytes.
-    var integer: Int? { bytes.count <= 20 ? Int(String(decoding: bytes, as: UTF8.self)) : nil }
-
-    public init(_ bytes: [UInt8], version: UInt64, end: ClusterTime? = nil) {
-        self.bytes = bytes
-        self.version = version
-        self.end = end
-    }
-
-    public func write(to writer: inout ByteWriter) {
-        writer.write(fields: version, end, bytes)
-    }
-
-    public init(from reader: inout ByteReader) throws(DecodeError) {
-        version = try reader.read()
-        end = try reader.read()
-        bytes = try reader.read()
-    }
-}
-
-/// An entry in a list of keys, without the value's bytes.
-public struct CachedKey: Wire {
-    public var key: String
-    public var version: UInt64
-    /// The length of the value.
-    public var byteCount: Int
-    /// When the value expires; nil if it does not.
-    public var end: ClusterTime?
-
-    public init(_ key: String, _ value: CachedValue) {
-        self.key = key
-        version = value.version
-        byteCount = value.bytes.count
-        end = value.end
-    }
-
-    public func write(to writer: inout ByteWriter) {
-        writer.write(fields: key, version, byteCount, end)
-    }
-
-    public init(from reader: inout ByteReader) throws(DecodeError) {
-        key = try reader.read()
-        version = try reader.read()
-        byteCount = try reader.read()
-        end = try reader.read()
     }
 }
 
@@ -208,5 +177,9 @@ extension ServiceMessage {
 
     public static func cached(_ key: String) -> ServiceMessage {
         ServiceMessage(Cache.self, key, query: CacheQuery.value)
+    }
+
+    public static func cached(keys: [String]) -> ServiceMessage {
+        ServiceMessage(Cache.self, keys.first ?? "", query: CacheQuery.values(keys))
     }
 }

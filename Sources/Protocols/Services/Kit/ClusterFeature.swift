@@ -18,6 +18,11 @@ public struct ClusterFeature: Sendable {
     public static let recentRemovals = Self(version: 29)
     /// An increment gives its lifetime to an existing value that has none.
     public static let lifetimeByIncrement = Self(version: 29)
+    /// Cached values can be bytes or evictable, live for years, get a new lifetime alone, and be
+    /// removed by prefix. A write can keep a lifetime, or require a value.
+    public static let cacheOptions = Self(version: 29)
+    /// Registers can be deleted.
+    public static let registerRemoval = Self(version: 29)
     /// A result may be as large as a job, and stays briefly without `keep`. A kept job whose result
     /// cannot be stored becomes a dead letter.
     public static let reliableResults = Self(version: 29)

@@ -35,6 +35,9 @@ public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     /// An estimate of the memory in use. It must depend only on the state and on which blocks are
     /// evicted, and be 0 before the first command.
     var byteCount: Int { get }
+    /// The memory of what the service may drop to make room. It is not part of `byteCount`, so it
+    /// counts toward no limit. Defaults to 0.
+    var evictableBytes: Int { get }
     /// The size that goes into the digest that members compare. Its formula must never change,
     /// whereas `byteCount` follows the layout in memory. Defaults to `byteCount`.
     var nominalByteCount: Int { get }
@@ -89,6 +92,11 @@ public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     /// Whether the query lists all items. Its key is then not a name, but may be where the list
     /// starts.
     static func isList(_ query: Query) -> Bool
+    /// The keys that a command or query is about. Defaults to its own key.
+    static func reach(of request: ServiceMessage) -> KeyReach
+    /// What a client sends back to wait until this encoded answer to a query changes. By default,
+    /// and for nil, that is a digest of the whole answer.
+    static func index(of answer: [UInt8]) -> UInt64?
     /// Whether the query shows data that permission to read does not cover. Defaults to false.
     static func requiresWriteAccess(_ query: Query) -> Bool
     /// Throws for a command that no correct client sends. Such a command never reaches the log.
@@ -141,7 +149,10 @@ extension Service {
     public static var scope: String { name }
     public static var since: UInt32 { 0 }
     public var nominalByteCount: Int { byteCount }
+    public var evictableBytes: Int { 0 }
     public var snapshotExcess: Int { 0 }
+    public static func reach(of request: ServiceMessage) -> KeyReach { .key }
+    public static func index(of answer: [UInt8]) -> UInt64? { nil }
     public static var keepsRecords: Bool { false }
     public static func downgrade(_ query: ServiceMessage, to _: UInt32) -> ServiceMessage { query }
     public static var allowsLocalReads: Bool { false }
@@ -197,6 +208,8 @@ public struct CommandTraits: Equatable, Sendable {
     package var isRead = false
     /// The command has data that is stored if there is room, and that the node drops otherwise.
     package var growsIfRoom = false
+    /// What it adds counts as `Service.evictableBytes`.
+    package var isEvictable = false
     /// The node completes the command before it proposes it: from its clock, its limits or the token.
     package var needsResolving = false
     /// See `Service.requiresWriteAccess`.

@@ -18,7 +18,7 @@ public protocol ServiceBytes: Equatable, Sendable {
 
 /// The properties of a `Service` that the base reads after each change.
 public struct ServiceSummary: Sendable {
-    package var byteCount = 0, nominalByteCount = 0, snapshotExcess = 0
+    package var byteCount = 0, nominalByteCount = 0, evictableBytes = 0, snapshotExcess = 0
     package var payloadSizes = BlockSizes()
     package var nextExpiry: ClusterTime?
     package var followsRooms = false
@@ -38,6 +38,7 @@ extension Service {
     public var summary: ServiceSummary {
         ServiceSummary(
             byteCount: byteCount, nominalByteCount: nominalByteCount,
+            evictableBytes: evictableBytes,
             snapshotExcess: snapshotExcess, payloadSizes: payloadSizes, nextExpiry: nextExpiry,
             followsRooms: followsRooms)
     }

@@ -61,9 +61,13 @@ public struct StateLimits: Equatable, Sendable {
     public var lockOwnersPerQuery = 100
     /// The maximum number of locks in a list.
     public var locksPerPage = 500
-    /// The maximum number of cache keys in a list.
+    /// The maximum number of cache keys or registers in a list.
     public var cacheKeysPerPage = 100
-    /// How many deleted or expired keys the cache remembers, in about 32 bytes each.
+    /// The same for a list with a prefix. A watch covers one such page.
+    public var keysPerPrefixPage = 10_000
+    /// The size of the values after which a list of registers, or a read of many keys, ends.
+    public var valueBytesPerAnswer = 2 << 20
+    /// How many removed keys the cache and the registers each remember, in about 32 bytes per key.
     public var cacheRemovals = 10_000
     /// The maximum number of images or uploads in a list.
     public var imagesPerPage = 500

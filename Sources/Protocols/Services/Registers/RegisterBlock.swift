@@ -26,11 +26,18 @@ package struct RegisterBlock: Equatable, Sendable {
     /// The content of a register; nil if it is not in this block.
     subscript(key: TextKey) -> RegisterValue? {
         let position = position(of: key)
-        guard position.isFound else { return nil }
-        let start = Int(offsets[position.index])
-        let value = start + RegisterBlock.headerBytes + Int(bytes.load32(at: start))
-        return RegisterValue(
-            value: Array(bytes[value..<end(of: position.index)]), version: version(at: start))
+        return position.isFound ? content(of: position.index) : nil
+    }
+
+    /// The registers whose key is greater than or equal to `start`, in order.
+    func registers(from start: TextKey) -> some Sequence<(key: TextKey, content: RegisterValue)> {
+        (position(of: start).index..<count).lazy.map { (key(of: $0), content(of: $0)) }
+    }
+
+    private func content(of index: Int) -> RegisterValue {
+        RegisterValue(
+            value: Array(bytes[keyRange(of: index).upperBound..<end(of: index)]),
+            version: version(at: Int(offsets[index])))
     }
 
     /// The version of a register; 0 if it is not in this block.
@@ -56,11 +63,24 @@ package struct RegisterBlock: Equatable, Sendable {
         if size > bytes.capacity { bytes.reserveCapacity(size + size / 8) }
         bytes.replaceSubrange(old, with: register.bytes)
         if !isFound { offsets.insert(UInt32(start), at: index) }
-        if growth != 0 {
-            for later in index + 1..<offsets.count {
-                offsets[later] = UInt32(Int(offsets[later]) + growth)
-            }
-        }
+        if growth != 0 { moveOffsets(from: index + 1, by: growth) }
+    }
+
+    /// The register must be in this block.
+    mutating func remove(_ key: TextKey) {
+        let index = position(of: key).index
+        let old = Int(offsets[index])..<end(of: index)
+        bytes.removeSubrange(old)
+        offsets.remove(at: index)
+        moveOffsets(from: index, by: -old.count)
+        // An array keeps its capacity, which `byteCount` does not count.
+        guard bytes.count < bytes.capacity / 2 else { return }
+        bytes = bytes.withUnsafeBufferPointer { Array($0) }
+        offsets = offsets.withUnsafeBufferPointer { Array($0) }
+    }
+
+    private mutating func moveOffsets(from first: Int, by change: Int) {
+        for later in first..<offsets.count { offsets[later] = UInt32(Int(offsets[later]) + change) }
     }
 
     /// True when the block should be split.

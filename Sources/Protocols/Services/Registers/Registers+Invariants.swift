@@ -8,8 +8,12 @@ extension Registers {
                 "a register is in the block for its key",
                 block.count > 0 && blocks.keyAtMost(block.firstKey) == bound
                     && blocks.keyAtMost(block.lastKey) == bound)
+            check(
+                "a block has the bound that a snapshot restores",
+                bound == (bytes == 0 ? TextKey("") : block.firstKey))
             bytes += block.byteCount
         }
         check("the sizes of the registers add up", byteCount == bytes)
+        removals.checkInvariants(&check)
     }
 }

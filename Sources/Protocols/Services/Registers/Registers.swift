@@ -11,19 +11,29 @@ public struct Registers: Service {
     package private(set) var blocks = OrderedMap<TextKey, RegisterBlock>()
     /// Estimated memory use.
     public private(set) var byteCount = 0
-    /// How many registers were written.
+    /// The last versions of deleted registers, above which they continue if they are created again.
+    private(set) var removals = RecentRemovals()
+    private var pageLimits = PageLimits(StateLimits())
+    /// How many registers exist.
     public var count: Int { blocks.reduce(0) { $0 + $1.value.count } }
 
     public static let number: UInt8 = 1
     public static let name = "register"
     /// Nodes answer queries from their local copy.
     public static let allowsLocalReads = true
+    /// The recent removals.
+    public static let keepsRecords = true
     /// The maximum combined size of key and value, in bytes.
     public static let registerLimit = 64 << 10
 
     public init() {}
 
-    /// The content of a register; version 0 when it was never written.
+    public mutating func configure(_ limits: StateLimits) { pageLimits = PageLimits(limits) }
+
+    /// Removals do not count against the state's limit, or deleting could fill a cluster.
+    public var snapshotExcess: Int { removals.snapshotBytes }
+
+    /// The content of a register; version 0 if it does not exist.
     public subscript(key: String) -> RegisterValue {
         let key = TextKey(key)
         guard let start = blocks.keyAtMost(key) else { return RegisterValue() }
@@ -37,43 +47,54 @@ public struct Registers: Service {
     }
 
     public static func validate(_ command: RegisterOperation, for key: String) throws(FieldError) {
-        try ensure("value", bytes: command.value.count, atMost: registerLimit - key.utf8.count)
+        try ensure("value", bytes: command.value?.count, atMost: registerLimit - key.utf8.count)
     }
 
     public static func checkAdmission(_ write: RegisterOperation, for _: String) throws(FieldError)
     {
-        try ensure(UTF8Validator.isValid(write.value), "value must be UTF-8")
+        try ensure(UTF8Validator.isValid(write.value ?? []), "value must be UTF-8")
     }
 
-    /// Writes a register, unless its version differs from the expected one.
+    /// A removal is accepted even when the state is full.
+    public static func traits(of command: RegisterOperation) -> CommandTraits {
+        guard case .remove = command else { return CommandTraits() }
+        return CommandTraits(growsState: false, since: ClusterFeature.registerRemoval.version)
+    }
+
+    /// Writes or deletes a register, unless its version differs from the expected one.
     public mutating func apply(
         _ command: RegisterOperation, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<RegisterAnswer> {
         guard Registers.isValid(command, for: key) else { throw .malformed }
         let version = version(of: key)
-        let next = entry.nextNumber(after: version)
-        if case .compareAndSet(let expected, _) = command, version != expected {
-            return .done(.mismatch(self[key]))
+        guard command.expected ?? version == version else { return .done(.mismatch(self[key])) }
+        guard let value = command.value else {
+            guard version > 0 else { return .done(.absent) }
+            remove(TextKey(key))
+            removals.record(TextKey(key), at: version, limit: entry.limits.cacheRemovals)
+            return .done(.removed)
         }
-        write(command.value, next, to: key, entry.limits)
+        let last = version > 0 ? version : removals.version(of: TextKey(key))
+        let next = entry.nextNumber(after: last)
+        write(value, next, to: key, entry.limits)
         return .done(.written(version: next))
     }
 
-    /// A mismatch aborts a batch.
+    /// True if the register was written or deleted.
     public static func isSuccess(_ answer: RegisterAnswer) -> Bool {
-        if case .mismatch = answer { false } else { true }
+        switch answer {
+        case .written, .removed: true
+        case .value, .mismatch, .absent, .list, .tooManyKeys: false
+        }
     }
 
-    /// Only a compare-and-set can fail.
+    /// Only an unconditional write succeeds whatever the register has.
     public func cannotFail(_ command: RegisterOperation, of key: String, isFirst: Bool) -> Bool {
-        guard case .compareAndSet(let expected, _) = command else { return true }
-        return isFirst && version(of: key) == expected
+        if case .set = command { return true }
+        let version = version(of: key)
+        return isFirst && command.expected ?? version == version
+            && (version > 0 || command.value != nil)
     }
-
-    /// Reads a register, the only query.
-    public func answer(
-        _ query: Nothing, of key: String, at stamp: ClusterTime
-    ) -> RegisterAnswer { .value(self[key]) }
 
     private mutating func write(
         _ value: [UInt8], _ version: UInt64, to key: String, _ limits: StateLimits
@@ -92,13 +113,59 @@ public struct Registers: Service {
         if let upper { blocks[upper.firstKey] = upper }
     }
 
+    /// Keeps each block under the bound that `restore` would give it.
+    private mutating func remove(_ key: TextKey) {
+        guard let bound = blocks.keyAtMost(key), var block = blocks.removeValue(forKey: bound)
+        else { return }
+        byteCount -= block.byteCount
+        block.remove(key)
+        byteCount += block.byteCount
+        if block.count > 0 { return blocks[bound.text.isEmpty ? bound : block.firstKey] = block }
+        if bound.text.isEmpty, let next = blocks.popFirst() { blocks[bound] = next.value }
+    }
+
+    // MARK: - Queries
+
+    public static func isList(_ query: RegisterQuery) -> Bool { query != .value }
+
+    public static func reach(of request: ServiceMessage) -> KeyReach {
+        request.isQuery && !request.body.isEmpty ? .prefix : .key
+    }
+
+    public static func index(of answer: [UInt8]) -> UInt64? {
+        (try? RegisterAnswer(decoding: answer))?.index
+    }
+
+    public func answer(
+        _ query: RegisterQuery, of prefix: String, at stamp: ClusterTime
+    ) -> RegisterAnswer {
+        guard case .list(let listing) = query else { return .value(self[prefix]) }
+        let start = listing.start(prefix: prefix)
+        let limit = listing.limit(prefix: prefix, pageLimits)
+        var page: [NamedRegister] = []
+        var bytes = 0
+        for (_, block) in blocks.elements(from: blocks.keyAtMost(start) ?? start) {
+            for (key, content) in block.registers(from: start) {
+                guard key.begins(with: prefix) else { return .list(page, next: nil) }
+                guard page.count < limit, bytes < pageLimits.valueBytes else {
+                    return listing.isWatched ? .tooManyKeys : .list(page, next: key.text)
+                }
+                page.append(NamedRegister(key.text, content))
+                bytes += content.value.count
+            }
+        }
+        return .list(page, next: nil)
+    }
+
     // MARK: - Snapshots
 
-    /// Writes the blocks in key order, without re-encoding them.
+    /// Writes the removals, then the blocks in key order, without re-encoding them.
     public struct Parts: SnapshotParts {
+        fileprivate var removals: RecentRemovals.Parts
         fileprivate var blocks: OrderedMap<TextKey, RegisterBlock>.Iterator
 
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
+            if removals.writeNext(to: &writer) { return true }
             guard let block = blocks.next()?.value else { return false }
             writer.item { $0.write(byte: 1) }
             writer.block(block.bytes)
@@ -106,13 +173,18 @@ public struct Registers: Service {
         }
     }
 
-    public func makeParts() -> Parts { Parts(blocks: blocks.makeIterator()) }
+    public func makeParts() -> Parts {
+        Parts(removals: removals.makeParts(), blocks: blocks.makeIterator())
+    }
 
-    /// Appends a block.
+    /// Restores a removal, or appends a block.
     public mutating func restore(
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
     ) throws(DecodeError) {
-        guard kind == 1 else { throw .malformed }
+        guard kind == 1 else {
+            guard blocks.isEmpty else { throw .malformed }
+            return try removals.restore(kind, from: &reader, highest: .max >> 1)
+        }
         let block = try RegisterBlock(checking: try reader.block())
         if let last = blocks.last {
             guard last.value.lastKey < block.firstKey else { throw .malformed }

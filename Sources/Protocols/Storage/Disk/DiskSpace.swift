@@ -208,7 +208,8 @@ extension NodeStorage {
         summary.hasJobs ? budget.headroom : 0
     }
     private var stateBytes: Int { summary.byteCount + summary.snapshotExcess }
-    package var nextSnapshotBytes: Int { DiskUsage.snapshotBytes(stateBytes: stateBytes) }
+    private var snapshotStateBytes: Int { stateBytes + summary.evictableValueBytes }
+    package var nextSnapshotBytes: Int { DiskUsage.snapshotBytes(stateBytes: snapshotStateBytes) }
     /// The space for the next snapshot, or for the one in progress if that is larger. That one
     /// encodes a copy of the state, so evictions and deletions do not make it smaller.
     var snapshotReserve: Int {
@@ -371,6 +372,7 @@ extension NodeStorage {
             return admitsProposal(payloadBytes: payload.count, at: now)
         case .snapshotChunk(let chunk):
             let isFree = !isCompacting && !isDeleting
+            let footprint = DiskBudget.footprint(stateBytes: snapshotStateBytes)
             return (budget.logRoom >= budget.margin + footprint || isFree) && fits(chunk)
         default: return true
         }

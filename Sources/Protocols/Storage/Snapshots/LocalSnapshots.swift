@@ -183,7 +183,8 @@ extension NodeStorage {
     /// The entries that are applied during the snapshot may use the room that the state leaves below
     /// its limit. After that, they keep pace with the snapshot.
     private mutating func beginDraft() {
-        let room = min(max(configuration.stateBytes - summary.byteCount, 0), .max / 2)
+        let used = summary.byteCount + summary.evictableValueBytes
+        let room = min(max(configuration.stateBytes - used, 0), .max / 2)
         snapshots.applyLimit = snapshots.logBytes + room + configuration.logTailBytes
         snapshots.changedKeys = 0
         snapshots.draft = [

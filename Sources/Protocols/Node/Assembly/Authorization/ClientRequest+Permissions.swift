@@ -87,13 +87,23 @@ extension ClientRequest {
 }
 
 extension RequestInfo {
-    /// One permission for each service message, then those for the rooms of sources.
+    /// One permission for each service message, then those for further keys and for the rooms of
+    /// sources.
     var permissions: [Permission] {
-        messages.map {
-            Permission(
-                Services.scope(of: $0.service), isList ? nil : $0.key,
-                isWrite: !$0.isQuery || requiresWriteAccess)
-        } + messages.flatMap(\.sourcePermissions)
+        var further: [Permission] = []
+        let first = messages.map { message in
+            var permission = Permission(
+                Services.scope(of: message.service), message.key,
+                isWrite: !message.isQuery || requiresWriteAccess)
+            switch Services.reach(of: message) {
+            case .key: if isList { permission.name = nil }
+            case .prefix: permission.isPrefix = true
+            case .keys(let keys):
+                further += keys.map { Permission(permission.kind, $0, isWrite: permission.isWrite) }
+            }
+            return permission
+        }
+        return first + further + messages.flatMap(\.sourcePermissions)
     }
 }
 
@@ -107,6 +117,8 @@ extension ServiceMessage {
                 : message.command(to: Images.self)?.newImage?.room != nil
                     ? "`write own-image*:` and permission to post in the room" : "`\(permission)`"
         }.joined(separator: " and ")
-            + info.permissions.dropFirst(info.messages.count).map { " and `\($0)`" }.joined()
+            + (Services.reach(of: self) == .key || !isQuery
+                ? info.permissions.dropFirst(info.messages.count).map { " and `\($0)`" }.joined()
+                : info.permissions.count > 1 ? ", and the same for each further key" : "")
     }
 }

@@ -223,5 +223,5 @@ extension Node {
     }
 
     /// The approximate size of the log and the state, which `fullDigest` hashes.
-    public var contentBytes: Int { raft.log.byteCount + state.byteCount }
+    public var contentBytes: Int { raft.log.byteCount + state.residentByteCount }
 }

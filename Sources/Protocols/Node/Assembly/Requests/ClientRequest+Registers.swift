@@ -1,7 +1,7 @@
 /// Shorthands that wrap a read or write of a register in a `ServiceMessage`.
 extension ClientRequest {
     public static func readRegister(key: String) -> ClientRequest {
-        .service(ServiceMessage(Registers.self, key, query: Nothing()), request: nil)
+        .service(ServiceMessage(Registers.self, key, query: .value), request: nil)
     }
 
     /// With a session and a sequence number, the write happens once, however often the client

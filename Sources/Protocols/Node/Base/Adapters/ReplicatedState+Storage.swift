@@ -9,6 +9,7 @@ extension ReplicatedState: StoredState {
         summary.stamp = stamp
         summary.mayEvict = mayEvict
         summary.byteCount = byteCount
+        summary.evictableValueBytes = services.evictableBytes
         summary.snapshotExcess = services.snapshotExcess
         summary.blocks = services.blockSizes
         summary.history = services.chat.rooms.blockSizes

@@ -96,6 +96,7 @@ package struct Admission: Equatable, Sendable {
 
     package func checkSpace(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         checkGrowth(info, load) ?? checkDisks(info, load) ?? checkOvershoot(info, load)
+            ?? checkEvictable(info, load)
     }
 
     func checkGrowth(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
@@ -187,6 +188,26 @@ package struct Admission: Equatable, Sendable {
     /// because entries in flight may still use the previous allowance.
     package func sourceAllowance(stateBytes: Int) -> Int {
         max(stateLimit - stateLimit / 20 - stateBytes, 0) / 2 / Self.sourceJobBytes
+    }
+
+    // MARK: Evictable values
+
+    /// What the rest of the state leaves for them. The last tenth of the memory is for the writes
+    /// that are committed before the next eviction. A disk frees their space only with its next
+    /// snapshot, so half of it stays free for whatever needs it sooner.
+    func evictableRoom(stateBytes: Int) -> Int {
+        max(min(Reserve.start(limit: maxStateBytes), disks.state / 2) - stateBytes, 0)
+    }
+
+    /// No other request is refused for evictable values, so they must not outrun their eviction, or
+    /// take the room in the log that others need.
+    private func checkEvictable(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+        guard info.isEvictable else { return nil }
+        let inFlight = (load.all.pendingBytes + info.precedingSize) * load.members
+        let excess = load.evictableBytes - evictableRoom(stateBytes: load.stateBytes)
+        if excess + inFlight > stateLimit / 10 { return .eviction }
+        guard disks.allowance != nil else { return nil }
+        return inFlight + info.size > disks.logForGrowth / 2 ? .compaction : nil
     }
 
     // MARK: The headroom

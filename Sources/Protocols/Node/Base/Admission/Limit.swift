@@ -18,6 +18,7 @@ public enum Limit: String, CaseIterable, Sendable {
     case state
     case stateShare = "state_share"
     case pendingGrowth = "pending_growth"
+    case eviction
     case disk
     case diskHeadroom = "disk_headroom"
     case jobMemory = "job_memory"
@@ -138,6 +139,10 @@ private let infos: [Limit: Limit.Info] = [
         error: .overloaded, setting: "STATE_LIMIT",
         cause: "The caller's pending requests may use up its share of the cluster's storage",
         remedy: "The cluster is nearly full. Delete data, or raise STATE_LIMIT on all nodes."),
+    .eviction: .init(
+        error: .overloaded, setting: "STATE_LIMIT",
+        cause: "Evictable values are written faster than older ones are evicted",
+        remedy: "Write fewer of them at once, or raise STATE_LIMIT on all nodes."),
     .disk: .init(
         error: .stateFull, cause: "The nodes' disks are full",
         advice: "delete data or ask the operator",

@@ -6,13 +6,21 @@ extension NodeBase {
     /// `NodeLimits.stateBytes`, or less if a member's disk cannot hold that.
     public var stateLimit: Int { admission.stateLimit }
 
+    /// How many bytes of evictable values may stay; nil if all do. It leaves a little room, so that
+    /// not every write needs an eviction.
+    package var evictionTarget: Int? {
+        let room = admission.evictableRoom(stateBytes: state.byteCount)
+        return state.services.evictableBytes > room ? max(room - stateLimit / 200, 0) : nil
+    }
+
     /// The number of requests that count against `WaitingCommands.limit`.
     public var waitCount: Int { requests.waiting.count + requests.endingWaits + watches.count }
 
     /// `agentRequests` are the unanswered requests that the base does not track.
     package func load(of caller: TextKey?, agentRequests: Int = 0) -> NodeLoad {
         var load = NodeLoad(
-            stateBytes: state.byteCount, members: state.members.count,
+            stateBytes: state.byteCount, evictableBytes: state.services.evictableBytes,
+            members: state.members.count,
             hasJobs: state.services.hasJobs)
         load.all = CallerLoads.Load(
             pending: requests.count + agentRequests - requests.endingWaits,

@@ -156,9 +156,15 @@ extension ServiceTable {
 
     /// Estimates the work of a query from its answer. An item of a page has at least 16 bytes.
     func work(of query: ServiceMessage, answerBytes: Int) -> Int {
-        guard answerBytes > 256 else { return Work.operation }
+        guard answerBytes > 256 || query.body.count > 64 else { return Work.operation }
         // Writing a page as JSON takes five times as long as reading it.
-        let pages = traits(of: query).isList ? 30 : allowsLocalReads(query) ? 0 : 6
+        let pages: Int
+        switch reach(of: query) {
+        case .keys(let keys): return keys.count * Work.operation + Work.escaping(answerBytes)
+        case .prefix: pages = 150
+        case .key where answerBytes <= 256: return Work.operation
+        case .key: pages = traits(of: query).isList ? 30 : allowsLocalReads(query) ? 0 : 6
+        }
         let items = min(answerBytes / 16 * Work.item, pages * Work.page)
         return Work.operation + items + Work.copying(answerBytes)
     }

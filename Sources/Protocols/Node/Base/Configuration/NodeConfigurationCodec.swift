@@ -92,7 +92,7 @@ extension StateLimits: FieldGroup {
             \.imagesPerPage,
             \.queueWorkPerEntry, \.deduplicationWindow, \.idleQueueLife, \.scheduleGrace,
             \.workPerEntry, \.jobBlockBytes, \.itemsPerSlice,
-            \.scheduledJobLimit, \.cacheRemovals,
+            \.scheduledJobLimit, \.cacheRemovals, \.keysPerPrefixPage, \.valueBytesPerAnswer,
             \.recentResultLife, \.recentResultBytes,
         ]
     }

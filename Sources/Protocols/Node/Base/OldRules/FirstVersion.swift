@@ -101,7 +101,11 @@ package enum FirstVersion {
         // Normalize the defaults to nil, so that all members agree.
         if state.historyLimits == state.limits.history { state.services.chat.historyLimits = nil }
         startNewVisits(&state.clusters, after: state.applied.index)
-        state.services.change(Registers.self) { $0 = FirstVersionRegisters.repacked($0) }
+        let limits = state.limits
+        state.services.change(Registers.self) {
+            $0 = FirstVersionRegisters.repacked($0)
+            $0.configure(limits)
+        }
 
         state.clusterVersion = NodeConfiguration.foundingVersion
         state.checkpoints = []

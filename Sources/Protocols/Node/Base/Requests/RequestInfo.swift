@@ -36,6 +36,8 @@ public struct RequestInfo: Equatable, Sendable {
     /// How long the client is willing to wait, in addition to the request timeout.
     package var maxWait = Interval.zero
     package var growth = Growth.none
+    /// It adds only values that may be evicted.
+    package var isEvictable = false
     /// About how many bytes it may add to the state.
     package var size = NodeBase.commandOverhead
     /// The same for the operations before it in its bulk, which are not pending yet.
@@ -94,6 +96,7 @@ public struct RequestInfo: Equatable, Sendable {
         needsResolving = rewritten.needsResolving
         maxWait = rewritten.maxWait
         growth = rewritten.growth
+        isEvictable = rewritten.isEvictable
         size = rewritten.size
         isList = rewritten.isList
         isAdministrative = rewritten.isAdministrative

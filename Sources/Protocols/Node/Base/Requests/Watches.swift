@@ -6,12 +6,14 @@
 /// ```
 ///
 /// A watch costs nothing until an entry touches its key or it times out. It then becomes an
-/// ordinary query.
+/// ordinary query. A watch of a prefix ends with any entry that touches a key below it, because
+/// finding out whether its answer has changed costs as much as answering.
 package struct Watches: Equatable, Sendable {
     package struct Watch: Equatable, Sendable {
         let query: ServiceMessage
         /// The fingerprint of the answer that the client has.
         let known: UInt64
+        let isPrefix: Bool
         var caller: TextKey?
 
         var key: ServiceKey { ServiceKey(query.service, TextKey(query.key)) }
@@ -19,6 +21,8 @@ package struct Watches: Equatable, Sendable {
 
     private(set) var table = OrderedMap<ConnectionID, Watch>()
     private(set) var byKey = OrderedMap<Pair<ServiceKey, ConnectionID>, Nothing>()
+    /// The number of watches of each prefix, in any service.
+    private(set) var prefixes = OrderedMap<TextKey, Int>()
     private(set) var deadlines = TimerHeap<Instant, ConnectionID>()
     /// The number of watches of each caller.
     private(set) var loads = CallerLoads()
@@ -36,6 +40,7 @@ package struct Watches: Equatable, Sendable {
         loads.change(watch.caller, waiting: 1)
         byKey[Pair(watch.key, connection)] = Nothing()
         deadlines.schedule(connection, at: end)
+        count(watch, by: 1)
     }
 
     /// Ends the watch of a client, if it has one.
@@ -44,7 +49,27 @@ package struct Watches: Equatable, Sendable {
         byKey.removeValue(forKey: Pair(watch.key, connection))
         deadlines.cancel(connection)
         loads.change(watch.caller, waiting: -1)
+        count(watch, by: -1)
         return watch
+    }
+
+    private mutating func count(_ watch: Watch, by change: Int) {
+        guard watch.isPrefix else { return }
+        let prefix = watch.key.key
+        let count = (prefixes[prefix] ?? 0) + change
+        prefixes[prefix] = count > 0 ? count : nil
+    }
+
+    /// The clients that watch a prefix of one of these keys.
+    func prefixWatchers(of changed: [ServiceKey]) -> [ConnectionID] {
+        guard !prefixes.isEmpty else { return [] }
+        var touched = OrderedMap<ServiceKey, Nothing>()
+        for item in changed {
+            for prefix in item.key.prefixes(in: prefixes) {
+                touched[ServiceKey(item.service, prefix)] = Nothing()
+            }
+        }
+        return touched.flatMap { watchers(of: $0.key) }.filter(\.watch.isPrefix).map(\.connection)
     }
 
     func watchers(of key: ServiceKey) -> [(connection: ConnectionID, watch: Watch)] {
@@ -68,9 +93,13 @@ package struct Watches: Equatable, Sendable {
 
 extension ReplicatedState {
     /// The fingerprint of the query's current answer, computed so that the passage of time alone
-    /// does not change it.
-    public func fingerprint(of query: ServiceMessage) -> UInt64 {
-        query.answered(services.answer(query, at: .zero) ?? []).fingerprint
+    /// does not change it; see `Service.index(of:)`.
+    public func fingerprint(of query: ServiceMessage) -> UInt64 { examine(query).fingerprint }
+
+    fileprivate func examine(_ query: ServiceMessage) -> (fingerprint: UInt64, answerBytes: Int) {
+        let answer = services.answer(query, at: .zero) ?? []
+        let index = services.type(of: query.service)?.index(of: answer)
+        return (index ?? query.answered(answer).fingerprint, answer.count)
     }
 }
 
@@ -90,33 +119,45 @@ extension NodeBase {
     ) {
         endWatch(of: connection)
         let caller = caller(of: connection)
-        guard wait > .zero, state.fingerprint(of: query) == known else {
-            return read(query, for: connection, by: caller, endsWatch: wait > .zero)
+        guard wait > .zero else { return read(query, for: connection, by: caller) }
+        let (fingerprint, bytes) = state.examine(query)
+        charge(state.services.work(of: query, answerBytes: bytes), to: connection)
+        guard fingerprint == known else {
+            return read(query, for: connection, by: caller, endsWatch: true)
         }
+        let isPrefix = state.services.reach(of: query) == .prefix
         watches.add(
-            Watches.Watch(query: query, known: known, caller: caller), for: connection,
+            Watches.Watch(query: query, known: known, isPrefix: isPrefix, caller: caller),
+            for: connection,
             until: now + wait)
     }
 
     /// Answers the clients that watch these keys and whose answer is out of date.
     package mutating func wakeWatchers(of changed: [ServiceKey]) {
         guard watches.count > 0 else { return }
+        for connection in watches.prefixWatchers(of: changed) {
+            workSinceTick.entries += 1
+            wake(connection)
+        }
         for key in changed {
             // Most watchers of a key have the same query.
             var last: (query: ServiceMessage, fingerprint: UInt64)?
-            for (connection, watch) in watches.watchers(of: key) {
+            for (connection, watch) in watches.watchers(of: key) where !watch.isPrefix {
                 let now =
                     last?.query == watch.query
                     ? last?.fingerprint : state.fingerprint(of: watch.query)
                 workSinceTick.entries += 1
                 last = now.map { (watch.query, $0) }
-                guard now != watch.known else { continue }
-                if isReplyBudgetSpent {
-                    watches.expire(connection, at: self.now)
-                } else {
-                    endWatch(of: connection)
-                }
+                if now != watch.known { wake(connection) }
             }
+        }
+    }
+
+    private mutating func wake(_ connection: ConnectionID) {
+        if isReplyBudgetSpent {
+            watches.expire(connection, at: now)
+        } else {
+            endWatch(of: connection)
         }
     }
 

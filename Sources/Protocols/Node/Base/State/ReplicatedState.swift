@@ -90,6 +90,9 @@ public struct ReplicatedState: Equatable, Sendable {
     /// An estimate of the memory in use, for the budget of the whole state.
     public var byteCount: Int { sessions.byteCount + services.byteCount }
 
+    /// The same with the values that may be evicted, which count toward no limit.
+    public var residentByteCount: Int { byteCount + services.evictableBytes }
+
     /// The cluster version, clamped to what this program can apply. It decides the rules for entries.
     public var effectiveVersion: UInt32 {
         min(max(clusterVersion, NodeConfiguration.foundingVersion), newestVersion)

@@ -12,6 +12,8 @@ public struct ServiceTable: Sendable {
     /// The memory of all services except chat.
     public private(set) var otherByteCount = 0
     private var otherNominalByteCount = 0
+    /// See `Service.evictableBytes`.
+    public private(set) var evictableBytes = 0
     /// The earliest expiry in those of `others` that follow cluster time.
     public private(set) var nextExpiry: ClusterTime?
     /// The earliest expiry in the rest of them, as a calendar time.
@@ -90,6 +92,10 @@ public struct ServiceTable: Sendable {
 
     public func traits(of request: ServiceMessage) -> CommandTraits {
         type(of: request.service)?.traits(ofEncoded: request) ?? CommandTraits(isValid: false)
+    }
+
+    func reach(of request: ServiceMessage) -> KeyReach {
+        type(of: request.service)?.reach(of: request) ?? .key
     }
 
     // MARK: Reading
@@ -315,6 +321,7 @@ public struct ServiceTable: Sendable {
         let old = exchange(&summaries[index].values, with: new)
         otherByteCount += new.byteCount - old.byteCount
         otherNominalByteCount += new.nominalByteCount - old.nominalByteCount
+        evictableBytes += new.evictableBytes - old.evictableBytes
         if new.snapshotExcess != old.snapshotExcess {
             let growth = new.snapshotExcess - old.snapshotExcess
             snapshotExcess += growth
@@ -355,6 +362,9 @@ extension ServiceTable {
         check(
             "the sizes of the services add up",
             otherByteCount == bytes && otherNominalByteCount == nominalBytes)
+        check(
+            "the leader knows what it can evict",
+            evictableBytes == others.reduce(0) { $0 + $1.evictableBytes })
         check(
             "the leader knows the next expiry of any service",
             nextExpiry == expiry && nextCalendarExpiry == calendarExpiry)

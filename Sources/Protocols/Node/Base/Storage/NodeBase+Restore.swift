@@ -11,7 +11,7 @@ extension NodeBase {
     /// complete the node keeps its old state, as if it had received nothing newer.
     mutating func restore(_ snapshot: Snapshot) {
         stepStorage(.restoreBegan)
-        let fits = configuration.limits.mayRestore(beside: state.byteCount)
+        let fits = configuration.limits.mayRestore(beside: state.residentByteCount)
         guard snapshot.stored == nil || !snapshot.chunks.isEmpty && fits else {
             return halt(.reloading)
         }

@@ -22,7 +22,8 @@ extension StepState {
                     .ask("load") { _ in ServiceMessage(Cache.self, "large", query: .load) },
                     .ask("invalidate") { _ in ServiceMessage(Cache.self, "k0", query: .invalidation)
                     },
-                    .ask("list") { _ in ServiceMessage(Cache.self, "", query: .list) },
+                    .ask("list") { _ in ServiceMessage(Cache.self, "", query: .list(KeyListing()))
+                    },
                     .expiry,
                 ]
             },
@@ -45,7 +46,7 @@ extension StepState {
                         register(
                             "k\($0 * 997 % size)", .compareAndSet(expectedVersion: 1, value: value))
                     },
-                    .ask("get") { ServiceMessage(Registers.self, "k\($0)", query: Nothing()) },
+                    .ask("get") { ServiceMessage(Registers.self, "k\($0)", query: .value) },
                 ]
             },
             StepState("image-uploads", 10_000) { node, size in
