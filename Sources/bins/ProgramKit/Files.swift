@@ -3,15 +3,16 @@ import ParleyKernel
 
 /// Blocking helpers for files and directories.
 public enum Files {
-    /// The contents of a file, or of standard input for `-`; nil on error.
-    public static func contents(of path: String) -> [UInt8]? {
+    /// The contents of a file, or of standard input for `-`; nil on error. It reads no further once
+    /// it has more than `limit` bytes.
+    public static func contents(of path: String, stoppingAfter limit: Int = .max) -> [UInt8]? {
         let file = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }
         defer { close(file) }
         var bytes: [UInt8] = []
         while let chunk = chunk(of: file) {
-            if chunk.isEmpty { return bytes }
             bytes += chunk
+            if chunk.isEmpty || bytes.count > limit { return bytes }
         }
         return nil
     }

@@ -5,8 +5,15 @@ import Glibc
 public enum Output {
     /// Writes a line to standard output. On failure the program exits: with 141 if the pipe is
     /// broken, as after SIGPIPE, and otherwise with 1.
-    public static func line(_ text: String) {
-        let code = write(1, text)
+    public static func line(_ text: String) { exitOnFailure(write(1, text)) }
+
+    /// Like `line`, but a pipe or a file gets only these bytes.
+    public static func bytes(_ bytes: [UInt8]) {
+        guard isatty(1) != 1 else { return line(String(decoding: bytes, as: UTF8.self)) }
+        exitOnFailure(write(1, bytes: bytes))
+    }
+
+    private static func exitOnFailure(_ code: Int32) {
         guard code != 0 else { return }
         if code == EPIPE { exit(141) }
         error("cannot write to standard output: \(String(cString: strerror(code)))")
@@ -27,7 +34,11 @@ public enum Output {
     /// Returns `errno` on failure, or 0.
     private static func write(_ descriptor: Int32, _ text: String) -> Int32 {
         let text = isatty(descriptor) == 1 ? forTerminal(text) : text
-        var bytes = Array((text + "\n").utf8)[...]
+        return write(descriptor, bytes: Array((text + "\n").utf8))
+    }
+
+    private static func write(_ descriptor: Int32, bytes: [UInt8]) -> Int32 {
+        var bytes = bytes[...]
         while !bytes.isEmpty {
             let count = bytes.withUnsafeBytes {
                 Glibc.write(descriptor, $0.baseAddress, $0.count)

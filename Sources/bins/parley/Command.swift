@@ -17,7 +17,8 @@ let parley = Program(
       queue        send, receive, inspect and cancel jobs
       schedule     manage recurring jobs
       source       turn the events of chat rooms into jobs
-      cache        get, set, increment and delete values
+      cache        read, change, list and watch cached values
+      register     read, change, list and watch registers
       images       upload, list, download and delete images
       status       show the status of each node
       cluster      set up a cluster on servers; show and change its members
@@ -43,6 +44,7 @@ let parley = Program(
         .init("schedule", ScheduleCommand.usage, run: ScheduleCommand.run),
         .init("source", SourceCommand.usage, run: SourceCommand.run),
         .init("cache", CacheCommand.usage, run: CacheCommand.run),
+        .init("register", RegisterCommand.usage, run: RegisterCommand.run),
         .init("images", ImagesCommand.usage, run: ImagesCommand.run),
         .init("status", StatusCommand.usage, run: StatusCommand.run),
         .init("cluster", SetupCommand.usage + "\n\n" + ClusterCommand.usage) {

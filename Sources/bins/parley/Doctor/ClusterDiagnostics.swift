@@ -65,7 +65,7 @@ struct ClusterDiagnostics {
             (try? reader.parse(metrics.body)) != nil
         else { return report.warn("could not ask \(node.name) for its metrics", "Try again.") }
         if let stored = reader.int64("state_disk_bytes"), stored > 0 {
-            let size = reader.int64("state_bytes") ?? 0
+            let size = (reader.int64("state_bytes") ?? 0) + (reader.int64("evictable_bytes") ?? 0)
             report.ok(
                 "\(node.name) has \(size >> 20) MB of state in memory, and \(stored >> 20) MB on disk"
             )

@@ -4,14 +4,19 @@ import LiveLoop
 import ProgramKit
 import Protocols
 
-/// Why `parley export` or `parley erase` cannot go on.
-struct DataError: Error, CustomStringConvertible {
+/// Why a command that uses a `DataClient` cannot go on.
+struct DataError: Error, CustomStringConvertible, ExitCodeProviding {
     let description: String
+    let exitCode: Int32
 
-    init(_ text: String) { description = text }
+    /// With the `status` of a refusal, a full cluster gets its own exit code.
+    init(_ text: String, status: Int = 0) {
+        description = text
+        exitCode = status == 507 ? 3 : 1
+    }
 }
 
-/// Reads and deletes a cluster's data over its public routes, one page at a time.
+/// Reads and changes a cluster's data over its public routes, one page at a time.
 ///
 /// Its changes have keys, so all requests can be repeated. Unlike `NodeClient`, it stays with the node that has last
 /// answered, so that a hung node costs one timeout, and not one for each of a million requests.
@@ -23,8 +28,23 @@ final class DataClient {
     private static let temporaryStatuses = [429, 502, 503, 504]
     private static let rangeBytes = 4 << 20
     private static let bulkCount = 200
+    /// The most that a request's body may have, less the object around the operations.
+    static let bulkBytes = (1 << 20) - 32
+
+    /// One change in a bulk.
+    struct Operation {
+        let method: String
+        let path: String
+        var body: [UInt8] = []
+
+        /// An upper bound, with the names of the members and the key.
+        var size: Int { path.utf8.count + body.count + 160 }
+    }
 
     init(_ options: NodeClient) { self.options = options }
+
+    /// How long one node may take to respond.
+    var attemptTimeout: Interval { min(options.timeout, .seconds(10)) }
 
     // MARK: Reading
 
@@ -132,7 +152,8 @@ final class DataClient {
 
     /// Nil if there is no such thing.
     func get(_ path: String) throws -> JSONObject? {
-        guard let page = try request("GET", path).map({ JSONObject($0) }) else { return nil }
+        let body = try request("GET", path, ["Accept": "application/json"])
+        guard let page = body.map({ JSONObject($0) }) else { return nil }
         // It would otherwise pass for the empty last page of a list.
         guard !page.names.isEmpty else { throw DataError("GET \(path): the response is not JSON") }
         return page
@@ -154,54 +175,77 @@ final class DataClient {
 
     /// Deletes in bulks. What is already gone counts as deleted.
     func delete(_ paths: [String]) throws {
-        for start in stride(from: 0, to: paths.count, by: Self.bulkCount) {
-            let chunk = paths[start...].prefix(Self.bulkCount)
-            var pending = chunk.enumerated().map { (path: $1, key: CallKey(slot: $0)) }
-            var deadline = NodeClient.now + options.timeout
-            while !pending.isEmpty {
-                var keys = pending.map(\.key)
-                let responses = try deleteInBulk(pending.map(\.path), &keys)
-                var failed: [(path: String, key: CallKey)] = []
-                for (index, response) in responses.enumerated() {
-                    let path = pending[index].path
-                    let status = Int(response.cell("status")) ?? 0
-                    let problem = status >= 400 ? response.object("body") : nil
-                    _ = try keys[index].onAnswer(status: status, problem: problem)
-                    guard ![200, 204, 404].contains(status) else {
-                        deadline = NodeClient.now + options.timeout
-                        continue
-                    }
-                    let reason = "DELETE \(path): \(problem?.cell("detail") ?? "")"
-                    if status == 504 { keys[index].doubt = reason }
-                    guard Self.temporaryStatuses.contains(status) else {
-                        throw NodeClient.failure(DataError(reason), after: keys[index].doubt)
-                    }
-                    guard NodeClient.now < deadline else {
-                        let failure = HTTPClient.Failure.unavailable(reason)
-                        throw NodeClient.failure(failure, after: keys[index].doubt)
-                    }
-                    failed.append((path, keys[index]))
-                }
-                pending = failed
-                if !failed.isEmpty { usleep(200_000) }
+        try perform(paths.map { Operation(method: "DELETE", path: $0) }) { _, _ in }
+    }
+
+    /// Sends the operations in bulks, and reports each success or 404. Throws at any other refusal.
+    func perform(_ operations: [Operation], report: (_ status: Int, _ body: JSONObject) -> Void)
+        throws
+    {
+        var rest = operations[...]
+        while !rest.isEmpty {
+            var bytes = 0
+            let fitting = rest.prefix(Self.bulkCount).prefix {
+                bytes += $0.size
+                return bytes <= Self.bulkBytes
             }
+            let count = max(fitting.count, 1)
+            try perform(bulk: rest.prefix(count), report: report)
+            rest = rest.dropFirst(count)
         }
     }
 
-    /// Returns the response for each path.
-    private func deleteInBulk(_ paths: [String], _ keys: inout [CallKey]) throws -> [JSONObject] {
+    private func perform(bulk: ArraySlice<Operation>, report: (Int, JSONObject) -> Void) throws {
+        var pending = bulk.enumerated().map { (operation: $1, key: CallKey(slot: $0)) }
+        var deadline = NodeClient.now + options.timeout
+        while !pending.isEmpty {
+            var keys = pending.map(\.key)
+            let responses = try send(pending.map(\.operation), &keys)
+            var failed: [(operation: Operation, key: CallKey)] = []
+            for (index, response) in responses.enumerated() {
+                let operation = pending[index].operation
+                let status = Int(response.cell("status")) ?? 0
+                let body = response.object("body") ?? JSONObject([])
+                _ = try keys[index].onAnswer(status: status, problem: status >= 400 ? body : nil)
+                guard ![200, 204, 404].contains(status) else {
+                    report(status, body)
+                    deadline = NodeClient.now + options.timeout
+                    continue
+                }
+                let reason = "\(operation.method) \(operation.path): \(body.cell("detail"))"
+                if status == 504 { keys[index].doubt = reason }
+                guard Self.temporaryStatuses.contains(status) else {
+                    let refusal = DataError(reason, status: status)
+                    throw NodeClient.failure(refusal, after: keys[index].doubt)
+                }
+                guard NodeClient.now < deadline else {
+                    let failure = HTTPClient.Failure.unavailable(reason)
+                    throw NodeClient.failure(failure, after: keys[index].doubt)
+                }
+                failed.append((operation, keys[index]))
+            }
+            pending = failed
+            if !failed.isEmpty { usleep(200_000) }
+        }
+    }
+
+    /// Returns the response to each operation.
+    private func send(_ operations: [Operation], _ keys: inout [CallKey]) throws -> [JSONObject] {
         let answer = try request("POST", "/bulk", &keys) { fields in
             let bulk = JSONWriter.object {
-                $0.field("operations", objects: Array(paths.indices)) { writer, index in
-                    writer.field("method", "DELETE")
-                    writer.field("path", paths[index])
+                $0.field("operations", objects: Array(operations.indices)) { writer, index in
+                    writer.field("method", operations[index].method)
+                    writer.field("path", operations[index].path)
                     if let key = fields[index] { writer.field("idempotency_key", key) }
+                    guard !operations[index].body.isEmpty else { return }
+                    writer.key("body")
+                    writer.raw(operations[index].body)
                 }
             }
             return (["Content-Type": "application/json"], bulk)
         }
         guard let responses = answer.map({ JSONObject($0).objects("responses") }),
-            responses.count == paths.count
+            responses.count == operations.count
         else { throw DataError("POST /bulk: the response does not match the request") }
         return responses
     }
@@ -254,14 +298,14 @@ final class DataClient {
             var isInDoubt = false
             do {
                 let response = try node.requestWithToken(
-                    method, path, headers, body, within: min(options.timeout, .seconds(10)))
+                    method, path, headers, body, within: attemptTimeout)
                 if response.isFromNode(method: method, path: path) {
                     if try restarts(&keys, after: response, isBulk: path == "/bulk") { continue }
                     if response.status.code < 300 { return response.body }
                     if response.isAbsent { return nil }
                     reason = "\(method) \(path): \(response.detail)"
                     guard Self.temporaryStatuses.contains(Int(response.status.code)) else {
-                        throw DataError(reason)
+                        throw DataError(reason, status: Int(response.status.code))
                     }
                     isInDoubt = [502, 504].contains(response.status.code)
                 } else {

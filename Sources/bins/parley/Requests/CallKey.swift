@@ -46,6 +46,7 @@ struct CallKey {
         let isKeyless =
             ["/backup/", "/blocks/", "/bulk", "/cluster/"].contains { path.hasPrefix($0) }
             || method == "PATCH" && path.hasPrefix("/images/")
+            || method == "POST" && path == "/cache"
         guard method != "GET", method != "HEAD", !isKeyless else { return nil }
         self.init()
     }

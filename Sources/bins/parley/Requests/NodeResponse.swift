@@ -24,12 +24,15 @@ extension HTTPResponse {
         case 200..<300:
             if path.hasPrefix("/images"), isTus || status.code == 206 { return true }
             if path == "/backup" || path == "/metrics" { return true }
+            if method == "GET", path.hasPrefix("/cache/"), type == "application/octet-stream" {
+                return fields["etag"].flatMap { UInt64($0.dropFirst().dropLast()) } != nil
+            }
             // The caller parses the body anyway, and a large one is not worth parsing twice.
             let isObject =
                 body.first { $0 > 0x20 } == UInt8(ascii: "{")
                 && body.last { $0 > 0x20 } == UInt8(ascii: "}")
             return type == "application/json"
-                && (method == "HEAD" || isObject && hasSignature(of: path))
+                && (method == "HEAD" || isObject && hasSignature(of: path, method))
         default: return false
         }
     }
@@ -39,11 +42,12 @@ extension HTTPResponse {
     private static let signatures = [
         ("/lock/", "lock_name"), ("/queue/", "queue"), ("/cache/", "key"), ("/registers/", "key"),
         ("/batch", "answers"), ("/images", "next"), ("/rooms/", "room_id"), ("/rooms", "rooms"),
-        ("/users/", "rooms"),
+        ("/users/", "rooms"), ("/cache", "values"), ("/registers", "registers"),
     ]
 
-    private func hasSignature(of path: String) -> Bool {
+    private func hasSignature(of path: String, _ method: String) -> Bool {
         let path = path.prefix { $0 != "?" }
+        if path == "/cache", method == "DELETE" { return body.contains(Array(#""prefix""#.utf8)) }
         // `/cache/` is the list of keys.
         guard path != "/cache/",
             let (_, field) = Self.signatures.first(where: { path.hasPrefix($0.0) })

@@ -56,6 +56,11 @@ struct RequestFields {
 
     var query: [String] { fields.map { "\($0.name)=\(pathSegment($0.value))" } }
 
+    /// The path with these fields as its query.
+    func target(_ path: String) -> String {
+        fields.isEmpty ? path : "\(path)?\(query.joined(separator: "&"))"
+    }
+
     var body: [UInt8] {
         JSONWriter.object { writer in
             for (name, value, isJSON) in fields {
