@@ -1,9 +1,11 @@
 """Clients for a Parley cluster: `Parley` is blocking, `AsyncParley` is for asyncio."""
 
-from ._async import AsyncCache, AsyncJob, AsyncLock, AsyncParley, AsyncRegisters
+from ._async import AsyncJob, AsyncLock, AsyncParley
 from ._async_chat import AsyncChat, AsyncLiveInbox, AsyncRoom, AsyncSignals
-from ._blocking import Cache, Job, Lock, Parley, Registers
+from ._async_values import AsyncCache, AsyncRegisters
+from ._blocking import Job, Lock, Parley
 from ._blocking_chat import Chat, LiveInbox, Room, Signals
+from ._blocking_values import Cache, Registers
 from ._downloads import FileInfo
 from ._errors import (
     Conflict,

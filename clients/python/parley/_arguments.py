@@ -85,6 +85,11 @@ def _check_keys(value: object) -> None:
                 items.append(child)
 
 
+async def resolved(result: object) -> Any:
+    """The result of a caller's function, which may or may not be async."""
+    return await result if inspect.isawaitable(result) else result
+
+
 def check_has_run(result: object, what: str) -> None:
     """Raises if a function returned a coroutine or a generator, so its body has not run."""
     if result is None:

@@ -2,17 +2,17 @@
 
 import asyncio
 import contextlib
-import inspect
 import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from datetime import datetime
 from types import EllipsisType
-from typing import Any, Self, TypeVar, cast
+from typing import Any, Self, cast
 
-from . import _calls, _chat_calls, _downloads, _images, _jobs, _queues, _rooms, _values
-from ._arguments import Duration, JSONDefault, seconds
+from . import _calls, _chat_calls, _downloads, _images, _jobs, _queues, _rooms
+from ._arguments import Duration, JSONDefault, resolved, seconds
 from ._async_chat import AsyncChat, AsyncRoom
 from ._async_handlers import AsyncWorker, HandlerLoop
+from ._async_values import AsyncCache, AsyncRegisters
 from ._client import (
     BaseClient,
     BaseJob,
@@ -30,23 +30,15 @@ from ._grants import Grants
 from ._guard import LeaseGuard
 from ._images import File, ImageInfo
 from ._jobs import JobInfo, JobState
-from ._loads import Turn, moment
 from ._locks import Hold
 from ._messages import Message, RoomInfo
 from ._queues import JobID
-from ._requests import Operation, Parameter, build_request
+from ._requests import Operation, Parameter
 from ._rooms import Membership, Start
 from ._schedules import AsyncSchedules
 from ._signals import on_stop_signals
 from ._sources import AsyncSources
-from ._values import Entry, Register
 from ._workers import Worker
-
-T = TypeVar("T")
-
-
-async def _resolved(result: object) -> Any:
-    return await result if inspect.isawaitable(result) else result
 
 
 class _TokenFunction:
@@ -61,7 +53,7 @@ class _TokenFunction:
         token = self._function()
         if isinstance(token, str) or not self.callers_loop:
             return cast(str, token)
-        future = asyncio.run_coroutine_threadsafe(_resolved(token), self.callers_loop)
+        future = asyncio.run_coroutine_threadsafe(resolved(token), self.callers_loop)
         try:
             return cast(str, future.result(self._timeout))
         finally:
@@ -127,89 +119,6 @@ class AsyncJob(BaseJob):
             answers = await cluster.run_async(delivery.commit, list(operations), outcome, grants)
             self._guard.disarm()
             return answers
-
-
-class AsyncCache:
-    """JSON values by key."""
-
-    def __init__(self, core: Core) -> None:
-        self._core = core
-
-    async def get(self, key: str) -> Any:
-        """Returns the value, or None if the key is absent."""
-        entry = await self.entry(key)
-        return entry.data if entry else None
-
-    async def entry(self, key: str) -> Entry | None:
-        """Returns the value with its version, or None if the key is absent."""
-        return _values.parse_entry(
-            await self._core.cluster.request_async(build_request("cache.get", key))
-        )
-
-    async def get_many(self, keys: Iterable[str]) -> dict[str, Any]:
-        """Returns the values of the keys that exist. They are not read at one instant."""
-        cluster = self._core.cluster
-        return await cluster.run_async(_values.get_many, cluster, _values.read_requests(keys))
-
-    async def set(
-        self, key: str, value: object, *, ttl: Duration | None = None, version: int | None = None
-    ) -> int:
-        """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
-        request = _values.set_request(key, self._core.value(value), ttl, version)
-        return int((await self._core.cluster.request_async(request)).json()["version"])
-
-    async def delete(self, key: str, *, version: int | None = None) -> None:
-        """Deletes the value if it exists. Raises `Conflict` if `version` does not match."""
-        cluster = self._core.cluster
-        await cluster.run_async(_values.delete_value, cluster, key, version)
-
-    async def increment(self, key: str, by: int = 1, *, ttl: Duration | None = None) -> int:
-        """Adds to an integer and returns the sum. `ttl` applies unless the value has one."""
-        cluster = self._core.cluster
-        return await cluster.run_async(_values.increment, cluster, key, by, ttl)
-
-    async def load(
-        self, key: str, loader: Callable[[], Awaitable[T]], *, ttl: Duration | None = None
-    ) -> T:
-        """Returns the value. On a miss, overlapping callers share one run of `loader`.
-
-        Its result is returned even if the cluster cannot store it, or the key has changed.
-        """
-        began = moment()
-        while not (entry := await self.entry(key)):
-            cluster = self._core.cluster
-            with Turn(cluster, (asyncio.get_running_loop(), key), began) as turn:
-                if not turn.is_loader:
-                    if values := await turn.wait_async():
-                        return cast(T, values[0])
-                    continue
-                # Another load may have ended since the first read.
-                found = await cluster.run_async(_values.read_for_load, cluster, key)
-                if isinstance(found, Entry):
-                    return cast(T, found.data)
-                turn.begin_loading()
-                value = self._core.value(await _resolved(loader()))
-                turn.begin_storing()
-                value, is_cached = await cluster.run_async(_values.fill, cluster, found, value, ttl)
-                return cast(T, turn.share(value, is_cached))
-        return cast(T, entry.data)
-
-
-class AsyncRegisters:
-    """Strings by key. A register's version counts its writes."""
-
-    def __init__(self, core: Core) -> None:
-        self._core = core
-
-    async def get(self, key: str) -> Register | None:
-        """Returns the string with its version, or None if it was never written."""
-        cluster = self._core.cluster
-        return await cluster.run_async(_values.register, cluster, key)
-
-    async def set(self, key: str, text: str, *, version: int | None = None) -> int:
-        """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
-        cluster = self._core.cluster
-        return await cluster.run_async(_values.set_register, cluster, key, text, version)
 
 
 class AsyncParley(BaseClient):
@@ -505,7 +414,7 @@ class AsyncParley(BaseClient):
             while not upload.is_done:
                 await self._cluster.run_async(upload.advance)
                 if progress:
-                    await _resolved(progress(upload.done, upload.total))
+                    await resolved(progress(upload.done, upload.total))
             return upload.id
 
     async def download(self, image_id: str) -> bytes:
@@ -529,7 +438,7 @@ class AsyncParley(BaseClient):
             while not download.is_done:
                 await _downloads.write_async(stream, await cluster.run_async(download.advance))
                 if progress:
-                    await _resolved(progress(download.done, download.info.length))
+                    await resolved(progress(download.done, download.info.length))
         return download.info
 
     async def images(

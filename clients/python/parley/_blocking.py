@@ -7,11 +7,12 @@ import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime
 from types import EllipsisType, TracebackType
-from typing import Any, ParamSpec, Self, TypeVar, cast
+from typing import Any, ParamSpec, Self, TypeVar
 
-from . import _calls, _chat_calls, _downloads, _images, _jobs, _queues, _rooms, _values
+from . import _calls, _chat_calls, _downloads, _images, _jobs, _queues, _rooms
 from ._arguments import Duration, JSONDefault, check_has_run
 from ._blocking_chat import Chat, Room
+from ._blocking_values import Cache, Registers
 from ._client import (
     BaseClient,
     BaseJob,
@@ -28,17 +29,15 @@ from ._grants import Grants
 from ._headroom import current_job
 from ._images import File, ImageInfo
 from ._jobs import JobInfo, JobState
-from ._loads import Turn, moment
 from ._locks import Hold
 from ._messages import Message, RoomInfo
 from ._outcomes import error_fields
 from ._queues import JobID
-from ._requests import Operation, Parameter, build_request
+from ._requests import Operation, Parameter
 from ._rooms import Membership, Start
 from ._schedules import Schedules
 from ._signals import on_stop_signals
 from ._sources import Sources
-from ._values import Entry, Register
 from ._workers import Finished, Worker
 
 P = ParamSpec("P")
@@ -119,79 +118,6 @@ class Job(BaseJob):
         delivery, outcome = self._delivery, self._core.result(result, self._delivery)
         with Grants(delivery.cluster) as grants:
             return delivery.cluster.run(delivery.commit, list(operations), outcome, grants)
-
-
-class Cache:
-    """JSON values by key."""
-
-    def __init__(self, core: Core) -> None:
-        self._core = core
-
-    def get(self, key: str) -> Any:
-        """Returns the value, or None if the key is absent."""
-        entry = self.entry(key)
-        return entry.data if entry else None
-
-    def entry(self, key: str) -> Entry | None:
-        """Returns the value with its version, or None if the key is absent."""
-        return _values.parse_entry(self._core.cluster.request(build_request("cache.get", key)))
-
-    def get_many(self, keys: Iterable[str]) -> dict[str, Any]:
-        """Returns the values of the keys that exist. They are not read at one instant."""
-        cluster = self._core.cluster
-        return cluster.run(_values.get_many, cluster, _values.read_requests(keys))
-
-    def set(
-        self, key: str, value: object, *, ttl: Duration | None = None, version: int | None = None
-    ) -> int:
-        """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
-        request = _values.set_request(key, self._core.value(value), ttl, version)
-        return int(self._core.cluster.request(request).json()["version"])
-
-    def delete(self, key: str, *, version: int | None = None) -> None:
-        """Deletes the value if it exists. Raises `Conflict` if `version` does not match."""
-        self._core.run(_values.delete_value, key, version)
-
-    def increment(self, key: str, by: int = 1, *, ttl: Duration | None = None) -> int:
-        """Adds to an integer and returns the sum. `ttl` applies unless the value has one."""
-        return self._core.run(_values.increment, key, by, ttl)
-
-    def load(self, key: str, loader: Callable[[], T], *, ttl: Duration | None = None) -> T:
-        """Returns the value. On a miss, overlapping callers share one run of `loader`.
-
-        Its result is returned even if the cluster cannot store it, or the key has changed.
-        """
-        began = moment()
-        while not (entry := self.entry(key)):
-            with Turn(self._core.cluster, key, began) as turn:
-                if not turn.is_loader:
-                    if values := turn.wait():
-                        return cast(T, values[0])
-                    continue
-                # Another load may have ended since the first read.
-                if isinstance(found := self._core.run(_values.read_for_load, key), Entry):
-                    return cast(T, found.data)
-                turn.begin_loading()
-                check_has_run(value := loader(), "loader")
-                value = self._core.value(value)
-                turn.begin_storing()
-                return cast(T, turn.share(*self._core.run(_values.fill, found, value, ttl)))
-        return cast(T, entry.data)
-
-
-class Registers:
-    """Strings by key. A register's version counts its writes."""
-
-    def __init__(self, core: Core) -> None:
-        self._core = core
-
-    def get(self, key: str) -> Register | None:
-        """Returns the string with its version, or None if it was never written."""
-        return self._core.run(_values.register, key)
-
-    def set(self, key: str, text: str, *, version: int | None = None) -> int:
-        """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
-        return self._core.run(_values.set_register, key, text, version)
 
 
 class Parley(BaseClient):

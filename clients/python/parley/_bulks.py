@@ -15,7 +15,7 @@ from ._transport import Failure, Outcome, Transport
 
 MAX_OPERATIONS = 256
 MAX_BATCH_OPERATIONS = 64
-#: Half of what a node accepts, which leaves room for the JSON around the operations.
+#: Half of what a node accepts, which leaves room for Base64 and the JSON around the operations.
 MAX_BYTES = 512 << 10
 #: How long a proxy that blocks the route gets only single requests.
 _UNSUPPORTED_SECONDS = 60
@@ -68,7 +68,7 @@ class _Bulk(Request):
 
 def _operation(request: Request) -> bytes:
     # The target is percent-encoded, so it needs no escapes in JSON.
-    method, key = request.method, request.key
+    (method, body), key = request.as_operation(), request.key
     path = request.target if request.query or key.endswith(NO_POSITION) else request.path
     if key:
         text = f'{{"idempotency_key":"parley-call/{key}","method":"{method}","path":"{path}"'
@@ -76,8 +76,8 @@ def _operation(request: Request) -> bytes:
         text = f'{{"method":"{method}","path":"{path}"'
     if request.headers:
         text += f',"headers":{encode(request.headers).decode()}'
-    if request.body:
-        return b"".join((text.encode(), b',"body":', request.body, b"}"))
+    if body:
+        return b"".join((text.encode(), b',"body":', body, b"}"))
     return text.encode() + b"}"
 
 

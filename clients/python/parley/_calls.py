@@ -33,6 +33,7 @@ async def call(
     grants: Grants | None = None,
 ) -> Any:
     request = build_request(operation_id, name, body, **parameters)
+    request.needs_json = operation_id == "cache.get"
     wait = _take_wait(request)
     # Only a request that does not wait can have its answer stored, and so be repeated.
     if request.retry == "attempt" and not wait and _KEY in ROUTES[operation_id].headers:

@@ -8,7 +8,7 @@ probes, new tokens and positions, and retries exist only there.
 from ._errors import AttemptError
 from ._handoff import Reply
 from ._http import Exchange
-from ._requests import MAX_SHARED_BYTES, Answer, Request
+from ._requests import Answer, Request
 from ._retries import RetryState, raise_if_retryable
 from ._threads import may_block
 from ._transport import Outcome, Transport
@@ -19,7 +19,7 @@ _WAIT_SECONDS = 0.05
 
 def begin(transport: Transport, request: Request) -> Exchange | None:
     """Writes the request, unless it needs the background loop from the start."""
-    if request.waits_until or len(request.body) > MAX_SHARED_BYTES or not may_block():
+    if request.waits_until or not may_block():
         return None
     if (token := transport.known_token) is None:
         return None

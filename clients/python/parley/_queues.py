@@ -6,13 +6,11 @@ from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 
 from ._arguments import log
-from ._bulks import MAX_BATCH_OPERATIONS, MAX_OPERATIONS, attempt_together, send_as_batch, take_bulk
+from ._bulks import MAX_BATCH_OPERATIONS, MAX_OPERATIONS, send_as_batch, take_bulk
 from ._cluster import Cluster
 from ._errors import ParleyError, interrupted_error
-from ._headroom import NoRoom
+from ._many import Item, are_json, send_bulk, send_singly
 from ._requests import Answer, Parameter, Request, request_from
-from ._retries import RetryState
-from ._transport import Outcome
 
 #: The defaults of `send`, as `send_options` gets them.
 _NO_OPTIONS = (None, None, None, None, False, None, None, None, None, None, None)
@@ -79,34 +77,20 @@ def send_requests(
     return [send_request(queue, convert(item), None, options) for item in items]
 
 
-class _Item:
-    """One job of `send_many`."""
-
-    def __init__(self, request: Request) -> None:
-        self.request = request
-        self.result: str | ParleyError | None = None
-        #: None until an attempt has failed.
-        self.retry: RetryState | None = None
-
-    def finish(self, answer: Answer) -> None:
-        try:
-            if self.retry:
-                self.retry.check_refusal(self.request, answer)
-            self.result = str(answer.json()["id"])
-        except ParleyError as error:
-            self.result = error
+def _id_of(answer: Answer) -> str:
+    return str(answer.json()["id"])
 
 
 async def send_many(cluster: Cluster, requests: list[Request]) -> list[str]:
     """Sends one bulk at a time, which keeps the order. It stops after a bulk with a failure."""
-    items = [_Item(request) for request in requests]
+    items = [Item(request, _id_of) for request in requests]
     waiting = deque(items)
     while waiting:
         bulk = take_bulk(
             waiting, MAX_BATCH_OPERATIONS if _needs_batch(requests) else MAX_OPERATIONS
         )
         try:
-            await (_send_batch if _needs_batch(requests) else _send_bulk)(cluster, bulk)
+            await (_send_batch if _needs_batch(requests) else send_bulk)(cluster, bulk)
         except asyncio.CancelledError:
             if not cluster.is_closed:
                 raise
@@ -141,78 +125,15 @@ def _check_order(ids: list[str], is_required: bool) -> None:
     log.warning("%s", detail)
 
 
-def _are_json(items: list[_Item]) -> bool:
-    """Bytes need not be, and could break a bulk or batch."""
-    return all(item.request.content_type for item in items)
-
-
-async def _send_batch(cluster: Cluster, items: list[_Item]) -> None:
+async def _send_batch(cluster: Cluster, items: list[Item[str]]) -> None:
     requests = [item.request for item in items]
     try:
-        answers = await send_as_batch(cluster, requests) if _are_json(items) else []
+        answers = await send_as_batch(cluster, requests) if are_json(items) else []
     except ParleyError as error:
         for item in items:
             item.result = error
         return
     if not answers:
-        return await _send_singly(cluster, items)
+        return await send_singly(cluster, items)
     for item, answer in zip(items, answers, strict=True):
         item.finish(answer)
-
-
-async def _send_bulk(cluster: Cluster, items: list[_Item]) -> None:
-    # The items share their attempts, but each one has its own record of what is in doubt.
-    shared = RetryState(cluster)
-    try:
-        while pending := [item for item in items if item.result is None]:
-            await shared.wait_for_attempt()
-            if not _are_json(pending):
-                return await _send_singly(cluster, pending)
-            requests = [item.request for item in pending]
-            outcomes = await attempt_together(cluster, requests, shared.deadline, retry=shared)
-            for item in pending:
-                # The first attempts may turn out to have had no position.
-                if item.retry and not shared.in_doubt_since:
-                    item.retry.in_doubt_since = None
-            if not _record(cluster, shared, pending, outcomes):
-                return await _send_singly(cluster, [each for each in pending if not each.result])
-    except ParleyError as error:
-        for item in items:
-            item.result = item.result or (item.retry.error() if item.retry else error)
-
-
-def _record(
-    cluster: Cluster, shared: RetryState, items: list[_Item], outcomes: list[Outcome]
-) -> bool:
-    """Returns False if some items must be sent alone."""
-    failures, has_room = [], True
-    for item, outcome in zip(items, outcomes, strict=True):
-        if isinstance(outcome, Answer):
-            item.finish(outcome)
-        elif outcome and isinstance(outcome.error, NoRoom):
-            has_room = False
-        elif outcome:
-            item.retry = item.retry or RetryState(cluster)
-            item.retry.record(outcome.node, outcome.error, is_mutation=True)
-            failures.append(outcome)
-    if failures:
-        node, error = max(failures, key=lambda failure: failure.error.in_doubt)
-        shared.record(node, error, is_mutation=True)
-    return has_room and None not in outcomes
-
-
-async def _send_singly(cluster: Cluster, items: list[_Item]) -> None:
-    for item in items:
-        item.request.is_shareable = False
-        if item.retry:
-            item.retry.restart()
-        try:
-            item.finish(await cluster.send(item.request, item.retry))
-        except ParleyError as error:
-            item.result = error
-        if isinstance(item.result, ParleyError):
-            break
-    # The others are not sent now, but an earlier attempt may have reached the queue.
-    for item in items:
-        if not item.result and item.retry and item.retry.in_doubt_since:
-            item.result = item.retry.error()

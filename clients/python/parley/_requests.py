@@ -1,5 +1,6 @@
 """Builds requests from the route table, and decodes responses."""
 
+import base64
 import functools
 import json
 import re
@@ -21,11 +22,15 @@ Parameter = str | int | float | bool | timedelta | datetime | None
 #: The longest wait of one request, in seconds, because proxies close silent connections.
 MAX_WAIT = 240.0
 JSON, PROBLEM = "application/json", "application/problem+json"
+OCTET_STREAM = "application/octet-stream"
 #: By route, a field in every successful response of a node. A proxy's {"status": "ok"} lacks it.
 _SIGNATURES = [
     ("[A-Z]+ /lock/", "lock_name"),
     ("[A-Z]+ /queue/", "queue"),
     ("[A-Z]+ /(cache|registers)/", "key"),
+    ("(GET|POST) /cache$", "values"),
+    ("DELETE /cache$", "prefix"),
+    ("GET /registers$", "registers"),
     ("POST /batch", "answers"),
     ("[A-Z]+ /images", "next"),
     ("POST .*/signals", "status"),
@@ -94,6 +99,8 @@ class Request:
     is_expected: Callable[["Answer"], bool] | None = None
     #: Collects its exchanges, which then stay open when they are abandoned. See `Attempts`.
     exchanges: deque[Any] | None = None
+    #: A value of bytes must come in JSON, as it would in a bulk.
+    needs_json: bool = False
 
     @property
     def wait(self) -> float:
@@ -123,6 +130,12 @@ class Request:
     def content(self) -> bytes | memoryview:
         """The body. It is called just before the request is written."""
         return self.body
+
+    def as_operation(self) -> tuple[str, bytes | memoryview]:
+        """Its method and body in a bulk or batch, where `cache.set` stands in for `set_bytes`."""
+        if self.content_type != OCTET_STREAM:
+            return self.method, self.body
+        return "POST", b'{"data":"%b","encoding":"base64"}' % base64.b64encode(self.body)
 
 
 @dataclass(slots=True)
@@ -157,12 +170,20 @@ class Answer:
         """A refusal that the cluster has recorded, so that no earlier attempt can follow it."""
         return self.problem.get("definite") is True
 
+    @property
+    def version(self) -> int | None:
+        """That in the entity tag, which a proxy that compresses marks as weak."""
+        digits = self.headers.get("etag", "").removeprefix("W/").strip('"')
+        return int(digits) if digits.isdecimal() and len(digits) <= 20 else None
+
     def is_from_node(self, request: Request) -> bool:
         """False for responses from proxies, load balancers and other servers."""
         if self.status == 200 and self.media_type == JSON and self.body and request.signature:
             decoded = self._decoded
             if type(decoded) is dict and request.signature in decoded:
                 return True
+        if self.status == 200 and self.media_type == OCTET_STREAM and request.path[:7] == "/cache/":
+            return not request.is_mutation and self.version is not None
         is_head, is_tus = request.method == "HEAD", "tus-resumable" in self.headers
         # A response to HEAD has no body to identify it by.
         if is_head and request.path.startswith("/images") and not is_tus:
@@ -287,9 +308,12 @@ def request_from(
         if (value := parameters[key]) is not None:
             _add_parameter(request, operation_id, route, key, value)
     if type(body) is not dict and isinstance(body, BYTES):
-        # These bytes need not be JSON, so they cannot be part of a bulk.
+        # These bytes need not be JSON, so only those of a value can be part of a bulk.
         request.body = bytes(body)
-        if operation_id.startswith("image."):
+        if operation_id == "cache.set_bytes":
+            request.content_type = OCTET_STREAM
+            request.is_shareable = len(request.body) <= MAX_SHARED_BYTES
+        elif operation_id.startswith("image."):
             request.content_type = "application/offset+octet-stream"
         return request
     if body is not None:
@@ -382,6 +406,5 @@ def operation_with(
 ) -> Operation:
     """`operation` for a client that has a JSON hook."""
     request = build_request(operation_id, name, json_body(body, default), **parameters)
-    return Operation(
-        request.method, request.target, request.headers, json.loads(bytes(request.body) or "null")
-    )
+    method, content = request.as_operation()
+    return Operation(method, request.target, request.headers, json.loads(bytes(content) or "null"))

@@ -1,25 +1,29 @@
 """The cache and registers: versioned values."""
 
-import asyncio
 import json
-from collections.abc import Iterable
+from binascii import a2b_base64
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
-from ._arguments import Duration, log
-from ._bulks import MAX_OPERATIONS
-from ._calls import call
-from ._cluster import Cluster
+from ._arguments import BYTES, Duration, flag, log
 from ._errors import ParleyError
 from ._json import encode
-from ._requests import Answer, Request, build_request, request_from
+from ._requests import OCTET_STREAM, Answer, Parameter, Request, build_request, request_from
 from ._transport import Sender
 
+_MAX_KEYS_PER_READ = 1_000
 
-class Entry(NamedTuple):
-    """A cached value with its version."""
 
+class _Pair(NamedTuple):
     data: Any
     version: int
+
+
+class Entry(_Pair):
+    """A cached value with its version. It unpacks and compares as these two, without `ttl`."""
+
+    #: The seconds that the value had left when it was read. None if it does not expire.
+    ttl: float | None = None
 
 
 class Miss(NamedTuple):
@@ -37,52 +41,144 @@ class Register(NamedTuple):
     version: int
 
 
+# Reading
+
+
 async def entry(cluster: Sender, key: str) -> Entry | None:
-    return parse_entry(await cluster.send(build_request("cache.get", key)))
+    return parse_entry(await cluster.send(read_request(key)))
+
+
+def read_request(key: str) -> Request:
+    return request_from("cache.get", key, None, {})
 
 
 def parse_entry(answer: Answer) -> Entry | None:
-    if answer.is_error(404):
-        return None
-    found = answer.json()
-    return Entry(found["data"], found["version"])
+    if answer.media_type != OCTET_STREAM:
+        return None if answer.is_error(404) else entry_from(answer.json())
+    found = Entry(answer.body, answer.version or 0)
+    if ttl := answer.headers.get("parley-ttl"):
+        found.ttl = float(ttl)
+    return found
 
 
-def read_requests(keys: Iterable[str]) -> dict[str, Request]:
+def entry_from(item: dict[str, Any]) -> Entry:
+    found = Entry(_data(item), item["version"])
+    if "ttl" in item:
+        found.ttl = float(item["ttl"])
+    return found
+
+
+def _data(item: dict[str, Any]) -> Any:
+    return a2b_base64(item["data"]) if "encoding" in item else item["data"]
+
+
+def key_list(keys: Iterable[str]) -> list[str]:
+    """Checks the keys, and drops repetitions."""
     if isinstance(keys, str):
         raise TypeError("keys must be a list of strings, not one string.")
-    return {key: build_request("cache.get", key) for key in keys}
+    unique = list(dict.fromkeys(keys))
+    for key in unique:
+        if not isinstance(key, str) or not key:
+            raise ValueError(f"A key must be a non-empty string, not {key!r}.")
+    return unique
 
 
-async def get_many(cluster: Cluster, requests: dict[str, Request]) -> dict[str, Any]:
-    keys, values = list(requests), {}
-    # One bulk at a time, so that the timeout does not limit the number of keys.
-    for start in range(0, len(keys), MAX_OPERATIONS):
-        bulk = keys[start : start + MAX_OPERATIONS]
-        reads = [cluster.send_soon(requests[key]) for key in bulk]
-        for key, answer in zip(
-            bulk, await asyncio.gather(*reads, return_exceptions=True), strict=True
-        ):
-            if isinstance(answer, BaseException):
-                raise answer
-            if found := parse_entry(answer):
-                values[key] = found.data
-    return values
+async def read_items(cluster: Sender, keys: list[str]) -> list[dict[str, Any]]:
+    """Each request has the whole timeout, so that it does not limit the number of keys."""
+    items = []
+    for start in range(0, len(keys), _MAX_KEYS_PER_READ):
+        unread = keys[start : start + _MAX_KEYS_PER_READ]
+        while unread:
+            request = request_from("cache.get_many", None, {"keys": unread}, {})
+            found = (await cluster.send(request)).json()
+            items += found["values"]
+            unread = found["unread"]
+    return items
 
 
-def set_request(key: str, value: object, ttl: Duration | None, version: int | None) -> Request:
-    options = {} if ttl is None and version is None else {"ttl": ttl, "version": version}
+async def get_many(cluster: Sender, keys: list[str]) -> dict[str, Any]:
+    return {item["key"]: _data(item) for item in await read_items(cluster, keys)}
+
+
+def check_prefix(prefix: str) -> str:
+    """None would otherwise stand for all keys, and bytes for their `repr`."""
+    if not isinstance(prefix, str):
+        raise TypeError(f"prefix must be a string, not {prefix!r}.")
+    return prefix
+
+
+async def page_of_keys(
+    cluster: Sender, prefix: str, after: str | None
+) -> tuple[list[str], str | None]:
+    request = build_request("cache.list", prefix=check_prefix(prefix), after=after)
+    page = (await cluster.send(request)).json()
+    return [item["key"] for item in page["values"]], page["next"]
+
+
+# Writing
+
+
+def set_request(
+    key: str,
+    value: object,
+    ttl: Duration | None,
+    version: int | None = None,
+    evictable: bool = False,
+    keep_ttl: bool = False,
+    if_exists: bool = False,
+    miss_version: int | None = None,
+) -> Request:
+    options: dict[str, Parameter] = {"ttl": ttl, "version": version, "miss_version": miss_version}
+    for name, is_set in ("evictable", evictable), ("keep_ttl", keep_ttl), ("if_exists", if_exists):
+        if is_set and flag(name, is_set):
+            options[name] = "true"
+    if isinstance(value, BYTES):
+        return request_from("cache.set_bytes", key, value, options)
     return request_from("cache.set", key, {"data": value}, options)
 
 
-async def delete_value(cluster: Sender, key: str, version: int | None) -> None:
-    answer = await cluster.send(build_request("cache.delete", key, version=version))
-    if not answer.is_error(404):
-        answer.check()
+def set_requests(
+    values: Mapping[str, object],
+    convert: Callable[[object], object],
+    ttl: Duration | None,
+    evictable: bool,
+) -> list[Request]:
+    """Encodes all values, so that none is sent if one is invalid."""
+    if not isinstance(values, Mapping):
+        raise TypeError(f"values must be a dict, not a {type(values).__name__}.")
+    return [set_request(key, convert(data), ttl, None, evictable) for key, data in values.items()]
 
 
-async def increment(cluster: Sender, key: str, by: int, ttl: Duration | None) -> int:
-    return int((await call(cluster, "cache.increment", key, None, {"by": by, "ttl": ttl}))["data"])
+def parse_version(answer: Answer) -> int:
+    return int(answer.json()["version"])
+
+
+def touch_request(key: str, ttl: Duration | None) -> Request:
+    return request_from("cache.touch", key, None, {"ttl": ttl})
+
+
+def delete_request(key: str, version: int | None = None) -> Request:
+    return request_from("cache.delete", key, None, {"version": version})
+
+
+def delete_prefix_request(prefix: str) -> Request:
+    return build_request("cache.delete_prefix", prefix=check_prefix(prefix))
+
+
+def was_found(answer: Answer) -> bool:
+    if answer.is_error(404):
+        return False
+    answer.check()
+    return True
+
+
+def increment_request(key: str, by: int, ttl: Duration | None, if_exists: bool) -> Request:
+    must_exist = "true" if if_exists and flag("if_exists", if_exists) else None
+    options: dict[str, Parameter] = {"by": by, "ttl": ttl, "if_exists": must_exist}
+    return request_from("cache.increment", key, None, options)
+
+
+# Loading
 
 
 async def read_for_load(cluster: Sender, key: str) -> Entry | Miss:
@@ -91,16 +187,14 @@ async def read_for_load(cluster: Sender, key: str) -> Entry | Miss:
 
 
 async def fill(
-    cluster: Sender, miss: Miss, value: object, ttl: Duration | None
+    cluster: Sender, miss: Miss, value: object, ttl: Duration | None, evictable: bool
 ) -> tuple[Any, bool]:
     """Stores a loaded value if it can. Returns the value for the caller, and whether it is cached.
 
     If the key has been set meanwhile, that is its value.
     """
     key = miss.key
-    request = request_from(
-        "cache.set", key, {"data": value}, {"ttl": ttl, "miss_version": miss.version}
-    )
+    request = set_request(key, value, ttl, evictable=evictable, miss_version=miss.version)
     # A job must not wait for room for this.
     request.job = None
     is_cached = False
@@ -115,17 +209,40 @@ async def fill(
     except ParleyError as error:
         log.warning("The loaded value of %r may not be stored: %s", key, error)
     # Return it as later readers will see it: a tuple becomes a list, for example.
-    return json.loads(encode(value)), is_cached
+    return request.body if isinstance(value, BYTES) else json.loads(encode(value)), is_cached
+
+
+# Registers
 
 
 async def register(cluster: Sender, key: str) -> Register | None:
-    answer = await cluster.send(build_request("register.get", key))
-    if answer.is_error(404):
-        return None
-    found = answer.json()
-    return Register(found["value"], found["version"])
+    return parse_register(await cluster.send(build_request("register.get", key)))
+
+
+def parse_register(answer: Answer) -> Register | None:
+    return None if answer.is_error(404) else _register_from(answer.json())
+
+
+def _register_from(item: dict[str, Any]) -> Register:
+    return Register(item["value"], item["version"])
+
+
+def registers_in(page: dict[str, Any]) -> dict[str, Register]:
+    return {item["key"]: _register_from(item) for item in page["registers"]}
+
+
+async def page_of_registers(
+    cluster: Sender, prefix: str, after: str | None
+) -> tuple[dict[str, Register], str | None]:
+    request = build_request("register.list", prefix=check_prefix(prefix), after=after)
+    page = (await cluster.send(request)).json()
+    return registers_in(page), page["next"]
 
 
 async def set_register(cluster: Sender, key: str, text: str, version: int | None) -> int:
     request = build_request("register.set", key, {"value": text}, version=version)
-    return int((await cluster.send(request)).json()["version"])
+    return parse_version(await cluster.send(request))
+
+
+async def delete_register(cluster: Sender, key: str, version: int | None) -> bool:
+    return was_found(await cluster.send(build_request("register.delete", key, version=version)))

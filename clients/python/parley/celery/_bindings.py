@@ -70,7 +70,7 @@ class Bindings:
             await asyncio.sleep(interval)
             try:
                 if lifetime:
-                    renewal = set_request(self._mark(binding), True, lifetime, None)
+                    renewal = set_request(self._mark(binding), True, lifetime)
                     (await self._sender.send(renewal)).check()
                     await self._lock(binding, lifetime)
                 if binding not in (await self._read())[0]:

@@ -19,7 +19,7 @@ from .._deliveries import Delivery, Settlement
 from .._errors import ParleyError, Postpone
 from .._handoff import Mailbox, Reply
 from .._requests import Answer, Request, operation
-from .._values import get_many, read_requests
+from .._values import get_many
 from .._workers import Finished, Worker
 from . import _revocations
 from ._errors import OUTAGES
@@ -306,9 +306,9 @@ class Consumer(Worker):
 
     async def _check_revocations(self) -> None:
         while jobs := self._unchecked.copy():
-            requests = read_requests(key for _, keys in jobs for key in keys)
+            wanted = [key for _, keys in jobs for key in keys]
             try:
-                self._on_checked(jobs, await get_many(self._cluster, requests))
+                self._on_checked(jobs, await get_many(self._cluster, wanted))
             except OUTAGES:
                 jobs = self._unchecked
                 for received, _ in jobs:

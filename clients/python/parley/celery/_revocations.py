@@ -45,7 +45,7 @@ def store_requests(prefix: str, command: Message) -> list[Request]:
         if isinstance(stamps, list):
             stamps = dict(each.split("=")[:2] for each in stamps)
         keys = _keys(prefix, stamps or {})
-    return [set_request(key, time.time(), _LIFETIME, None) for key in keys]
+    return [set_request(key, time.time(), _LIFETIME) for key in keys]
 
 
 def keys_to_check(prefix: str, message: Message, consuming_since: float) -> list[str]:

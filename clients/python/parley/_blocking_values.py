@@ -1,0 +1,156 @@
+"""The cache and the registers of the blocking client."""
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, TypeVar, cast
+
+from . import _values
+from ._arguments import Duration, check_has_run
+from ._client import Core
+from ._loads import Turn, moment
+from ._many import send_all
+from ._values import Entry, Register
+
+T = TypeVar("T")
+
+
+class Cache:
+    """JSON values or bytes by key."""
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+
+    def get(self, key: str) -> Any:
+        """Returns the value, or None if the key is absent."""
+        entry = self.entry(key)
+        return entry.data if entry else None
+
+    def entry(self, key: str) -> Entry | None:
+        """Returns the value with its version and `ttl`, or None if the key is absent."""
+        return _values.parse_entry(self._core.cluster.request(_values.read_request(key)))
+
+    def get_many(self, keys: Iterable[str]) -> dict[str, Any]:
+        """Returns the values that exist. Up to 1,000 keys and 2 MiB are read at one instant."""
+        return self._core.run(_values.get_many, _values.key_list(keys))
+
+    def keys(self, prefix: str = "") -> Iterator[str]:
+        """Iterates over the keys that begin with `prefix`, in order. It fetches them in pages."""
+        after = None
+        while True:
+            keys, after = self._core.run(_values.page_of_keys, prefix, after)
+            yield from keys
+            if after is None:
+                return
+
+    def set(
+        self,
+        key: str,
+        value: object,
+        *,
+        ttl: Duration | None = None,
+        version: int | None = None,
+        evictable: bool = False,
+        keep_ttl: bool = False,
+        if_exists: bool = False,
+    ) -> int:
+        """Returns the new version. Raises `Conflict` if `version` (0: absent) or `if_exists` fails.
+
+        An `evictable` value is only a copy, which the cluster drops when it needs the room. With
+        `keep_ttl`, `ttl` applies unless the value has one.
+        """
+        value = self._core.body(value)
+        request = _values.set_request(key, value, ttl, version, evictable, keep_ttl, if_exists)
+        return _values.parse_version(self._core.cluster.request(request))
+
+    def set_many(
+        self, values: Mapping[str, object], *, ttl: Duration | None = None, evictable: bool = False
+    ) -> None:
+        """Writes any number of values. It is not atomic: after an error, some may be written."""
+        requests = _values.set_requests(values, self._core.body, ttl, evictable)
+        cluster = self._core.cluster
+        cluster.run(send_all, cluster, requests, _values.parse_version)
+
+    def touch(self, key: str, ttl: Duration | None) -> bool:
+        """Sets the lifetime, or removes it with None. Returns False if the key is absent."""
+        return _values.was_found(self._core.cluster.request(_values.touch_request(key, ttl)))
+
+    def delete(self, key: str, *, version: int | None = None) -> bool:
+        """Returns whether there was a value. Raises `Conflict` if `version` does not match."""
+        return _values.was_found(self._core.cluster.request(_values.delete_request(key, version)))
+
+    def delete_many(self, keys: Iterable[str]) -> int:
+        """Returns how many values there were. It is not atomic."""
+        requests = [_values.delete_request(key) for key in _values.key_list(keys)]
+        cluster = self._core.cluster
+        return sum(cluster.run(send_all, cluster, requests, _values.was_found))
+
+    def delete_prefix(self, prefix: str) -> None:
+        """Atomically deletes all values whose keys begin with `prefix`, which must not be empty."""
+        self._core.cluster.request(_values.delete_prefix_request(prefix)).check()
+
+    def increment(
+        self, key: str, by: int = 1, *, ttl: Duration | None = None, if_exists: bool = False
+    ) -> int:
+        """Adds to an integer and returns the sum. `ttl` applies unless the value has one.
+
+        A missing value counts as 0, or raises `Conflict` with `if_exists`.
+        """
+        request = _values.increment_request(key, by, ttl, if_exists)
+        return int(self._core.cluster.request(request).json()["data"])
+
+    def load(
+        self,
+        key: str,
+        loader: Callable[[], T],
+        *,
+        ttl: Duration | None = None,
+        evictable: bool = False,
+    ) -> T:
+        """Returns the value. On a miss, overlapping callers share one run of `loader`.
+
+        Its result is returned even if the cluster cannot store it, or the key has changed.
+        """
+        began = moment()
+        while not (entry := self.entry(key)):
+            with Turn(self._core.cluster, key, began) as turn:
+                if not turn.is_loader:
+                    if values := turn.wait():
+                        return cast(T, values[0])
+                    continue
+                # Another load may have ended since the first read.
+                if isinstance(found := self._core.run(_values.read_for_load, key), Entry):
+                    return cast(T, found.data)
+                turn.begin_loading()
+                check_has_run(result := loader(), "loader")
+                value = self._core.body(result)
+                turn.begin_storing()
+                filled = self._core.run(_values.fill, found, value, ttl, evictable)
+                return cast(T, turn.share(*filled))
+        return cast(T, entry.data)
+
+
+class Registers:
+    """Strings by key. A register's version grows with each write."""
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+
+    def get(self, key: str) -> Register | None:
+        """Returns the string with its version, or None if the key is absent."""
+        return self._core.run(_values.register, key)
+
+    def items(self, prefix: str = "") -> Iterator[tuple[str, Register]]:
+        """Iterates over the registers whose keys begin with `prefix`, in order and in pages."""
+        after = None
+        while True:
+            registers, after = self._core.run(_values.page_of_registers, prefix, after)
+            yield from registers.items()
+            if after is None:
+                return
+
+    def set(self, key: str, text: str, *, version: int | None = None) -> int:
+        """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
+        return self._core.run(_values.set_register, key, text, version)
+
+    def delete(self, key: str, *, version: int | None = None) -> bool:
+        """Returns whether there was a register. Raises `Conflict` if `version` does not match."""
+        return self._core.run(_values.delete_register, key, version)
