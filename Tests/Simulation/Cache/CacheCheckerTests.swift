@@ -33,7 +33,7 @@ struct CacheCheckerTests {
     }
 
     private func value(_ text: String, _ version: UInt64) -> CacheAnswer {
-        .value(CachedValue(Array(text.utf8), version: version))
+        .value(CachedValue(Array(text.utf8), version: version), at: .zero)
     }
 
     @Test("an old value may be read during a newer write, but not after it")

@@ -26,7 +26,7 @@ struct CacheLoadTests {
         #expect(log.apply(fill) == .written(version: 3))
         #expect(log.apply(fill) == .changed(version: 3))
         let value = CachedValue([0x31], version: 3)
-        #expect(log.service.answer(.load, of: "a", at: .zero) == .value(value))
+        #expect(log.service.answer(.load, of: "a", at: .zero) == .value(value, at: .zero))
     }
 
     @Test("a deletion outdates a miss, although it finds no value and the node restarts")

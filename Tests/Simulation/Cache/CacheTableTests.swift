@@ -25,8 +25,8 @@ struct CacheTableTests {
                 model.set(key, value)
             }
             #expect(table[key] == model[key] && table.version(of: key) == model[key]?.version ?? 0)
-            let answer = model[key].map(CacheAnswer.value) ?? .absent
-            #expect(table.encodedAnswer(for: key) == answer.encoded())
+            let answer = model[key].map { CacheAnswer.value($0, at: .zero) } ?? .absent
+            #expect(table.encodedAnswer(for: key, at: .zero) == answer.encoded())
             #expect(table.count == model.count && table.nextExpiry == model.nextExpiry)
             #expect(table.nominalByteCount == model.byteCount)
         }

@@ -48,7 +48,9 @@ struct CacheTests {
         #expect(apply(.remove(ifVersion: nil), to: &cache, 15) == .absent)
         #expect(cache.byteCount == 0)
         #expect(apply(put("z"), to: &cache, 16) == .written(version: 16))
-        #expect(cache.answer(.value, of: "a", at: .zero) == .value(CachedValue([122], version: 16)))
+        #expect(
+            cache.answer(.value, of: "a", at: .zero)
+                == .value(CachedValue([122], version: 16), at: .zero))
         #expect(cache.answer(.value, of: "b", at: .zero) == .absent)
     }
 
@@ -76,10 +78,11 @@ struct CacheTests {
             CachedKey("k\($0)", CachedValue([0, 0], version: UInt64($0)))
         }
         #expect(
-            cache.answer(.list, of: "", at: .zero)
+            cache.answer(.list(KeyListing()), of: "", at: .zero)
                 == .list(keys.dropLast(), next: "k200", at: .zero))
         #expect(
-            cache.answer(.list, of: "k2", at: .zero) == .list([keys[100]], next: nil, at: .zero))
+            cache.answer(.list(KeyListing(after: "k2")), of: "", at: .zero)
+                == .list([keys[100]], next: nil, at: .zero))
     }
 
     @Test("a value expires after its lifetime unless it is overwritten")
@@ -112,7 +115,7 @@ struct CacheTests {
         _ = net.send(id, client, .service(.cache("a", put("7")), request: nil))
         let first = net.send(id, client, query)
         guard case .reply(.answered(let answer))? = first.first,
-            case .value(let value)? = answer.answer(of: Cache.self)
+            case .value(let value, _)? = answer.answer(of: Cache.self)
         else {
             Issue.record("no value: \(first)")
             return

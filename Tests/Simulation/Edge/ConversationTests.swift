@@ -273,7 +273,7 @@ struct ConversationTests {
         var sections = backup
         let parts = [sections.next() ?? [], sections.next() ?? []]
         let head = driver.step(
-            .answer(.answered(ServiceMessage(Registers.self, "", query: Nothing()).answered([0]))))
+            .answer(.answered(ServiceMessage(Registers.self, "", query: .value).answered([0]))))
         guard case .edge(.write(let bytes))? = head.first else {
             Issue.record("nothing is written")
             return

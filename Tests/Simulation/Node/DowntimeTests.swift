@@ -109,7 +109,9 @@ struct DowntimeTests {
             let cache = try #require(state.services.state(of: Cache.self))
             #expect(cache.count == 2 && cache["c"] == nil)
             #expect(!cache.cannotFail(.remove(ifVersion: nil), of: "c", isFirst: true))
-            #expect(cache.answer(.list, of: "", at: .zero) == .list([], next: nil, at: .zero))
+            #expect(
+                cache.answer(.list(KeyListing()), of: "", at: .zero)
+                    == .list([], next: nil, at: .zero))
             #expect(cache.answer(encoded: .cached("c"), at: .zero) == CacheAnswer.absent.encoded())
         }
     }

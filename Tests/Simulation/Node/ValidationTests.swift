@@ -69,7 +69,8 @@ struct ValidationTests {
         try reader.parse(QueueEdge.response(job, in: context).body)
         #expect(reader.bytes("message") == body)
         let value = CachedValue(body, version: 1, end: nil)
-        let cached = ServiceMessage(Cache.self, "a", answer: .value(value), toQuery: true)
+        let cached = ServiceMessage(
+            Cache.self, "a", answer: .value(value, at: .zero), toQuery: true)
         try reader.parse(CacheEdge.response(cached, in: context).body)
         #expect(reader.bytes("data") == body)
     }

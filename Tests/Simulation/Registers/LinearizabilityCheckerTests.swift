@@ -14,7 +14,7 @@ private struct OperationHistory {
             .invoked(
                 operation: operation,
                 write.map { ServiceMessage(Registers.self, "r", command: $0) }
-                    ?? ServiceMessage(Registers.self, "r", query: Nothing())))
+                    ?? ServiceMessage(Registers.self, "r", query: .value)))
     }
 
     /// A nil answer means that the operation definitely failed.
@@ -261,6 +261,7 @@ private func simulate(seed: UInt64, operations: Int, stale: Bool) -> OperationHi
     var orphans: [PendingOperation] = []
     func apply(_ pending: inout PendingOperation) {
         switch pending.write {
+        case .remove: preconditionFailure("these clients delete nothing")
         case nil: pending.result = .value(stale && begun > operations / 2 ? past : content)
         case .set(let value):
             past = content

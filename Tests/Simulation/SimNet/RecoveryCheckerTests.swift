@@ -31,7 +31,7 @@ struct RecoveryCheckerTests {
         }
 
         mutating func readNothing(on host: Int) throws {
-            let request = ServiceMessage(Registers.self, "r0", query: Nothing())
+            let request = ServiceMessage(Registers.self, "r0", query: .value)
             try answer(request, with: .value(Registers()["r0"]), on: host)
         }
 

@@ -90,9 +90,9 @@ struct ServiceModelTests {
             return .state(view)
         },
         changeAnswer("another version", Cache.self) { answer in
-            guard case .value(var value) = answer else { return answer }
+            guard case .value(var value, let time) = answer else { return answer }
             value.version += 1
-            return .value(value)
+            return .value(value, at: time)
         },
     ]
 

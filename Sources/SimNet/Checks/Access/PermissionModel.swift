@@ -178,6 +178,9 @@ package enum PermissionModel {
                     let right = requiredRight(for: part)
                 else { return nil }
                 needs.alternatives.append([right])
+                if case .values(let keys)? = part.cacheQuery {
+                    needs.alternatives += keys.map { [Right("cache", $0, isWrite: false)] }
+                }
                 if case .putSource(_, let source, _, _)? = part.command(to: Queues.self) {
                     var rooms = Right("moderate", source.rooms, isWrite: false)
                     rooms.isPrefix = true
@@ -208,10 +211,19 @@ package enum PermissionModel {
             guard let query = try? Query(decoding: message.body) else { return nil }
             return Right(kind, lists.contains(query) ? nil : message.key, isWrite: false)
         }
+        func covering(_ right: Right?, prefix isPrefix: Bool) -> Right? {
+            var right = right
+            right?.isPrefix = isPrefix
+            return right
+        }
         switch message.service {
-        case Registers.number: return right("register", lists: [Nothing]())
+        case Registers.number:
+            let isList = message.isQuery && (try? RegisterQuery(decoding: message.body)) != .value
+            return covering(right("register", lists: [RegisterQuery]()), prefix: isList)
         case Locks.number: return right("lock", lists: [LockQuery.list])
-        case Cache.number: return right("cache", lists: [CacheQuery.list])
+        case Cache.number:
+            let isPrefix = message.isListQuery || message.command(to: Cache.self) == .removePrefix
+            return covering(right("cache", lists: [CacheQuery]()), prefix: isPrefix)
         case Images.number:
             guard message.isQuery else { return Right("image", message.key) }
             return (try? ImageLookup(decoding: message.body)).map {

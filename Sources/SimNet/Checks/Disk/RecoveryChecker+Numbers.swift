@@ -119,7 +119,7 @@ extension ServiceMessage {
         switch answer(of: Registers.self) {
         case .value(let content)?, .mismatch(let content)?: content.version
         case .written(let version)?: version
-        case nil: nil
+        case .removed?, .absent?, .list?, .tooManyKeys?, nil: nil
         }
     }
 }

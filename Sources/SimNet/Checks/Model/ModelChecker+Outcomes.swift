@@ -40,10 +40,10 @@ extension ModelChecker {
         queries += model.services.locks.locks.keys.map { .locks(.state, $0.text) }
         queries += queueQueries + [.images(.list, ""), .images(.uploads, "")]
         queries += model.services.images.images.keys.map { .images(.state, $0.text) }
-        queries.append(ServiceMessage(Cache.self, "", query: CacheQuery.list))
+        queries.append(.cachedKeys())
         queries += model.services.cache.contents.values.keys.map { .cached($0.text) }
         queries += model.services.registers.values.keys.map {
-            ServiceMessage(Registers.self, $0.text, query: Nothing())
+            ServiceMessage(Registers.self, $0.text, query: .value)
         }
         let tables = model.services.tables
         let hasEvictedJobs = node.state.services.payloadSizes.evicted > 0

@@ -232,6 +232,10 @@ struct ServiceModel: Sendable {
             return if case .failed = answer { .refused(bytes) } else { .done(bytes) }
         }
         if let change = command.command(to: Cache.self) {
+            switch change {
+            case .removePrefix, .evict: lastExpiry = entry.index
+            default: break
+            }
             return cache.apply(change, to: TextKey(command.key), entry, version: images.version)
                 .encoded
         }
@@ -382,12 +386,14 @@ struct ServiceModel: Sendable {
 
     /// When the next lease, wait, cache value or idempotency key expires.
     var nextExpiry: ClusterTime? {
-        let dates = cache.ends.map(\.0) + [images.nextExpiry, rooms.restrictionEnds.first?.time]
+        let dates = cacheWork.map(\.0) + [images.nextExpiry, rooms.restrictionEnds.first?.time]
         let expiries = [
             locks.nextExpiry, queues.nextExpiry, keyedBatches.map(\.value.expiresAt).min(),
         ]
         return (expiries + dates.map(clusterTime)).compactMap { $0 }.min()
     }
+
+    private var cacheWork: [(ClusterTime?, TextKey)] { cache.ends + cache.sweepSteps }
 
     private func clusterTime(of calendarTime: ClusterTime?) -> ClusterTime? {
         calendarTime.map { $0 + (.zero - entry.downtime) }
@@ -402,7 +408,7 @@ struct ServiceModel: Sendable {
             (Locks.name, lock?.key),
             (Queues.name, queues.queues.first { $0.value.nextExpiry == time }?.key),
             (Queues.name, queues.recent.queue(expiringAt: time)),
-            (Cache.name, cache.ends.first { clusterTime(of: $0.0) == time }?.1),
+            (Cache.name, cacheWork.first { clusterTime(of: $0.0) == time }?.1),
             ("the idempotency key", keyedBatches.first { $0.value.expiresAt == time }?.key),
             (Images.name, images.expiries.first { clusterTime(of: $0.0) == time }?.1),
         ]
@@ -426,6 +432,7 @@ struct ServiceModel: Sendable {
         for key in due(cache.ends, at: entry.calendarTime) {
             cache.expire(key, version: images.version)
         }
+        cache.sweep(steps: entry.limits.expiriesPerEntry)
         rooms.expireRestrictions()
         runSources()
     }
@@ -433,7 +440,7 @@ struct ServiceModel: Sendable {
     /// How many leases, waits, delays, values and keys have expired, but are not removed yet.
     var overdueCount: Int {
         guard let next = nextExpiry, next <= entry.stamp else { return 0 }
-        var times = (images.expiries + cache.ends).map { clusterTime(of: $0.0) }
+        var times = (images.expiries + cacheWork).map { clusterTime(of: $0.0) }
         times += keyedBatches.values.map(\.expiresAt)
         times += queues.recent.expiries
         times += rooms.restrictionEnds.map { clusterTime(of: $0.time) }
@@ -454,15 +461,18 @@ struct ServiceModel: Sendable {
         return due.sorted { $0 < $1 }.prefix(entry.limits.expiriesPerEntry).map(\.1)
     }
 
-    /// The last entry at which something expired.
+    /// The last entry at which something expired, or that removed any number of cached values.
     private var lastExpiry = LogIndex.zero
 
     // MARK: Queries
 
     /// The last entry that changed the answer to this query.
     func lastChange(of request: ServiceMessage) -> LogIndex {
+        switch request.cacheQuery {
         // A miss depends on all keys, and on the cluster version.
-        if request.isLoadQuery { return entry.index }
+        case .load?, .values?: return entry.index
+        default: break
+        }
         let name = ChangedKey(
             service: request.service, key: request.isListQuery ? nil : request.key)
         return max(lastExpiry, changes[name] ?? .zero)

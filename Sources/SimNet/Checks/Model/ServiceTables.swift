@@ -10,8 +10,10 @@ struct ServiceTables: Sendable {
     /// The cluster time at which a query was answered, if the answer reveals it. It is known to be
     /// no earlier than `stamp`.
     func time(of answer: ServiceMessage, since stamp: ClusterTime) -> ClusterTime? {
-        if case .list(_, _, let time)? = answer.answer(of: Cache.self) {
+        switch answer.answer(of: Cache.self) {
+        case .list(_, _, let time)?, .value(_, let time)?, .values(_, let time)?:
             return time + (.zero - downtime)
+        default: break
         }
         if let told = answer.answer(of: Images.self) {
             return images.time(of: told, about: answer.key, since: stamp + downtime)
@@ -45,18 +47,12 @@ struct ServiceTables: Sendable {
             guard let query = try? ImageLookup(decoding: request.body) else { return nil }
             return request.answer(
                 images.answer(query, of: TextKey(request.key), at: now + downtime).encoded())
-        case Cache.number where request.isListQuery:
-            let page = cache.list(
-                from: TextKey(request.key), limit: locks.limits.cacheKeysPerPage, at: now + downtime
-            )
-            return request.answer(page.encoded())
-        case Cache.number where request.body == CacheQuery.invalidation.encoded():
-            return request.answer(CacheAnswer.current.encoded())
         case Cache.number:
-            guard (try? CacheQuery(decoding: request.body)) != nil else { return nil }
-            let hasVersion = request.isLoadQuery && images.version.supports(.recentRemovals)
-            let value = cache.value(of: TextKey(request.key), hasVersion: hasVersion)
-            return request.answer(value.encoded())
+            guard let query = try? CacheQuery(decoding: request.body) else { return nil }
+            let answer = cache.answer(
+                query, of: TextKey(request.key), at: now + downtime, locks.limits,
+                version: images.version)
+            return request.answer(answer.encoded())
         case Registers.number:
             let value = registers.values[TextKey(request.key)] ?? RegisterValue()
             return request.answer(RegisterAnswer.value(value).encoded())
@@ -66,15 +62,13 @@ struct ServiceTables: Sendable {
 }
 
 extension ServiceMessage {
-    var isLoadQuery: Bool { service == Cache.number && body == CacheQuery.load.encoded() }
-
-    /// True for a query that lists all keys.
+    /// True for a query that lists all keys, or those with a prefix.
     var isListQuery: Bool {
         switch service {
         case Locks.number: (try? LockQuery(decoding: body)) == .list
         case Queues.number: (try? QueueQuery(decoding: body)) == .list
         case Images.number: (try? ImageQuery(decoding: body)) != .state
-        case Cache.number: (try? CacheQuery(decoding: body)) == .list
+        case Cache.number: if case .list? = cacheQuery { true } else { false }
         default: false
         }
     }

@@ -67,7 +67,7 @@ package struct CacheChecker: RequestChecker {
                     + "known before")
         }
         switch answer {
-        case .value(let value):
+        case .value(let value, _):
             try check(value.version >= pending.knownVersion, "read version \(value.version)")
             try check(
                 keyState.contents.contains(value.bytes)
@@ -89,7 +89,7 @@ package struct CacheChecker: RequestChecker {
             keyState.knownVersion = max(keyState.knownVersion, version)
         case .written(let version):
             try check(version > pending.knownVersion, "wrote version \(version)")
-            if case .put(_, let expected?, _)? = pending.command, expected > 0 {
+            if case .put(_, let expected?, _, _)? = pending.command, expected > 0 {
                 try check(
                     pending.knownVersion <= expected,
                     "wrote version \(version) over expected version \(expected)")
@@ -108,7 +108,9 @@ package struct CacheChecker: RequestChecker {
             keyState.values[version] = Array("\(sum)".utf8)
             if life != nil { keyState.lastRemoval = max(keyState.lastRemoval, version) }
             keyState.knownVersion = max(keyState.knownVersion, version)
-        case .current, .list, .notInteger, .overflow, .outdated: break
+        case .current, .list, .notInteger, .overflow, .outdated, .touched, .values, .tooManyKeys,
+            .prefixRemoved, .evicted:
+            break
         }
         keys[pending.key] = keyState
     }
@@ -118,9 +120,9 @@ extension CacheCommand {
     /// True if the command removes the value, immediately or through expiry.
     fileprivate var removesValue: Bool {
         switch self {
-        case .put(_, _, let life), .fill(_, _, let life): life != nil
+        case .put(_, _, let life, _), .fill(_, _, let life, _), .touch(let life): life != nil
         // A sum expires when the value before it would have.
-        case .remove, .increment: true
+        case .remove, .increment, .removePrefix, .evict: true
         }
     }
 }

@@ -32,7 +32,7 @@ package struct CacheWorkload: ServiceWorkload {
             return .cache(keys[index], .put(value, ifVersion: nil, life: nil))
         }
         if !isQuiescing, let start = nextPage.take() {
-            return ServiceMessage(Cache.self, start, query: CacheQuery.list)
+            return .cachedKeys(after: start)
         }
         if !isQuiescing, !options.mayMeetOldNodes {
             if let request = loader.store(value, options, &prng) { return request }
@@ -45,7 +45,7 @@ package struct CacheWorkload: ServiceWorkload {
         let expected = prng.chance(1, in: 2) ? versions[index] : nil
         switch isQuiescing ? 0 : prng.int(in: 0..<10) {
         case 5 where operation % 4 == 0:
-            return ServiceMessage(Cache.self, index == 0 ? "" : keys[index], query: CacheQuery.list)
+            return .cachedKeys(after: index == 0 ? "" : keys[index])
         case 0..<6: return .cached(keys[index])
         case 6: return .cache(keys[index], .remove(ifVersion: expected))
         default:
@@ -101,9 +101,9 @@ package struct CacheWorkload: ServiceWorkload {
         case 1: return .cache(other, .remove(ifVersion: prng.chance(1, in: 2) ? expected : nil))
         case 2: return .cache(key, .put(value, ifVersion: expected, life: nil))
         case 3:
-            let life = prng.pick([lifetimes.lowerBound, lifetimes.upperBound])
+            let life = prng.pick([lifetimes.lowerBound, .seconds(366 * 24 * 3_600)])
             return .cache(key, .put(value, ifVersion: nil, life: life))
-        case 4: return ServiceMessage(Cache.self, prng.pick(["", other]), query: CacheQuery.list)
+        case 4: return .cachedKeys(after: prng.pick(["", other]))
         // Simulated HTTP clients cannot express these two.
         case 5 where !options.speaksHTTP:
             return ServiceMessage(Cache.self, key, query: CacheQuery.invalidation)
@@ -141,7 +141,7 @@ package struct CacheWorkload: ServiceWorkload {
     ) -> Bool {
         let version: UInt64
         switch (answer.answer(of: Cache.self), request.command(to: Cache.self)) {
-        case (.value(let value)?, nil):
+        case (.value(let value, _)?, nil):
             version = value.version
             if isQuiescing { hasRead = true }
         case (.list(_, let next, _)?, nil):
@@ -161,10 +161,10 @@ package struct CacheWorkload: ServiceWorkload {
             if isQuiescing { hasWritten = true }
         case (.changed(let current)?, .some(let command)):
             switch command {
-            case .put(_, let expected?, _), .remove(let expected?):
+            case .put(_, let expected?, _, _), .remove(let expected?):
                 guard expected != current else { return false }
             case .fill: guard current > 0 else { return false }
-            case .put, .remove, .increment: return false
+            default: return false
             }
             version = current
         default: return false

@@ -27,7 +27,7 @@ package struct CounterChecker: RequestChecker {
     package init() {}
 
     package mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> PendingRequest? {
-        guard case .increment(let amount, _)? = request.command(to: Cache.self),
+        guard case .increment(let amount, _, _)? = request.command(to: Cache.self),
             request.key.hasSuffix(Self.suffix)
         else { return nil }
         counters[request.key, default: Counter()].requested += amount

@@ -35,7 +35,7 @@ package struct LoadChecker: RequestChecker {
         requestCount += 1
         var pending = PendingRequest(
             key: request.key, command: request.command(to: Cache.self), number: requestCount)
-        if case .fill(_, let version, _)? = pending.command, let state = keys[request.key],
+        if case .fill(_, let version, _, _)? = pending.command, let state = keys[request.key],
             let missedAt = state.misses[version], let change = state.lastChange,
             change.number > missedAt
         {

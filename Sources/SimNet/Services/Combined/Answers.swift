@@ -97,8 +97,8 @@ public struct Answers: Equatable, Sendable {
         case .value(let content)?:
             content.version == 0
                 ? Answers.nothing : String(decoding: content.value, as: UTF8.self)
-        case .written?: Answers.done
-        case .mismatch?, nil: Answers.failed
+        case .written?, .removed?: Answers.done
+        case .mismatch?, .absent?, .list?, .tooManyKeys?, nil: Answers.failed
         }
     }
 }

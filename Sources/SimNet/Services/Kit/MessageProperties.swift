@@ -6,7 +6,11 @@ extension ClientRequest {
         guard case .service(let message, _) = self, !message.isQuery else { return true }
         guard message.batch?.key == nil else { return false }
         return (message.batch?.commands ?? [message]).allSatisfy { command in
-            if case .remove? = command.command(to: Cache.self) { return true }
+            switch command.command(to: Cache.self) {
+            case .remove?, .touch?, .removePrefix?: return true
+            default: break
+            }
+            if case .remove? = command.command(to: Registers.self) { return true }
             if let change = command.command(to: Queues.self) { return change.addsNothing }
             if command.command(to: Images.self) == .remove { return true }
             switch command.roomCommand?.action {

@@ -7,7 +7,7 @@ package enum RequestRules {
     package static let leases = Interval.milliseconds(100)...Interval.seconds(24 * 3_600)
     package static let waits = Interval.zero...Interval.seconds(3_600)
     package static let cacheLifetimes =
-        Interval.milliseconds(100)...Interval.seconds(366 * 24 * 3_600)
+        Interval.milliseconds(100)...Interval.seconds(3_660 * 24 * 3_600)
     /// The maximum size of a register's key and value together.
     package static let maxRegisterBytes = 64 << 10
     package static let maxBatchCommands = 64
@@ -80,11 +80,16 @@ package enum RequestRules {
 
     private static func isValid(_ command: CacheCommand, _ key: String) -> Bool? {
         switch command {
-        case .remove: true
-        case .put(let value, _, let lifetime), .fill(let value, _, let lifetime):
-            isPrintable(key) && value.count <= 1 << 20 && !malformedJSON.contains(value)
+        case .remove, .removePrefix: true
+        // Only the leader evicts.
+        case .evict: false
+        case .touch(let lifetime): lifetime.map(cacheLifetimes.contains) ?? true
+        case .put(let value, _, let lifetime, let options),
+            .fill(let value, _, let lifetime, let options):
+            isPrintable(key) && value.count <= 1 << 20
+                && (options.contains(.binary) || !malformedJSON.contains(value))
                 && lifetime.map(cacheLifetimes.contains) ?? true
-        case .increment(_, let lifetime):
+        case .increment(_, let lifetime, _):
             isPrintable(key) && lifetime.map(cacheLifetimes.contains) ?? true
         }
     }
@@ -103,6 +108,7 @@ package enum RequestRules {
         case .set(let value), .compareAndSet(_, let value):
             isPrintable(key) && key.utf8.count + value.count <= maxRegisterBytes
                 && Array(String(decoding: value, as: UTF8.self).utf8) == value
+        case .remove: true
         }
     }
 

@@ -43,6 +43,8 @@ extension RegisterHistory.Operation: CustomStringConvertible {
         case .set(let value): request = "set \(text(value))"
         case .compareAndSet(let expected, let value):
             request = "set \(text(value)) if at version \(expected)"
+        case .remove(let expected):
+            request = "delete" + (expected.map { " if at version \($0)" } ?? "")
         }
         let answer: String
         switch result {
@@ -50,6 +52,7 @@ extension RegisterHistory.Operation: CustomStringConvertible {
         case .value(let content), .mismatch(let content):
             answer = "\(text(content.value)) at version \(content.version)"
         case .written(let version): answer = "written as version \(version)"
+        case let other?: answer = "\(other)"
         }
         return "client \(client.rawValue), operation \(number): \(request) -> \(answer)"
     }

@@ -98,14 +98,15 @@ struct RegisterSpecification {
                 observedAt[number(content.value)] = content.version
                 highest = max(highest, content.version)
             case .written(let version): highest = max(highest, version)
-            case nil: break
+            case .removed, .absent, .list, .tooManyKeys, nil: break
             }
         }
         for operation in history.operations {
             var action: Action?
             switch (operation.write, operation.result) {
             case (nil, nil), (nil, .written), (nil, .mismatch), (.set, .mismatch),
-                (.some, .value):
+                (.some, .value), (.remove, _), (_, .removed), (_, .absent), (_, .list),
+                (_, .tooManyKeys):
                 action = nil
             case (nil, .value(let observed)):
                 action = .observe(

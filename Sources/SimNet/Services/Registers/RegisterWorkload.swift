@@ -76,7 +76,7 @@ package struct RegisterWorkload: ServiceWorkload {
     }
 
     private func request(_ key: String, _ write: RegisterOperation?) -> ServiceMessage {
-        guard let write else { return ServiceMessage(Registers.self, key, query: Nothing()) }
+        guard let write else { return ServiceMessage(Registers.self, key, query: .value) }
         return ServiceMessage(Registers.self, key, command: write)
     }
 
@@ -89,7 +89,7 @@ package struct RegisterWorkload: ServiceWorkload {
         case (.value(let content)?, nil), (.mismatch(let content)?, .compareAndSet?):
             version = content.version
         case (.written(let written)?, .some): version = written
-        case (.value?, _), (.mismatch?, _), (.written?, _), (nil, _): return false
+        default: return false
         }
         if let index = keys.firstIndex(of: request.key) { versions[index] = version }
         guard isQuiescing else { return true }

@@ -62,8 +62,10 @@ extension AccessFuzzer {
                 .named("a"), .source("a"), .sources(after: ""),
             ]
             return .queues(prng.pick(queries), name)
-        case 3: return ServiceMessage(Cache.self, name, query: prng.pick([.value, .list]))
-        case 4: return ServiceMessage(Registers.self, name, query: Nothing())
+        case 3:
+            return ServiceMessage(
+                Cache.self, name, query: prng.pick([.value, .list(KeyListing())]))
+        case 4: return ServiceMessage(Registers.self, name, query: .value)
         case 5, 6, 7: return .images(prng.pick([.state, .state, .state, .list, .uploads]), id)
         default:
             let service = prng.pick([Members.number, Revocations.number])

@@ -252,7 +252,7 @@ struct BatchWorkload: ServiceWorkload {
             return answer.service == request.service
         }
         let isPossible = batch.commands.allSatisfy {
-            if case .put(_, ifVersion: .max, _)? = $0.command(to: Cache.self) {
+            if case .put(_, ifVersion: .max, _, _)? = $0.command(to: Cache.self) {
                 false
             } else {
                 true

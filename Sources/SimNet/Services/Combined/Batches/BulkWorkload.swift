@@ -68,7 +68,7 @@ struct BulkWorkload: ServiceWorkload {
         return switch prng.below(8) {
         case 0: .locks(.state, name)
         case 1: .queues(.state, name)
-        case 2, 3: ServiceMessage(Registers.self, name, query: Nothing())
+        case 2, 3: ServiceMessage(Registers.self, name, query: .value)
         default: .cached(name)
         }
     }
