@@ -15,13 +15,23 @@ export const clusterVersion = 29;
 export const routes = {
   "register.get": {
     method: "GET", path: "/registers/{key}",
-    query: ["consistency"],
+    query: ["index", "wait", "consistency"],
     headers: ["If-None-Match", "If-Match"], retry: "repeat", isShareable: true,
   },
   "register.set": {
     method: "PUT", path: "/registers/{key}",
     query: [],
     headers: ["If-Match", "If-None-Match", "Idempotency-Key"], retry: "key", isShareable: true,
+  },
+  "register.delete": {
+    method: "DELETE", path: "/registers/{key}",
+    query: [],
+    headers: ["If-Match", "If-None-Match", "Idempotency-Key"], retry: "key", isShareable: true,
+  },
+  "register.list": {
+    method: "GET", path: "/registers",
+    query: ["prefix", "after", "index", "wait", "consistency"],
+    headers: [], retry: "repeat", isShareable: false,
   },
   "lock.acquire": {
     method: "POST", path: "/lock/{name}",
@@ -51,7 +61,7 @@ export const routes = {
   "queue.send": {
     method: "POST", path: "/queue/{name}",
     query: ["delay", "at", "priority", "attempts", "keep", "time_limit", "backoff", "group", "limit", "dedup", "key", "replace"],
-    headers: ["Idempotency-Key"], retry: "key", isShareable: true,
+    headers: ["traceparent", "tracestate", "Idempotency-Key"], retry: "key", isShareable: true,
   },
   "queue.take": {
     method: "GET", path: "/queue/{name}",
@@ -205,13 +215,23 @@ export const routes = {
   },
   "cache.get": {
     method: "GET", path: "/cache/{key}",
-    query: ["load", "consistency"],
+    query: ["load", "index", "wait", "consistency"],
     headers: ["If-None-Match", "If-Match"], retry: "repeat", isShareable: true,
   },
   "cache.set": {
     method: "POST", path: "/cache/{key}",
-    query: ["ttl", "miss_version"],
+    query: ["ttl", "keep_ttl", "evictable", "if_exists", "miss_version"],
     headers: ["If-Match", "If-None-Match", "Idempotency-Key"], retry: "key", isShareable: true,
+  },
+  "cache.set_bytes": {
+    method: "PUT", path: "/cache/{key}",
+    query: ["ttl", "keep_ttl", "evictable", "if_exists", "miss_version"],
+    headers: ["If-Match", "If-None-Match", "Idempotency-Key"], retry: "key", isShareable: false,
+  },
+  "cache.touch": {
+    method: "PATCH", path: "/cache/{key}",
+    query: ["ttl"],
+    headers: ["Idempotency-Key"], retry: "key", isShareable: true,
   },
   "cache.delete": {
     method: "DELETE", path: "/cache/{key}",
@@ -225,23 +245,33 @@ export const routes = {
   },
   "cache.increment": {
     method: "POST", path: "/cache/{key}/increment",
-    query: ["by", "ttl"],
+    query: ["by", "ttl", "if_exists"],
     headers: ["Idempotency-Key"], retry: "key", isShareable: true,
+  },
+  "cache.get_many": {
+    method: "POST", path: "/cache",
+    query: [],
+    headers: [], retry: "repeat", isShareable: false,
   },
   "cache.list": {
     method: "GET", path: "/cache",
-    query: ["after", "consistency"],
+    query: ["prefix", "after", "index", "wait", "consistency"],
     headers: [], retry: "repeat", isShareable: false,
+  },
+  "cache.delete_prefix": {
+    method: "DELETE", path: "/cache",
+    query: ["prefix"],
+    headers: ["Idempotency-Key"], retry: "key", isShareable: false,
   },
   "batch": {
     method: "POST", path: "/batch",
     query: [],
-    headers: ["Idempotency-Key"], retry: "key", isShareable: true,
+    headers: ["traceparent", "tracestate", "Idempotency-Key"], retry: "key", isShareable: true,
   },
   "bulk": {
     method: "POST", path: "/bulk",
     query: [],
-    headers: [], retry: "never", isShareable: false,
+    headers: ["traceparent", "tracestate"], retry: "never", isShareable: false,
   },
   "image.begin": {
     method: "POST", path: "/images",

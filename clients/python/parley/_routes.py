@@ -23,12 +23,20 @@ class Route(NamedTuple):
 ROUTES: dict[str, Route] = {
     "register.get": Route(
         "GET", "/registers/{key}",
-        ["consistency"],
+        ["index", "wait", "consistency"],
         ["If-None-Match", "If-Match"], "repeat", True),
     "register.set": Route(
         "PUT", "/registers/{key}",
         [],
         ["If-Match", "If-None-Match", "Idempotency-Key"], "key", True),
+    "register.delete": Route(
+        "DELETE", "/registers/{key}",
+        [],
+        ["If-Match", "If-None-Match", "Idempotency-Key"], "key", True),
+    "register.list": Route(
+        "GET", "/registers",
+        ["prefix", "after", "index", "wait", "consistency"],
+        [], "repeat", False),
     "lock.acquire": Route(
         "POST", "/lock/{name}",
         ["lock_type", "ttl", "wait", "timeout", "owner"],
@@ -52,7 +60,7 @@ ROUTES: dict[str, Route] = {
     "queue.send": Route(
         "POST", "/queue/{name}",
         ["delay", "at", "priority", "attempts", "keep", "time_limit", "backoff", "group", "limit", "dedup", "key", "replace"],
-        ["Idempotency-Key"], "key", True),
+        ["traceparent", "tracestate", "Idempotency-Key"], "key", True),
     "queue.take": Route(
         "GET", "/queue/{name}",
         ["wait", "visibility", "max", "ack", "provisional"],
@@ -175,12 +183,20 @@ ROUTES: dict[str, Route] = {
         [], "repeat", False),
     "cache.get": Route(
         "GET", "/cache/{key}",
-        ["load", "consistency"],
+        ["load", "index", "wait", "consistency"],
         ["If-None-Match", "If-Match"], "repeat", True),
     "cache.set": Route(
         "POST", "/cache/{key}",
-        ["ttl", "miss_version"],
+        ["ttl", "keep_ttl", "evictable", "if_exists", "miss_version"],
         ["If-Match", "If-None-Match", "Idempotency-Key"], "key", True),
+    "cache.set_bytes": Route(
+        "PUT", "/cache/{key}",
+        ["ttl", "keep_ttl", "evictable", "if_exists", "miss_version"],
+        ["If-Match", "If-None-Match", "Idempotency-Key"], "key", False),
+    "cache.touch": Route(
+        "PATCH", "/cache/{key}",
+        ["ttl"],
+        ["Idempotency-Key"], "key", True),
     "cache.delete": Route(
         "DELETE", "/cache/{key}",
         [],
@@ -191,20 +207,28 @@ ROUTES: dict[str, Route] = {
         ["Idempotency-Key"], "key", False),
     "cache.increment": Route(
         "POST", "/cache/{key}/increment",
-        ["by", "ttl"],
+        ["by", "ttl", "if_exists"],
         ["Idempotency-Key"], "key", True),
+    "cache.get_many": Route(
+        "POST", "/cache",
+        [],
+        [], "repeat", False),
     "cache.list": Route(
         "GET", "/cache",
-        ["after", "consistency"],
+        ["prefix", "after", "index", "wait", "consistency"],
         [], "repeat", False),
+    "cache.delete_prefix": Route(
+        "DELETE", "/cache",
+        ["prefix"],
+        ["Idempotency-Key"], "key", False),
     "batch": Route(
         "POST", "/batch",
         [],
-        ["Idempotency-Key"], "key", True),
+        ["traceparent", "tracestate", "Idempotency-Key"], "key", True),
     "bulk": Route(
         "POST", "/bulk",
         [],
-        [], "never", False),
+        ["traceparent", "tracestate"], "never", False),
     "image.begin": Route(
         "POST", "/images",
         [],

@@ -25,12 +25,20 @@ struct Route: Sendable {
     static let all: [String: Route] = [
         "register.get": Route(
             method: "GET", path: "/registers/{key}",
-            query: ["consistency"],
+            query: ["index", "wait", "consistency"],
             headers: ["If-None-Match", "If-Match"], retry: .unchanged, isShareable: true),
         "register.set": Route(
             method: "PUT", path: "/registers/{key}",
             query: [],
             headers: ["If-Match", "If-None-Match", "Idempotency-Key"], retry: .key, isShareable: true),
+        "register.delete": Route(
+            method: "DELETE", path: "/registers/{key}",
+            query: [],
+            headers: ["If-Match", "If-None-Match", "Idempotency-Key"], retry: .key, isShareable: true),
+        "register.list": Route(
+            method: "GET", path: "/registers",
+            query: ["prefix", "after", "index", "wait", "consistency"],
+            headers: [], retry: .unchanged, isShareable: false),
         "lock.acquire": Route(
             method: "POST", path: "/lock/{name}",
             query: ["lock_type", "ttl", "wait", "timeout", "owner"],
@@ -54,7 +62,7 @@ struct Route: Sendable {
         "queue.send": Route(
             method: "POST", path: "/queue/{name}",
             query: ["delay", "at", "priority", "attempts", "keep", "time_limit", "backoff", "group", "limit", "dedup", "key", "replace"],
-            headers: ["Idempotency-Key"], retry: .key, isShareable: true),
+            headers: ["traceparent", "tracestate", "Idempotency-Key"], retry: .key, isShareable: true),
         "queue.take": Route(
             method: "GET", path: "/queue/{name}",
             query: ["wait", "visibility", "max", "ack", "provisional"],
@@ -177,12 +185,20 @@ struct Route: Sendable {
             headers: [], retry: .unchanged, isShareable: false),
         "cache.get": Route(
             method: "GET", path: "/cache/{key}",
-            query: ["load", "consistency"],
+            query: ["load", "index", "wait", "consistency"],
             headers: ["If-None-Match", "If-Match"], retry: .unchanged, isShareable: true),
         "cache.set": Route(
             method: "POST", path: "/cache/{key}",
-            query: ["ttl", "miss_version"],
+            query: ["ttl", "keep_ttl", "evictable", "if_exists", "miss_version"],
             headers: ["If-Match", "If-None-Match", "Idempotency-Key"], retry: .key, isShareable: true),
+        "cache.set_bytes": Route(
+            method: "PUT", path: "/cache/{key}",
+            query: ["ttl", "keep_ttl", "evictable", "if_exists", "miss_version"],
+            headers: ["If-Match", "If-None-Match", "Idempotency-Key"], retry: .key, isShareable: false),
+        "cache.touch": Route(
+            method: "PATCH", path: "/cache/{key}",
+            query: ["ttl"],
+            headers: ["Idempotency-Key"], retry: .key, isShareable: true),
         "cache.delete": Route(
             method: "DELETE", path: "/cache/{key}",
             query: [],
@@ -193,20 +209,28 @@ struct Route: Sendable {
             headers: ["Idempotency-Key"], retry: .key, isShareable: false),
         "cache.increment": Route(
             method: "POST", path: "/cache/{key}/increment",
-            query: ["by", "ttl"],
+            query: ["by", "ttl", "if_exists"],
             headers: ["Idempotency-Key"], retry: .key, isShareable: true),
+        "cache.get_many": Route(
+            method: "POST", path: "/cache",
+            query: [],
+            headers: [], retry: .unchanged, isShareable: false),
         "cache.list": Route(
             method: "GET", path: "/cache",
-            query: ["after", "consistency"],
+            query: ["prefix", "after", "index", "wait", "consistency"],
             headers: [], retry: .unchanged, isShareable: false),
+        "cache.delete_prefix": Route(
+            method: "DELETE", path: "/cache",
+            query: ["prefix"],
+            headers: ["Idempotency-Key"], retry: .key, isShareable: false),
         "batch": Route(
             method: "POST", path: "/batch",
             query: [],
-            headers: ["Idempotency-Key"], retry: .key, isShareable: true),
+            headers: ["traceparent", "tracestate", "Idempotency-Key"], retry: .key, isShareable: true),
         "bulk": Route(
             method: "POST", path: "/bulk",
             query: [],
-            headers: [], retry: .never, isShareable: false),
+            headers: ["traceparent", "tracestate"], retry: .never, isShareable: false),
         "image.begin": Route(
             method: "POST", path: "/images",
             query: [],
