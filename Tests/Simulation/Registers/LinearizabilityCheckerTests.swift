@@ -35,7 +35,7 @@ private struct OperationHistory {
         record(client, .abandoned(operation: operation))
     }
 
-    private mutating func record(_ client: Int, _ observation: Observation) {
+    mutating func record(_ client: Int, _ observation: Observation) {
         do {
             try checker.observed(ClientID(client), observation, at: .zero)
         } catch {
@@ -59,6 +59,9 @@ private func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
 private func set(_ text: String) -> RegisterOperation { .set(value: bytes(text)) }
 private func swap(_ version: UInt64, _ text: String) -> RegisterOperation {
     .compareAndSet(expectedVersion: version, value: bytes(text))
+}
+private func removal(of key: String) -> ServiceMessage {
+    ServiceMessage(Registers.self, key, command: .remove(ifVersion: nil))
 }
 private func at(_ version: UInt64, _ text: String) -> RegisterValue {
     RegisterValue(value: bytes(text), version: version)
@@ -196,6 +199,64 @@ struct LinearizabilityCheckerTests {
         history.perform(2, 40, set("d"), .written(version: 121))
         try history.checker.search()
         #expect(history.checker.undecided == 0)
+    }
+
+    @Test("a register that is created again continues above its former versions")
+    func createdAgain() {
+        for version: UInt64 in 1...3 {
+            var history = OperationHistory()
+            history.perform(0, 0, set("a"), .written(version: 1))
+            history.perform(0, 1, .remove(ifVersion: 1), .removed)
+            history.perform(1, 0, .remove(ifVersion: nil), .absent)
+            history.perform(1, 1, swap(0, "b"), .written(version: version))
+            #expect(history.isLinearizable == (version == 2))
+        }
+    }
+
+    @Test("a new register may skip versions once the cluster can have forgotten a removal")
+    func skippedVersions() {
+        for (version, isLinearizable) in [(2, false), (3, true), (9, true)] {
+            var history = OperationHistory()
+            history.record(2, .invoked(operation: 0, removal(of: "other")))
+            history.perform(0, 0, set("a"), .written(version: 1))
+            history.perform(0, 1, .remove(ifVersion: nil), .removed)
+            // Only the unanswered write explains that the second removal finds a register.
+            history.begin(1, 0, set("b"))
+            history.perform(0, 2, .remove(ifVersion: nil), .removed)
+            history.perform(0, 3, set("c"), .written(version: UInt64(version)))
+            #expect(history.isLinearizable == isLinearizable)
+        }
+    }
+
+    @Test("only a removal makes a register absent, and it does not come back")
+    func absence() {
+        var history = OperationHistory()
+        history.perform(0, 0, set("a"), .written(version: 1))
+        var withoutRemoval = history
+        withoutRemoval.perform(0, 1, nil, .value(RegisterValue()))
+        #expect(!withoutRemoval.isLinearizable)
+        history.begin(1, 0, .remove(ifVersion: nil))
+        history.perform(0, 1, nil, .value(RegisterValue()))
+        #expect(history.isLinearizable)
+        history.perform(0, 2, nil, .value(at(1, "a")))
+        #expect(!history.isLinearizable)
+    }
+
+    @Test("a list must have the current content of each register that its page spans")
+    func lists() {
+        func isLinearizable(_ page: [RegisterValue], next: String? = nil) -> Bool {
+            var history = OperationHistory()
+            history.perform(0, 0, set("a"), .written(version: 1))
+            history.perform(0, 1, set("b"), .written(version: 2))
+            let query = ServiceMessage(Registers.self, "", query: .list(KeyListing()))
+            history.record(1, .invoked(operation: 0, query))
+            history.end(1, 0, .list(page.map { NamedRegister("r", $0) }, next: next))
+            return history.isLinearizable
+        }
+        #expect(isLinearizable([at(2, "b")]))
+        #expect(isLinearizable([], next: "r"))
+        #expect(!isLinearizable([at(1, "a")]))
+        #expect(!isLinearizable([]))
     }
 
     @Test("a violation names the operation that no order explains")

@@ -68,6 +68,7 @@ extension ScenarioRun {
         "watch-answered-by-next-tick", "stale-log-room-expires", "stuck-learner-is-removed",
         "trailing-entries-stay-on-disk", "erasure-fits-on-small-disk", "backlog-drains-on-disk",
 
+        "watchers-are-woken",
         "stalled-disk-fills-with-log", "slow-candidate-leads-ready", "refused-messages-back-off",
         "repair-survives-restart", "unsaved-repair-needs-last-copy",
         "removed-member-proposes-nothing",

@@ -49,12 +49,15 @@ public enum RegisterQuery: Wire {
     case list(KeyListing)
 
     public func write(to writer: inout ByteWriter) {
-        if case .list(let listing) = self { listing.write(to: &writer) }
+        if case .list(let listing) = self { writer.write(kind: 1, listing) }
     }
 
     /// `value` has no bytes.
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self = reader.isAtEnd ? .value : .list(try reader.read())
+        self = .value
+        guard !reader.isAtEnd else { return }
+        guard try reader.byte() == 1 else { throw .malformed }
+        self = .list(try reader.read())
     }
 }
 

@@ -37,6 +37,8 @@ extension RecoveryChecker {
         var floors: [OperationID: [Floor]] = [:]
         /// For each host, the cluster from which its last answer came.
         var answeringClusters: [Int: Int] = [:]
+        /// The registers that a client has tried to remove.
+        var removedRegisters: Set<String> = []
     }
 
     /// JSON numbers are exact below this.
@@ -48,6 +50,9 @@ extension RecoveryChecker {
     ) throws(Violation) {
         switch observation {
         case .invoked(let operation, let request):
+            if case .remove? = request.command(to: Registers.self) {
+                clients.removedRegisters.insert(request.key)
+            }
             let counter = Counter(service: request.service, key: request.key)
             clients.floors[OperationID(client: client, operation: operation)] = clusters.map {
                 Floor(
@@ -72,7 +77,9 @@ extension RecoveryChecker {
     private mutating func check(
         _ answer: ServiceMessage, to client: ClientID, from cluster: Int, above floor: Floor
     ) throws(Violation) {
-        if let version = answer.registerVersion {
+        if let version = answer.registerVersion,
+            version > 0 || !clients.removedRegisters.contains(answer.key)
+        {
             exercised += 1
             try Self.require(
                 version >= floor.acknowledged,

@@ -42,6 +42,7 @@ extension ModelChecker {
         queries += model.services.images.images.keys.map { .images(.state, $0.text) }
         queries.append(.cachedKeys())
         queries += model.services.cache.contents.values.keys.map { .cached($0.text) }
+        queries.append(ServiceMessage(Registers.self, "", query: .list(KeyListing())))
         queries += model.services.registers.values.keys.map {
             ServiceMessage(Registers.self, $0.text, query: .value)
         }

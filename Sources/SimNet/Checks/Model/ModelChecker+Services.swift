@@ -87,7 +87,8 @@ extension ModelChecker {
         var interruptedAt: Instant?
     }
 
-    /// True if a watch is answered before its wait is over, although nothing has changed.
+    /// True if a watch is answered before its wait is over, although nothing has changed. For
+    /// a list, the change of any key counts, even if the index is the same afterward.
     private func isPremature(
         _ query: ServiceMessage, _ known: UInt64, _ wait: Interval, _ pending: PendingRequest,
         _ stepTime: StepTime
@@ -101,7 +102,7 @@ extension ModelChecker {
             && stepTime.now - pending.arrivedAt < wait
             && stepTime.interruptedAt.map { $0 < pending.arrivedAt } ?? true
             && model.services.lastChange(of: query) <= pending.appliedIndex
-            && model.services.tables.answer(to: query, at: .zero)?.fingerprint == known
+            && model.services.tables.answer(to: query, at: .zero)?.watchIndex == known
     }
 
     /// Nil if this was the answer after one of the step's entries, from `index` on.

@@ -74,13 +74,15 @@ extension ModelChecker {
         {
             return false
         }
-        // Only single-key watches are compared. Membership rows also depend on the other nodes.
-        guard ServiceModel.covers(query.service), !query.isListQuery else { return true }
-        // The watch of a value that has ended lasts until the value is removed, which is due.
-        if query.service == Cache.number,
-            node.state.services.state(of: Cache.self)?.hides(query.key) == true
-        {
+        // Only watches of a key or a prefix are compared. Membership rows also depend on other nodes.
+        let isPrefix = query.keyListing != nil
+        guard ServiceModel.covers(query.service), isPrefix || !query.isListQuery else {
             return true
+        }
+        // The watch of a value that has ended lasts until the value is removed, which is due.
+        if query.service == Cache.number, let cache = node.state.services.state(of: Cache.self) {
+            let isDue = cache.nextExpiry.map { $0 <= node.state.calendarTime } ?? false
+            if isPrefix ? isDue : cache.hides(query.key) { return true }
         }
         // Evicting a job changes its fingerprint, but not the answer.
         return !node.state.blocks(readBy: query).isEmpty

@@ -54,8 +54,8 @@ struct ServiceTables: Sendable {
                 version: images.version)
             return request.answer(answer.encoded())
         case Registers.number:
-            let value = registers.values[TextKey(request.key)] ?? RegisterValue()
-            return request.answer(RegisterAnswer.value(value).encoded())
+            guard let query = try? RegisterQuery(decoding: request.body) else { return nil }
+            return request.answer(registers.answer(query, of: request.key, locks.limits).encoded())
         default: return nil
         }
     }
@@ -68,7 +68,7 @@ extension ServiceMessage {
         case Locks.number: (try? LockQuery(decoding: body)) == .list
         case Queues.number: (try? QueueQuery(decoding: body)) == .list
         case Images.number: (try? ImageQuery(decoding: body)) != .state
-        case Cache.number: if case .list? = cacheQuery { true } else { false }
+        case Cache.number, Registers.number: keyListing != nil
         default: false
         }
     }

@@ -18,7 +18,8 @@ struct LivenessChecker {
         let owed =
             core.allSatisfy { world.isInFirstCluster($0) }
             ? world.checkers.remainingWork(of: world.coreIDs) : []
-        let optional = storage.filter { $0.checker != DiskSpaceChecker.name } + owed
+        let optional =
+            storage.filter { $0.checker != DiskSpaceChecker.name } + owed + watchWork(core)
         // Only equal states can be compared, so the rest is required even if its checker is muted.
         return storage.filter {
             $0.checker == DiskSpaceChecker.name && !world.checkers.isMuted($0.checker)
@@ -37,6 +38,18 @@ struct LivenessChecker {
                 && !isExcused(.serving(client: $0))
         }.flatMap {
             work("operations left for client \($0)", 1 + world.clients[$0].remainingOperations)
+        }
+    }
+
+    private func watchWork(_ core: [Int]) -> [RemainingWork] {
+        guard world.options.load.watchers > 0, let host = core.first else { return [] }
+        return world.clients.indices.filter(world.takesPart).compactMap { client in
+            guard let watcher = world.clients[client].watcher,
+                !watcher.isCurrent(world.nodes[host].base.state),
+                !isExcused(.serving(client: client))
+            else { return nil }
+            let subject = "changes that client \(client) has not seen with \(watcher.query)"
+            return RemainingWork(subject, 1, checker: WatchChecker.name)
         }
     }
 
@@ -217,8 +230,7 @@ struct LivenessChecker {
             else {
                 return false
             }
-            return world.clients[client].needsCalls
-                && !world.nodes[host].base.state.clusterVersion.supports(.calls)
+            return world.clients[client].neededVersion > world.nodes[host].base.state.clusterVersion
         case .removals(let leader):
             switch world.nodes[leader].memberObstacle {
             case .learner(let id)?: return !isLeaving(id, at: leader) && !world.coreIDs.contains(id)

@@ -54,6 +54,8 @@ public struct Load: Equatable, Sendable {
     package var usesSources = false
     /// A worker gets a job for each finished upload.
     package var followsUploads = false
+    /// How many further clients watch the values, registers or prefixes that others change.
+    package var watchers = 0
     /// The size of a history from which a further client erases authors; 0 for no such client.
     package var archiveBytes = 0
     /// The size of a history whose every message a bot edits; 0 for no bot.

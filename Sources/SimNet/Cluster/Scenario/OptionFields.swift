@@ -216,6 +216,7 @@ public struct OptionField: Sendable {
         OptionField("chat-bursts", \.load.hasChatBursts),
         OptionField("sources", \.load.usesSources),
         OptionField("upload-jobs", \.load.followsUploads),
+        OptionField("watchers", \.load.watchers, syntax: "a whole number up to 4", in: 0...4),
         OptionField("archive", \.load.archiveBytes),
         OptionField("stream", \.load.streamBytes),
         OptionField("backlog-jobs", \.load.backlogBytes),

@@ -23,8 +23,9 @@ extension Options {
 
     /// Switches off what cannot be combined with another feature.
     private mutating func fitFeatures() {
-        // Images are uploaded over HTTP only.
-        load.speaksHTTP = bytes && (load.speaksHTTP || load.focus.contains(.images))
+        // Images are uploaded over HTTP only, and WebSocket has no watches.
+        let needsHTTP = load.focus.contains(.images) || load.watchers > 0
+        load.speaksHTTP = bytes && (load.speaksHTTP || needsHTTP)
         if !bytes {
             garbageChance = 0
             pingInterval = Options().pingInterval

@@ -21,12 +21,22 @@ extension Subject {
                 focus +cache | focus +batch | focus +bulk | focus +member | focus +queue
                 """),
         Subject(
-            "registers", "Compare-and-set on a few registers.",
+            "registers", "A few registers are written, removed and listed.",
             weight: 3, mixes: generalMixes + [.rare],
-            reaches: "linearizability",
+            reaches: "linearizability register.removed register.list",
             draws: """
                 focus register
                 50% hot-spot yes
+                33% cache-removals 1..2; register-block 0..99
+                25% watchers 1..3
+                """),
+        Subject(
+            "watches", "Iterators follow values, registers and prefixes while others change them.",
+            weight: 4, mixes: generalMixes + [.rare],
+            reaches: "watchers",
+            draws: """
+                focus cache | focus cache | focus register | focus cache,register
+                watchers 2..4
                 """),
         Subject(
             "locks", "Owners and waiters of a few locks.",
@@ -420,7 +430,7 @@ extension Subject {
             "overtaken", "Changes reach a node and its clients only inside snapshots.",
             weight: 14, mixes: [.swarm, .bytes, .network],
             partners:
-                "moderation moderation moderation moderation tokens chat queues locks sources",
+                "moderation moderation moderation moderation tokens chat queues locks sources watches",
             reaches: "snapshotInstalled snapshot:chat.roomNotice fanOutCaughtUp",
             draws: """
                 nodes 3; lag 4s..8s; busy-backend yes
@@ -430,7 +440,7 @@ extension Subject {
         Subject(
             "slow-link", "A follower gets everything, but too late to serve its clients.",
             weight: 2, mixes: [.swarm, .network],
-            partners: "registers cache locks chat",
+            partners: "registers cache locks chat watches",
             reaches: "fellBehind requestTimedOut",
             draws: """
                 nodes 3; link-delay 500ms..2500ms; request-timeout 900ms..3s; for 8s; pace 4

@@ -8,7 +8,8 @@ public enum Workload {
     static func draw(
         _ options: Options, _ plan: Plan = Plan(), seed: UInt64, codecs: ByteCodecs? = nil
     ) -> [SimClient] {
-        let clients = drawClients(options, plan, codecs, seed: seed)
+        var clients = drawClients(options, plan, codecs, seed: seed)
+        clients += watchers(of: clients, options, seed)
         // The libraries need a cluster of their own release, and send calls only over HTTP.
         guard options.load.usesLibraries, !options.upgrades else { return clients }
         return clients.map {

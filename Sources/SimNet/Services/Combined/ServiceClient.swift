@@ -112,14 +112,21 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     package var handledJob: JobLease? { workload.handledJob }
     package var usesChat: Bool { service == Chat.number }
 
-    /// It acts as a library, whose changes are refused until the cluster has `Call`s.
-    package var needsCalls: Bool { pending?.named != nil }
+    /// The cluster version below which its pending request is refused.
+    package var neededVersion: UInt32 {
+        guard let pending else { return 0 }
+        let parts = pending.request.operations.flatMap { $0.batch?.commands ?? [$0] }
+        let calls = pending.named == nil ? 0 : ClusterFeature.calls.version
+        return parts.reduce(calls) { max($0, Services.traits(of: $1).since) }
+    }
 
     /// True when all goals after `quiesce` are reached.
     package var isSatisfied: Bool { isQuiescing && workload.isSatisfied }
 
+    private var isDone: Bool { isSatisfied && !workload.isEndless }
+
     package var deadline: Instant? {
-        if isSatisfied { return nil }
+        if isDone { return nil }
         guard dialer.isOpen else { return dialer.deadline }
         return timeoutAt ?? (isIdle ? nil : nextActionAt)
     }
@@ -176,7 +183,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     // MARK: Requests
 
     private mutating func advance() {
-        guard !isSatisfied else { return }
+        guard !isDone else { return }
         dialer.advance(now, &prng, into: &out)
         guard dialer.isOpen else { return }
         if let timeout = timeoutAt {
@@ -243,7 +250,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             return onConnectionLost()
         }
         let request =
-            drawWatch(current.request)
+            workload.poll(current.request) ?? drawWatch(current.request)
             ?? .service(current.named ?? current.request, request: current.numbering)
         if case .watch(_, _, let wait) = request {
             current.isInvalidWatch = wait > RequestRules.waits.upperBound
@@ -272,10 +279,12 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         else { return nil }
         // No client watches a miss, whose version changes with every other key.
         if query == ServiceMessage(Cache.self, query.key, query: CacheQuery.load) { return nil }
+        // Prefixes are left to `WatchWorkload`, and several keys cannot be watched.
+        guard Services.reach(of: query) == .key else { return nil }
         var wait = options.randomDuration(1..<3_000, &prng)
         guard options.isIrregular else {
             guard let lastQueryAnswer, lastQueryAnswer.key == query.key else { return nil }
-            return .watch(query, known: lastQueryAnswer.fingerprint, wait: wait)
+            return .watch(query, known: lastQueryAnswer.watchIndex, wait: wait)
         }
         let longest = RequestRules.waits.upperBound
         switch prng.below(16) {

@@ -24,6 +24,6 @@ package func makeServiceCheckers() -> [any ServiceChecker] {
         UploadChecker(), WaiterChecker(), JobChecker(), GroupChecker(), ThrottleChecker(),
         AttemptChecker(), RetryChecker(),
         ScheduleChecker(), SourceChecker(), KeyChecker(), CounterChecker(), UploadJobChecker(),
-        LoadChecker(),
+        LoadChecker(), WatchChecker(),
     ]
 }

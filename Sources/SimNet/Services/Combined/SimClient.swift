@@ -96,8 +96,8 @@ public enum SimClient: Equatable, Sendable {
         if case .service(let client) = self { client.workload.remainingOperations } else { 0 }
     }
 
-    package var needsCalls: Bool {
-        if case .service(let client) = self { client.needsCalls } else { false }
+    package var neededVersion: UInt32 {
+        if case .service(let client) = self { client.neededVersion } else { 0 }
     }
 
     /// The first answer that violated the protocol, if any.

@@ -156,11 +156,11 @@ private struct MessageKinds: Sendable {
         // Clients cannot address a service without commands.
         guard S.Command.self != Nothing.self else { return }
         add(S.Command.self, S.name, .command(S.number), isRequest: true)
-        if S.Query.self == Nothing.self {
+        // A query without bytes counts as kind 0.
+        if (try? S.Query(decoding: [])) != nil {
             add("\(S.name).query", .query(S.number), 0, isRequest: true)
-        } else {
-            add(S.Query.self, "\(S.name).query", .query(S.number), isRequest: true)
         }
+        add(S.Query.self, "\(S.name).query", .query(S.number), isRequest: true)
         add(S.Answer.self, S.name, .answer(S.number), isRequest: false)
     }
 

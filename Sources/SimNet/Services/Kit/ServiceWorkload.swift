@@ -12,9 +12,13 @@ public protocol ServiceWorkload: Equatable, Sendable {
     var plannedCount: Int { get }
     /// The job whose handler makes the current request.
     var handledJob: JobLease? { get }
+    /// True while it keeps sending requests although it is satisfied.
+    var isEndless: Bool { get }
     /// Returns the next request. After faults have stopped, `isQuiescing` is true and requests
     /// follow each other without think time.
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage
+    /// How a watcher sends a query. Nil leaves it to the client, which sometimes makes it a watch.
+    func poll(_ query: ServiceMessage) -> ClientRequest?
     /// The request for a scenario's order, or nil if the order does not apply to this service.
     func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage?
     /// Handles an answer. Returns false if it is not a valid answer to the request.
@@ -30,6 +34,9 @@ extension ServiceWorkload {
     public var hasFollowUp: Bool { false }
     public var plannedCount: Int { 0 }
     public var handledJob: JobLease? { nil }
+    public var isEndless: Bool { false }
+
+    public func poll(_ query: ServiceMessage) -> ClientRequest? { nil }
 
     public mutating func foundClusterFull() {}
 

@@ -48,6 +48,8 @@ public struct WorkloadOptions: Equatable, Sendable {
     /// cluster full, because it may be the only one that can make room.
     package var fillBytes = 0
     package var editsEveryMessage = false
+    /// Nil unless the client is a watcher.
+    package var watched: WatchedQuery?
     /// The mean size of the messages or jobs that make up `fillBytes`.
     package var itemBytes: Int { min(max(fillBytes / 96, 48), 3_000) }
     package var itemCount: Int { max(fillBytes / itemBytes, 1) }
@@ -105,6 +107,17 @@ public struct WorkloadOptions: Equatable, Sendable {
         let drawn = prng.chance(1, in: 10) ? randomDuration * 6 : randomDuration
         let shortest = min(drawn, RequestRules.leases.lowerBound)
         return max(.milliseconds(drawn.milliseconds / pace), shortest)
+    }
+}
+
+/// What a watcher polls, and how long each poll may wait.
+package struct WatchedQuery: Equatable, Sendable {
+    package let query: ServiceMessage
+    package let wait: Interval
+
+    package init(_ query: ServiceMessage, wait: Interval) {
+        self.query = query
+        self.wait = wait
     }
 }
 

@@ -4,7 +4,7 @@ struct RegisterHistory: Sendable {
         /// The client, and its number for the operation.
         var client: ClientID
         var number: Int
-        /// Nil for a read.
+        /// Nil for a read, or for the part of a list that concerns this register.
         var write: RegisterOperation?
         /// Nil if the operation is pending or was abandoned.
         var result: RegisterAnswer?
@@ -44,7 +44,7 @@ extension RegisterHistory.Operation: CustomStringConvertible {
         case .compareAndSet(let expected, let value):
             request = "set \(text(value)) if at version \(expected)"
         case .remove(let expected):
-            request = "delete" + (expected.map { " if at version \($0)" } ?? "")
+            request = "remove" + (expected.map { " if at version \($0)" } ?? "")
         }
         let answer: String
         switch result {
@@ -52,7 +52,7 @@ extension RegisterHistory.Operation: CustomStringConvertible {
         case .value(let content), .mismatch(let content):
             answer = "\(text(content.value)) at version \(content.version)"
         case .written(let version): answer = "written as version \(version)"
-        case let other?: answer = "\(other)"
+        case .some(let other): answer = "\(other)"
         }
         return "client \(client.rawValue), operation \(number): \(request) -> \(answer)"
     }

@@ -1,4 +1,4 @@
-/// Sends reads, writes and compare-and-set operations to a few registers.
+/// Reads, writes, removes and lists a few registers, with and without conditions.
 package struct RegisterWorkload: ServiceWorkload {
     /// The next operation to try after faults have stopped.
     private enum Goal: Equatable, Sendable {
@@ -14,6 +14,8 @@ package struct RegisterWorkload: ServiceWorkload {
     /// The versions last seen, by position in `keys`.
     private var versions: [UInt64]
     private var goal = Goal.set
+    /// The query for the next page of the last list.
+    private var nextPage: ServiceMessage?
     private let options: WorkloadOptions
 
     package init(_ options: WorkloadOptions, _ id: ClientID) {
@@ -39,6 +41,10 @@ package struct RegisterWorkload: ServiceWorkload {
             case .read, .done: break
             }
         } else {
+            if let page = nextPage.take() { return page }
+            if !options.mayMeetOldNodes, prng.chance(1, in: 6) {
+                return prng.chance(1, in: 3) ? list(keys[index], &prng) : removal(index, &prng)
+            }
             let choice = prng.int(in: 0..<10)
             if choice < 3 {
                 write = .set(value: value)
@@ -50,12 +56,24 @@ package struct RegisterWorkload: ServiceWorkload {
         return request(keys[index], write)
     }
 
-    /// Uses further keys and values of many sizes, so that blocks of registers are split.
+    private func removal(_ index: Int, _ prng: inout Prng) -> ServiceMessage {
+        let expected = prng.chance(1, in: 2) ? guess(index, &prng) : nil
+        return request(keys[index], .remove(ifVersion: expected))
+    }
+
+    private func list(_ key: String, _ prng: inout Prng) -> ServiceMessage {
+        let prefix = prng.pick(["", String(key.prefix(1)), key, options.unusualKey(&prng)])
+        let after = prng.chance(1, in: 4) ? options.unusualKey(&prng) : ""
+        return ServiceMessage(Registers.self, prefix, query: .list(KeyListing(after: after)))
+    }
+
+    /// Uses further keys and values of many sizes, so that blocks of registers are split and emptied.
     private func unusualRequest(_ value: [UInt8], _ prng: inout Prng) -> ServiceMessage {
         let key = options.unusualKey(&prng)
         let padded = value + String(repeating: "\u{E9}", count: prng.int(in: 0..<60)).utf8
-        switch prng.below(5) {
+        switch prng.below(options.mayMeetOldNodes ? 5 : 7) {
         case 0, 1: return request(key, nil)
+        case 5, 6: return request(key, .remove(ifVersion: nil))
         case 2: return request(key, .compareAndSet(expectedVersion: prng.below(3), value: padded))
         default: return request(key, .set(value: padded))
         }
@@ -86,9 +104,17 @@ package struct RegisterWorkload: ServiceWorkload {
         let write = request.command(to: Registers.self)
         let version: UInt64
         switch (answer.answer(of: Registers.self), write) {
-        case (.value(let content)?, nil), (.mismatch(let content)?, .compareAndSet?):
+        case (.value(let content)?, nil), (.mismatch(let content)?, .compareAndSet?),
+            (.mismatch(let content)?, .remove(.some)?):
             version = content.version
-        case (.written(let written)?, .some): version = written
+        case (.written(let written)?, .set?), (.written(let written)?, .compareAndSet?):
+            version = written
+        case (.removed?, .remove?), (.absent?, .remove?): version = 0
+        case (.list(_, let next)?, nil):
+            nextPage = next.map {
+                ServiceMessage(Registers.self, request.key, query: .list(KeyListing(after: $0)))
+            }
+            return request.keyListing != nil
         default: return false
         }
         if let index = keys.firstIndex(of: request.key) { versions[index] = version }

@@ -77,5 +77,6 @@ extension Promises {
         upload-jobs: Each finished upload gets exactly one job from a source that follows uploads, or else is covered by a gap.
         verification: A node says "verified" or "repaired" only of what is on its disk, whatever its cache holds.
         waiting: No client waits for an available lock or message, locks are granted in request order, and no work is kept for disconnected clients.
+        watchers: A client that watches a value, a register or a prefix never goes back to an older state, and ends at the current one without waiting for its poll to time out.
         """#
 }

@@ -41,7 +41,9 @@ extension AccessFuzzer {
             ]
             return .queue(name, prng.pick(commands))
         case 3: return .cache(name, .put([0x31], ifVersion: nil, life: nil))
-        case 4: return ServiceMessage(Registers.self, name, command: .set(value: []))
+        case 4:
+            let command: RegisterOperation = prng.pick([.set(value: []), .remove(ifVersion: nil)])
+            return ServiceMessage(Registers.self, name, command: command)
         case 5, 6: return .image(id, .make(Self.image))
         case 7: return .image(id, .remove)
         case 8: return ServiceMessage(Revocations.self, name, command: .allow)
@@ -65,7 +67,9 @@ extension AccessFuzzer {
         case 3:
             return ServiceMessage(
                 Cache.self, name, query: prng.pick([.value, .list(KeyListing())]))
-        case 4: return ServiceMessage(Registers.self, name, query: .value)
+        case 4:
+            return ServiceMessage(
+                Registers.self, name, query: prng.pick([.value, .list(KeyListing())]))
         case 5, 6, 7: return .images(prng.pick([.state, .state, .state, .list, .uploads]), id)
         default:
             let service = prng.pick([Members.number, Revocations.number])

@@ -118,6 +118,8 @@ struct BatchWorkload: ServiceWorkload {
                 let write: RegisterOperation = prng.pick([
                     .set(value: value), .compareAndSet(expectedVersion: version, value: value),
                     .compareAndSet(expectedVersion: version + 1, value: value),
+                    options.mayMeetOldNodes
+                        ? .set(value: value) : .remove(ifVersion: expected.map { _ in version }),
                 ])
                 return ServiceMessage(Registers.self, resource, command: write)
             }
@@ -287,6 +289,7 @@ struct BatchWorkload: ServiceWorkload {
         switch answer.answer(of: Registers.self) {
         case .written(let version)?: registerVersions[answer.key] = version
         case .mismatch(let current)?: registerVersions[answer.key] = current.version
+        case .removed?: registerVersions[answer.key] = nil
         default: break
         }
         switch answer.answer(of: Locks.self) {

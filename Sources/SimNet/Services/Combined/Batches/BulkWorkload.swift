@@ -68,7 +68,9 @@ struct BulkWorkload: ServiceWorkload {
         return switch prng.below(8) {
         case 0: .locks(.state, name)
         case 1: .queues(.state, name)
-        case 2, 3: ServiceMessage(Registers.self, name, query: .value)
+        case 2: ServiceMessage(Registers.self, name, query: .value)
+        case 3:
+            ServiceMessage(Registers.self, name, query: prng.pick([.value, .list(KeyListing())]))
         default: .cached(name)
         }
     }
@@ -87,7 +89,7 @@ struct BulkWorkload: ServiceWorkload {
         case 5:
             let value = Array(text.utf8)
             let write: RegisterOperation = prng.pick([
-                .set(value: value),
+                .set(value: value), .set(value: value), .remove(ifVersion: nil),
                 .compareAndSet(expectedVersion: registerVersions[index], value: value),
             ])
             return ServiceMessage(Registers.self, name, command: write)

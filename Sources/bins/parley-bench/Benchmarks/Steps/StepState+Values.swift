@@ -46,7 +46,25 @@ extension StepState {
                         register(
                             "k\($0 * 997 % size)", .compareAndSet(expectedVersion: 1, value: value))
                     },
+                    .ask("remove") { register("k\($0 * 997 % size)", .remove(ifVersion: nil)) },
                     .ask("get") { ServiceMessage(Registers.self, "k\($0)", query: .value) },
+                    .ask("list") { _ in registers("k") },
+                ]
+            },
+            // Half of the clients watch one prefix, and each of the others has its own.
+            StepState("prefix-watchers", 1_000) { node, size in
+                node.fill(100) { register("shared/\($0)", .set(value: [49])) }
+                for number in 0..<size {
+                    let query = registers(
+                        number % 2 == 0 ? "shared/" : "own/\(number)/", isWatched: true)
+                    let known = node.node.base.state.fingerprint(of: query)
+                    let client = node.connect(as: "u\(number)")
+                    node.send(.watch(query, known: known, wait: TimedNode.life), from: client)
+                }
+                return [
+                    .ask("wake many") { register("shared/\($0)", .set(value: [50])) },
+                    .ask("wake one") { register("own/\(2 * $0 + 1)/k", .set(value: [50])) },
+                    .ask("wake none") { register("own/\(2 * $0)/k", .set(value: [50])) },
                 ]
             },
             StepState("image-uploads", 10_000) { node, size in
@@ -198,6 +216,10 @@ extension StepState {
 
     private static func register(_ key: String, _ command: RegisterOperation) -> ServiceMessage {
         ServiceMessage(Registers.self, key, command: command)
+    }
+
+    private static func registers(_ prefix: String, isWatched: Bool = false) -> ServiceMessage {
+        ServiceMessage(Registers.self, prefix, query: .list(KeyListing(isWatched: isWatched)))
     }
 
     private static func image(length: UInt64) -> NewImage {
