@@ -1,5 +1,6 @@
 // The keys of the cache, and the value of one key.
 
+import { fromBase64 } from "../javascript/bytes.js";
 import { stringifyJSON } from "../javascript/json.js";
 import { statusOf } from "./access.js";
 import { h } from "./dom.js";
@@ -13,7 +14,8 @@ import {
 /**
  * @typedef {import("./page.js").Route} Route
  * @typedef {{key: string, version: number, bytes: number, expires_in: number | null}} Entry
- * @typedef {Entry & {text: string}} Value
+ * @typedef {{version: number, text: string, isBytes: boolean, isEvictable: boolean}} Content
+ * @typedef {Entry & Content} Value
  */
 
 /** @param {Route} route */
@@ -63,6 +65,22 @@ async function listed(key, signal) {
 
 /**
  * @param {string} key
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Content | undefined>}
+ */
+async function contentOf(key, signal) {
+  try {
+    const { data, encoding, evictable, version } = await read("cache.get", key, { signal });
+    const isBytes = encoding === "base64";
+    const text = isBytes ? data : stringifyJSON(data, { indent: 2 });
+    return { version, text, isBytes, isEvictable: evictable === true };
+  } catch (error) {
+    if (statusOf(error) !== 404) throw error;
+  }
+}
+
+/**
+ * @param {string} key
  * @returns {import("./page.js").View<Value | null>}
  */
 function oneValue(key) {
@@ -75,55 +93,78 @@ function oneValue(key) {
       if (!entry) return null;
       // A value can be up to 1 MiB, so it is only refetched after a change.
       if (value?.version === entry.version) return value = { ...value, ...entry };
-      try {
-        const { data, version } = await read("cache.get", key, { signal });
-        return value = { ...entry, version, text: stringifyJSON(data, { indent: 2 }) };
-      } catch (error) {
-        if (statusOf(error) === 404) return null;
-        throw error;
-      }
+      const content = await contentOf(key, signal);
+      return value = content ? { ...entry, ...content } : null;
     },
     draw: (value) => [
       value && tiles([
         ["Version", value.version],
         ["Size", bytes(value.bytes)],
         ["Expires in", expiry(value)],
+        ["Evictable", value.isEvictable ? "yes" : "no"],
       ]),
-      card("Value",
+      card(value?.isBytes ? "Value: bytes, shown in Base64" : "Value",
         value && h("button.danger", { onclick: action(() => remove(value)) }, "Delete the value"),
         value
           ? longText(value.text, "Value")
-          : empty("This key has no value", "It was never set, was deleted, or has expired.")),
-      card("Set a value", null, writeForm(key)),
+          : empty("This key has no value",
+            "It was never set, was deleted or evicted, or has expired.")),
+      card("Set a value", null, writeForm(key, value?.isBytes)),
     ],
   };
 }
 
-/** @param {string} [key] */
-const writeForm = (key) =>
-  h("form.row", { onsubmit: action((form) => write(key ?? formValue(form, "key"), form)) },
+/**
+ * The form has a `key`, so that its input is dropped if the value changes its type.
+ * @param {string} [key]
+ */
+const writeForm = (key, isBytes = false) =>
+  h("form.row", {
+    key: isBytes ? "bytes" : "json",
+    onsubmit: action((form) => write(key ?? formValue(form, "key"), form, isBytes)),
+  },
     !key && field("Key", { name: "key", required: true, autocapitalize: "off" }),
-    field("Value, as JSON or text", { name: "value", class: "code", required: true }),
+    field(isBytes ? "Bytes, in Base64" : "Value, as JSON or text", {
+      name: "value", class: "code", required: !isBytes,
+    }),
     field("Seconds to live", {
       name: "ttl", type: "number", min: 0, step: "any", placeholder: "no expiry",
     }),
     h("button.solid", {}, "Set"));
 
 /**
+ * A value keeps its type, and stays evictable.
  * @param {string} key
  * @param {HTMLFormElement} form
+ * @param {boolean} isBytes
  */
-async function write(key, form) {
-  const old = await listed(key);
+async function write(key, form, isBytes) {
+  const text = formValue(form, "value");
+  const body = isBytes ? asBytes(text) : new TextEncoder().encode(`{"data":${asJSON(text)}}`);
+  // A browser would log the 404 of a new key as an error.
+  const old = await listed(key) && await contentOf(key);
+  if (old && old.isBytes !== isBytes) {
+    throw new Error(`${key} holds ${old.isBytes ? "bytes" : "JSON"}. Change it on its own page.`);
+  }
   if (old && !await confirmed(`Replace ${key}?`, "Its current value is lost.", "Replace")) return;
-  await parley.call("cache.set", key, {
-    body: new TextEncoder().encode(`{"data":${asJSON(formValue(form, "value"))}}`),
+  await parley.call(isBytes ? "cache.set_bytes" : "cache.set", key, {
+    body,
+    evictable: old?.isEvictable || undefined,
     ttl: formValue(form, "ttl") || undefined,
     // The write fails if someone else has written in the meantime.
     ...(old ? { ifMatch: `"${old.version}"` } : { ifNoneMatch: "*" }),
   });
   form.reset();
   return `Set ${key}.`;
+}
+
+/** @param {string} text */
+function asBytes(text) {
+  try {
+    return fromBase64(text);
+  } catch {
+    throw new Error("The value is not valid Base64.");
+  }
 }
 
 /**

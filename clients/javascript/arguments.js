@@ -16,12 +16,23 @@ const OPTIONS = {
   "cache.get": CALL,
   "cache.getMany": CALL,
   "cache.entry": CALL,
-  "cache.set": [...CALL, "ttl", "version"],
+  "cache.set": [...CALL, "ttl", "version", "evictable", "keepTtl", "ifExists"],
+  "cache.setMany": [...CALL, "ttl", "evictable"],
+  "cache.touch": CALL,
   "cache.delete": [...CALL, "version"],
-  "cache.increment": [...CALL, "by", "ttl"],
-  "cache.load": [...CALL, "ttl"],
+  "cache.deleteMany": CALL,
+  "cache.deletePrefix": CALL,
+  "cache.keys": CALL,
+  "cache.increment": [...CALL, "by", "ttl", "ifExists"],
+  "cache.load": [...CALL, "ttl", "evictable"],
+  "cache.watch": CALL,
+  "cache.watchPrefix": CALL,
   "registers.get": CALL,
   "registers.set": [...CALL, "version"],
+  "registers.delete": [...CALL, "version"],
+  "registers.items": CALL,
+  "registers.watch": CALL,
+  "registers.watchPrefix": CALL,
   "batch": CALL,
   "commit": CALL,
   "lock": [...CALL, "ttl", "wait", "shared", "keep"],
@@ -109,7 +120,7 @@ const OPTIONS = {
 
 const FLAGS = [
   "shuffle", "batching", "shared", "create", "watch", "private", "stale", "paused", "markRead",
-  "readPositions", "roomChanges", "listed", "reuseToken",
+  "readPositions", "roomChanges", "listed", "reuseToken", "evictable", "keepTtl", "ifExists",
 ];
 /** These may be functions. `data` and `result` are checked when they are encoded. */
 const ANY_VALUE = ["token", "log", "onChange", "progress", "data", "result"];

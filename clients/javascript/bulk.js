@@ -1,5 +1,6 @@
 // The format of `POST /bulk`, which carries independent operations in one request.
 
+import { ANY_VALUE_TYPE, inBase64, writesBytes } from "./bytes.js";
 import { decode, foreignError, isFromNode, JSON_TYPE, PROBLEM_TYPE } from "./responses.js";
 import { routes } from "./routes.js";
 
@@ -31,18 +32,23 @@ const NO_BYTES = new Uint8Array();
 
 /** @param {Outgoing} request */
 export function isShareable({ method, path, headers }) {
-  const isPlain = headers.Accept === JSON_TYPE && !(method === "GET" && headers["If-None-Match"]);
-  return isPlain && SHAREABLE.test(`${method} ${path}`) && !WAITS_OR_IS_STALE.test(path) &&
+  const isPlain = [JSON_TYPE, ANY_VALUE_TYPE].includes(headers.Accept) &&
+    !(method === "GET" && headers["If-None-Match"]);
+  const fits = SHAREABLE.test(`${method} ${path}`) || writesBytes({ method, headers });
+  return isPlain && fits && !WAITS_OR_IS_STALE.test(path) &&
     Object.keys(headers).every((name) => CARRIED_HEADERS.has(name));
 }
 
 /**
  * A request as an operation, or undefined if it is too large. `text` is its JSON without the path
  * and the key of a call, which may change between attempts.
- * @param {Outgoing} request Its body must be valid JSON.
+ * @param {Outgoing} request Its body must be valid JSON, or a value of bytes.
  */
 export function encodeOperation({ method, path, headers, bytes }) {
   if (path.length + (bytes?.length ?? 0) > MAX_BODY_SIZE) return undefined;
+  if (bytes && writesBytes({ method, headers })) {
+    [method, bytes] = ["POST", encoder.encode(JSON.stringify(inBase64(bytes)))];
+  }
   const { "If-Match": ifMatch, "If-None-Match": ifNoneMatch, "Idempotency-Key": key } = headers;
   const hasCondition = (ifMatch ?? ifNoneMatch) !== undefined;
   const text = JSON.stringify({

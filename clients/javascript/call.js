@@ -5,6 +5,7 @@ import { MAX_WAIT } from "./client.js";
 import { LeaseLost, refusal } from "./errors.js";
 import { requestGrants } from "./grants.js";
 import { build, toBatchOperation, withKey } from "./request.js";
+import { versionOfBytes } from "./responses.js";
 import { routes } from "./routes.js";
 import { checkSeconds, now } from "./time.js";
 
@@ -45,9 +46,19 @@ export async function call(client, id, name, options) {
     const answer = await requestGrants(client, request, policy, expected);
     const isUnchanged = isJob
       ? ["ready", "delayed", "active"].includes(answer.json?.state)
-      : id === "lock.get" && answer.json?.index === Number(parameters.index);
+      : indexOf(answer) === Number(parameters.index);
+    if (answer.status === 404 && parameters.index && !isUnchanged) throw refusal(answer);
     if (isLast || (answer.status < 300 && !isUnchanged)) return answer.json ?? answer.bytes;
   }
+}
+
+/**
+ * What the `index` of a watch is compared with.
+ * @param {import("./client.js").Answer} answer
+ */
+function indexOf(answer) {
+  const { status, json } = answer;
+  return status === 404 ? 0 : json?.index ?? json?.version ?? versionOfBytes(answer);
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { checkOptions, toJSON, warnOnce } from "./arguments.js";
 import { Batcher } from "./batcher.js";
+import { writesBytes } from "./bytes.js";
 import {
   AttemptError, describe, OutcomeUnknown, ParleyError, refusal, Unavailable,
 } from "./errors.js";
@@ -164,8 +165,8 @@ export class Client {
     if (body && body !== request.body) headers["Content-Type"] = "application/json";
     const call = policy.call ?? this.begin(request, policy.slot);
     const once = policy.once || request.retry === "never";
-    // A caller's bytes may not be JSON. A retry goes alone, in case the bulk was the problem.
-    let bulkAttempts = policy.wait || once || isBytes(request.body) ? 0 : 1;
+    // A retry goes alone, in case the bulk was the problem.
+    let bulkAttempts = policy.wait || once || hasOpaqueBody(request) ? 0 : 1;
     /** @param {Attempt} attempt */
     const action = async (attempt) => {
       // A request that gets only one attempt should not waste it on a dead node.
@@ -232,7 +233,9 @@ export class Client {
     if (token) headers.Authorization = `Bearer ${token}`;
     // An acknowledgment names its job by itself.
     if (attempt.ackToken && !request.job) headers["Parley-Job"] = attempt.ackToken;
-    if (attempt.wait > 0) path = withQuery(path, `wait=${attempt.wait}`);
+    // With an index and without a wait, a node would wait for a minute.
+    const isWatch = /[?&]index=/.test(path) && !/[?&]wait=/.test(path);
+    if (attempt.wait > 0 || isWatch) path = withQuery(path, `wait=${attempt.wait}`);
     const earlierAt = call?.retry === "key" ? call.inDoubtSince : undefined;
     const sentAt = now();
     const outgoing = { method: request.method, path, headers, bytes: encode(request.body) };
@@ -471,6 +474,14 @@ function hasWaited({ wait }, sentAt) {
  */
 function minAttemptTime(timeout) {
   return Math.min(1, timeout / 10);
+}
+
+/**
+ * A caller's bytes may not be JSON, so a bulk can carry them only as a value for the cache.
+ * @param {Request} request
+ */
+export function hasOpaqueBody(request) {
+  return isBytes(request.body) && !writesBytes(request);
 }
 
 /** @param {unknown} body */

@@ -194,20 +194,69 @@ export interface WriteOptions extends CallOptions {
   version?: number;
 }
 
+export interface Entry<T = Json> {
+  data: T;
+  version: number;
+  /** The time that was left when it was read. Absent if it does not expire. */
+  ttl?: number;
+}
+
+/**
+ * The current state, and then one after each change. It may skip states, but always arrives at the
+ * current one, and never repeats the last. It waits out any outage, and throws only errors that a
+ * retry cannot cure, or the reason of its `signal`. It ends when the client is closed.
+ */
+export type Watch<T> = AsyncIterableIterator<T>;
+
+/** A value is JSON or a `Uint8Array`. A `Buffer` has `toJSON`: pass `new Uint8Array(buffer)`. */
 export interface Cache {
   get<T = Json>(key: string, options?: CallOptions): Promise<T | undefined>;
-  /** Missing keys are left out. The values may be read at different times. */
+  /** Missing keys are left out. Up to 1,000 keys and 2 MiB are read at one instant. */
   getMany<T = Json>(keys: Iterable<string>, options?: CallOptions): Promise<Map<string, T>>;
   entry<T = Json>(
     key: string,
     options?: CallOptions,
-  ): Promise<{ data: T; version: number } | undefined>;
+  ): Promise<{ data: T; version: number; ttl?: number } | undefined>;
   /** Returns the new version. */
-  set(key: string, value: unknown, options?: WriteOptions & { ttl?: number }): Promise<number>;
-  /** Without `version`, succeeds even if the key is absent. */
-  delete(key: string, options?: WriteOptions): Promise<void>;
-  /** Adds `by` (default: 1) and returns the sum. `ttl` applies unless the value has one. */
-  increment(key: string, options?: CallOptions & { by?: number; ttl?: number }): Promise<number>;
+  set(
+    key: string,
+    value: unknown,
+    options?: WriteOptions & {
+      ttl?: number;
+      /** The value is only a copy, which the cluster drops when it needs the room. */
+      evictable?: boolean;
+      /** A value that has a lifetime keeps it. Otherwise `ttl` applies. */
+      keepTtl?: boolean;
+      /** Throw `Conflict` if there is no value. */
+      ifExists?: boolean;
+    },
+  ): Promise<number>;
+  /** Writes in as few requests as possible. After an error, some values may be written. */
+  setMany(
+    values: Iterable<readonly [string, unknown]> | Readonly<Record<string, unknown>>,
+    options?: CallOptions & { ttl?: number; evictable?: boolean },
+  ): Promise<void>;
+  /** Sets the lifetime of a value, or removes it if `ttl` is null. False if there is no value. */
+  touch(key: string, ttl: number | null, options?: CallOptions): Promise<boolean>;
+  /** False if there was no value. The result also fits where a `Promise<void>` is expected. */
+  delete<Found extends boolean | void = boolean>(
+    key: string,
+    options?: WriteOptions,
+  ): Promise<Found>;
+  /** Returns how many of the keys had a value. After an error, some may be deleted. */
+  deleteMany(keys: Iterable<string>, options?: CallOptions): Promise<number>;
+  /** Deletes all values whose keys begin with `prefix`, atomically. It must not be empty. */
+  deletePrefix(prefix: string, options?: CallOptions): Promise<void>;
+  /** The keys that begin with `prefix`, in order. It fetches them in pages. */
+  keys(prefix?: string, options?: CallOptions): AsyncIterable<string>;
+  /**
+   * Adds `by` (default: 1) and returns the sum. `ttl` applies unless the value has one. A missing
+   * value counts as 0, or with `ifExists` throws `Conflict`.
+   */
+  increment(
+    key: string,
+    options?: CallOptions & { by?: number; ttl?: number; ifExists?: boolean },
+  ): Promise<number>;
   /**
    * Returns the value. On a miss, returns the result of `loader`, and tries to store it unless
    * the key has changed meanwhile. Calls that overlap share one result, also a failure.
@@ -215,14 +264,37 @@ export interface Cache {
   load<T>(
     key: string,
     loader: () => T,
-    options?: CallOptions & { ttl?: number },
+    options?: CallOptions & { ttl?: number; evictable?: boolean },
   ): Promise<Awaited<T>>;
+  /** The entry of a key, or undefined while it is absent. */
+  watch<T = Json>(key: string, options?: CallOptions): Watch<Entry<T> | undefined>;
+  /**
+   * All entries whose keys begin with `prefix`. Only those that have changed are fetched, so they
+   * may be read at different times. Throws `Conflict` if there are more than 10,000.
+   */
+  watchPrefix<T = Json>(prefix: string, options?: CallOptions): Watch<Map<string, Entry<T>>>;
+}
+
+export interface Register {
+  value: string;
+  version: number;
 }
 
 export interface Registers {
   get(key: string, options?: CallOptions): Promise<{ value: string; version: number } | undefined>;
   /** Returns the new version. */
   set(key: string, text: string, options?: WriteOptions): Promise<number>;
+  /** False if there was no such register. */
+  delete(key: string, options?: WriteOptions): Promise<boolean>;
+  /** The registers whose keys begin with `prefix`, in order. It fetches them in pages. */
+  items(prefix?: string, options?: CallOptions): AsyncIterable<[string, Register]>;
+  /** A register, or undefined while it does not exist. */
+  watch(key: string, options?: CallOptions): Watch<Register | undefined>;
+  /**
+   * All registers whose keys begin with `prefix`, as they were at one instant. Throws `Conflict`
+   * if there are more than 10,000, or 2 MiB.
+   */
+  watchPrefix(prefix: string, options?: CallOptions): Watch<Map<string, Register>>;
 }
 
 /** A lock or job that you hold. */

@@ -1,8 +1,9 @@
-// Calls that send their own bulks: `sendMany`, `getMany`, `badgeCounts` and acknowledgments.
+// Calls that send their own bulks: `sendMany`, `setMany`, `deleteMany`, `badgeCounts` and
+// acknowledgments.
 
 import { checkOptions, kindOf, warnOnce } from "./arguments.js";
 import { countFitting, encodeBulk, encodeOperation, forCall, MAX_OPERATIONS } from "./bulk.js";
-import { encode } from "./client.js";
+import { encode, hasOpaqueBody } from "./client.js";
 import { OutcomeUnknown, ParleyError, refusal } from "./errors.js";
 import { needsRoom } from "./headroom.js";
 import { build } from "./request.js";
@@ -21,7 +22,12 @@ import { checkSeconds, now } from "./time.js";
  * @property {import("./bulk.js").Encoded | undefined} operation Undefined if it is too large.
  * @property {import("./slots.js").Call} [call] Undefined for a read.
  *
- * @typedef {Part & {result?: string | ParleyError}} Item One message of `sendMany`.
+ * @typedef {object} Outcome
+ * @property {number[]} [expected] The refusals that count as a result.
+ * @property {{status: number, id?: string}} [result]
+ * @property {ParleyError} [error]
+ *
+ * @typedef {Part & Outcome} Item One of the changes of a call.
  */
 
 const MAX_BATCH_OPERATIONS = 64;
@@ -34,8 +40,7 @@ const MAX_BATCH_OPERATIONS = 64;
  */
 export function toPart(client, request) {
   const { method, path, headers, body } = request;
-  // A caller's bytes may not be JSON.
-  const operation = ArrayBuffer.isView(body)
+  const operation = hasOpaqueBody(request)
     ? undefined
     : encodeOperation({ method, path, headers, bytes: encode(body) });
   return { request, operation, call: client.begin(request) };
@@ -124,34 +129,6 @@ async function together(parts, call, run) {
 }
 
 /**
- * @param {Client} client
- * @param {Iterable<string>} keys
- * @param {import("./index.js").CallOptions} options
- */
-export async function getMany(client, keys, { signal, timeout }) {
-  const unique = [...new Set(toArray("keys", keys))];
-  const requests = unique.map((key) => build("cache.get", key));
-  /** @type {Map<string, import("./index.js").Json>} */
-  const found = new Map();
-  for (let first = 0; first < unique.length;) {
-    const items = requests.slice(first, first + MAX_OPERATIONS)
-      .map((request) => toPart(client, request));
-    items.length = Math.max(1, countFitting(items));
-    const limits = limitsFromNow(client, { signal, timeout });
-    const answers = await tryBulk(client, items, limits());
-    const results = await Promise.all(items.map(({ request }, index) => {
-      const isFinal = [200, 404].includes(answers[index]?.status);
-      return isFinal ? answers[index] : client.request(request, limits(), [404]);
-    }));
-    for (const { status, json } of results) {
-      if (status === 200) found.set(unique[first], json.data);
-      first += 1;
-    }
-  }
-  return found;
-}
-
-/**
  * Each bulk has its own timeout, so that it does not limit the number of users.
  * @param {Client} client
  * @param {Iterable<string>} users
@@ -201,27 +178,55 @@ export async function sendMany(client, queue, messages, options) {
     .map((body) => toPart(client, build("queue.send", queue, { ...parameters, body })));
   const job = (await client.platform()).currentJob?.getStore();
   // In a bulk, a small job could overtake one that lacks room, and so fail the handler.
-  const [tryTogether, limit] = job && hasGroup
-    ? [tryBatch, MAX_BATCH_OPERATIONS]
-    : [tryBulk, MAX_OPERATIONS];
-  try {
-    for (let first = 0; first < items.length;) {
-      const unsent = items.slice(first, first + limit).filter(({ result }) => !result);
-      const next = unsent.slice(0, Math.max(1, countFitting(unsent)));
-      await sendSome(client, next, { signal, timeout }, tryTogether);
-      const failure = next.find(({ result }) => result instanceof ParleyError)?.result;
-      if (failure instanceof ParleyError) throw withResults(failure, items);
-      for (; items[first]?.result; first++) items[first].call?.end();
-    }
-  } finally {
-    for (const { call } of items) call?.end();
-  }
-  const ids = items.map(({ result }) => String(result));
+  const tryTogether = job && hasGroup ? tryBatch : tryBulk;
+  const failure = await sendAll(client, items, { signal, timeout }, tryTogether);
+  if (failure) throw withResults(failure, items);
+  const ids = items.map(({ result }) => String(result?.id));
   if (isAscending(ids)) return ids;
   const detail = "All jobs were sent, but not in order, because a size limit is almost reached.";
   if (hasGroup) throw withResults(new ParleyError(detail), items);
   warnOnce(client.log, detail);
   return ids;
+}
+
+/**
+ * Makes independent changes in any order, and returns their statuses. Stops at the first error.
+ * @param {Client} client
+ * @param {Request[]} requests
+ * @param {import("./index.js").CallOptions} options
+ * @param {number[]} [expected]
+ */
+export async function changeMany(client, requests, options, expected) {
+  /** @type {Item[]} */
+  const items = requests.map((request) => ({ ...toPart(client, request), expected }));
+  // Each large item would end a bulk.
+  const sorted = [...items].sort((a, b) => Number(!a.operation) - Number(!b.operation));
+  const failure = await sendAll(client, sorted, options, tryBulk);
+  if (failure) throw failure;
+  return items.map(({ result }) => result?.status);
+}
+
+/**
+ * Sends the items in order, and returns the first error. Each bulk has its own timeout.
+ * @param {Client} client
+ * @param {Item[]} items
+ * @param {import("./index.js").CallOptions} options
+ * @param {typeof tryBulk} tryTogether
+ */
+async function sendAll(client, items, options, tryTogether) {
+  const limit = tryTogether === tryBatch ? MAX_BATCH_OPERATIONS : MAX_OPERATIONS;
+  try {
+    for (let first = 0; first < items.length;) {
+      const unsent = items.slice(first, first + limit).filter(({ result }) => !result);
+      const next = unsent.slice(0, Math.max(1, countFitting(unsent)));
+      await sendSome(client, next, options, tryTogether);
+      const failure = next.find(({ error }) => error)?.error;
+      if (failure) return failure;
+      for (; items[first]?.result; first++) items[first].call?.end();
+    }
+  } finally {
+    for (const { call } of items) call?.end();
+  }
 }
 
 /**
@@ -234,7 +239,7 @@ function isAscending(ids) {
 }
 
 /**
- * Gives at least one of the items a result.
+ * Gives at least one of the items a result or an error.
  * @param {Client} client
  * @param {Item[]} items
  * @param {import("./index.js").CallOptions} options
@@ -248,20 +253,21 @@ async function sendSome(client, items, options, tryTogether) {
     const answers = await tryTogether(client, items, limits());
     const job = (await client.platform()).currentJob?.getStore();
     answers.forEach((answer, index) => needsRoom(answer, job) || record(items[index], answer));
-    first = items.find(({ result }) => typeof result !== "string");
-    if (!first || items.some(({ result }) => result instanceof ParleyError)) return;
+    first = items.find(({ result }) => !result);
+    if (!first || items.some(({ error }) => error)) return;
     // This waits out an outage or a rate limit, and finds a node for the next bulk. In a full
     // cluster, that bulk would be refused too.
     const isFull = answers.some((answer) => needsRoom(answer, job));
     const unsent = items.filter(({ result }) => !result);
     for (const item of isFull ? unsent : unsent.slice(0, 1)) {
-      const { request, call } = first = item;
+      const { request, call, expected } = first = item;
       const alone = { ...(isFull ? options : limits()), call };
-      item.result = (await client.request(request, alone)).json.id;
+      const { status, json } = await client.request(request, alone, expected);
+      item.result = { status, id: json.id };
     }
   } catch (error) {
     if (!(error instanceof ParleyError) || !first) throw error;
-    first.result = first.call?.explain(error);
+    first.error = first.call?.explain(error);
   }
 }
 
@@ -270,10 +276,11 @@ async function sendSome(client, items, options, tryTogether) {
  * @param {Answer} answer
  */
 function record(item, answer) {
-  if (answer.status < 300) {
-    item.result = answer.json.id;
-  } else if (!retryableError(answer) && answer.status !== 401) {
-    item.result = item.call?.explain(refusal(answer));
+  const { status, json } = answer;
+  if (status < 300 || (item.expected?.includes(status) && !item.call?.isInDoubt)) {
+    item.result = { status, id: json.id };
+  } else if (!retryableError(answer) && status !== 401) {
+    item.error = item.call?.explain(refusal(answer));
   }
 }
 
@@ -285,8 +292,8 @@ function withResults(failure, items) {
   const inDoubt = new OutcomeUnknown("The item may have been sent.", { node: failure.node });
   const Kind = /** @type {typeof ParleyError} */ (failure.constructor);
   const error = new Kind(failure.detail, failure);
-  error.results = items.map(({ result, call }) => {
-    return result ?? (call?.isInDoubt ? inDoubt : undefined);
+  error.results = items.map(({ result, error, call }) => {
+    return result?.id ?? error ?? (call?.isInDoubt ? inDoubt : undefined);
   });
   return error;
 }
@@ -307,7 +314,7 @@ function limitsFromNow(client, { signal, timeout = client.timeout }) {
  * @param {string} name
  * @param {Iterable<T>} values
  */
-function toArray(name, values) {
+export function toArray(name, values) {
   if (typeof values === "string" || typeof values?.[Symbol.iterator] !== "function") {
     throw new TypeError(`The ${name} must be an array or another iterable, not ${kindOf(values)}.`);
   }

@@ -1,6 +1,7 @@
 // Builds HTTP requests from operation IDs and the route table.
 
 import { checkUnicode, kindOf, spelling, unknownOption } from "./arguments.js";
+import { BYTES_TYPE, inBase64, writesBytes } from "./bytes.js";
 import { routes } from "./routes.js";
 
 /**
@@ -54,6 +55,10 @@ export function build(id, name, { body, ...parameters } = {}) {
     if (kind === "file") return String(name).split("/").map(segment).join("/");
     return segment(kind === second ? secondValue : name);
   });
+  if (id === "cache.set_bytes") {
+    if (!isBytes(body)) throw new TypeError(`${id} needs a Uint8Array, not ${kindOf(body)}.`);
+    headers["Content-Type"] = BYTES_TYPE;
+  }
   const { method, retry } = route;
   return { method, path: withQuery(path, String(query)), headers, body, retry };
 }
@@ -81,7 +86,9 @@ export function withKey(request) {
  * @returns {import("./index.js").Operation}
  */
 export function toBatchOperation({ method, path, headers, body }) {
-  return { method, path, headers, body };
+  if (!writesBytes({ method, headers }) || !isBytes(body)) return { method, path, headers, body };
+  const { "Content-Type": _, ...others } = headers;
+  return { method: "POST", path, headers: others, body: inBase64(body) };
 }
 
 /**
@@ -134,11 +141,16 @@ function sequenceNumber(value) {
 
 /** @param {unknown} name */
 function segment(name) {
+  return encodeURIComponent(checkName(name));
+}
+
+/** @param {unknown} name */
+export function checkName(name) {
   // Browsers and proxies resolve "." and "..", even if they are percent-encoded.
   if (typeof name !== "string" || ["", ".", ".."].includes(name)) {
     throw new TypeError(`A name must be a string other than "", "." and "..", not "${name}".`);
   }
-  return encodeURIComponent(checkUnicode("A name", name));
+  return checkUnicode("A name", name);
 }
 
 /** 128 random bits. Pages on plain http have no `crypto.randomUUID`, Node.js 18 no `crypto`. */

@@ -1,5 +1,6 @@
 // Decodes responses, and distinguishes a node's from those of a proxy or another server.
 
+import { BYTES_TYPE } from "./bytes.js";
 import { AttemptError } from "./errors.js";
 import { parseJSON } from "./json.js";
 
@@ -20,6 +21,9 @@ const SIGNATURES = /** @type {const} */ ([
   [/ \/lock\/[^?]/, "lock_name"],
   [/ \/queue\/[^?]/, "queue"],
   [/ \/(cache|registers)\/[^?]/, "key"],
+  [/^(GET|POST) \/cache(\?|$)/, "values"],
+  [/^DELETE \/cache(\?|$)/, "prefix"],
+  [/ \/registers(\?|$)/, "registers"],
   [/ \/batch/, "answers"],
   [/ \/bulk/, "responses"],
   [/ \/images/, "next"],
@@ -32,6 +36,15 @@ const SIGNATURES = /** @type {const} */ ([
 /** @param {Incoming} incoming */
 function mediaType({ header }) {
   return (header("content-type") ?? "").split(";")[0].trim().toLowerCase();
+}
+
+/**
+ * Undefined unless the body is a cached value of bytes. A proxy that compresses makes the tag weak.
+ * @param {Incoming} incoming
+ */
+export function versionOfBytes(incoming) {
+  const digits = incoming.header("etag")?.match(/^(?:W\/)?"(\d+)"$/)?.[1];
+  return digits && mediaType(incoming) === BYTES_TYPE ? Number(digits) : undefined;
 }
 
 /**
@@ -67,6 +80,7 @@ export function isFromNode({ method, path, headers, acceptsInvalidJSON }, incomi
   if (status < 200 || status >= 300) return status === 304;
   if (NOT_JSON.test(path) || (path === "/" && headers.Accept !== JSON_TYPE)) return true;
   if (path.startsWith("/images") && (isTus || status === 206)) return true;
+  if (method === "GET" && path.startsWith("/cache/") && versionOfBytes(incoming)) return true;
   if (type !== JSON_TYPE) return false;
   if (method === "HEAD" || json === undefined) return method === "HEAD" || !!acceptsInvalidJSON;
   const line = `${method} ${path}`;

@@ -1,65 +1,122 @@
 // The cache and the registers.
 
-import { checkFunction, checkOptions, toJSON } from "./arguments.js";
+import { checkFunction, checkOptions, kindOf, toJSON } from "./arguments.js";
+import { ANY_VALUE_TYPE } from "./bytes.js";
 import { call } from "./call.js";
+import { buildWrite, entryOf, isStoredAsBytes, readEntries } from "./entries.js";
 import { ParleyError } from "./errors.js";
+import { pages } from "./jobs.js";
 import { parseJSON } from "./json.js";
 import { Loads, moment } from "./loads.js";
-import { getMany } from "./many.js";
+import { changeMany, toArray } from "./many.js";
 import { build } from "./request.js";
+import { checkSeconds } from "./time.js";
+import {
+  registerOf, registersOf, watchRegister, watchRegisters, watchValue, watchValues,
+} from "./watches.js";
 
-/** @typedef {import("./client.js").Client} Client */
+/**
+ * @typedef {import("./client.js").Client} Client
+ * @typedef {import("./index.js").Cache} Cache
+ * @typedef {import("./index.js").CallOptions} CallOptions
+ * @typedef {import("./index.js").Json} Json
+ */
 
 /**
  * @param {Client} client
- * @returns {import("./index.js").Cache}
+ * @returns {Cache}
  */
 export function createCache(client) {
   const loads = new Loads();
+  return {
+    ...createManyKeys(client),
 
-  /** @type {import("./index.js").Cache} */
-  const cache = {
     async get(key, options, ...rest) {
       const checked = checkOptions("cache.get", unlessIndex(options, rest));
-      return (await read(client, "cache.get", key, checked))?.data;
-    },
-
-    async getMany(keys, options) {
-      return await getMany(client, keys, checkOptions("cache.getMany", options));
+      return entryOf(await read(client, key, checked))?.data;
     },
 
     async entry(key, options, ...rest) {
       const checked = checkOptions("cache.entry", unlessIndex(options, rest));
-      const found = await read(client, "cache.get", key, checked);
-      return found && { data: found.data, version: found.version };
+      return entryOf(await read(client, key, checked));
     },
 
-    async set(key, data, given) {
-      const { ttl, ...options } = checkOptions("cache.set", given);
-      if (data === undefined) throw new TypeError(`The value for "${key}" is undefined.`);
-      return (await write(client, "cache.set", key, { body: { data }, ttl }, options)).version;
+    async set(key, data, options) {
+      const { version, signal, timeout, ...parameters } = checkOptions("cache.set", options);
+      const request = buildWrite(key, data, { ...parameters, ...condition(version) });
+      return (await client.request(request, { signal, timeout })).json.version;
     },
 
+    async touch(key, ttl, options) {
+      if (ttl !== null) checkSeconds("ttl", ttl);
+      const request = build("cache.touch", key, { ttl });
+      return await isFound(client, request, checkOptions("cache.touch", options));
+    },
+
+    /** @returns {Promise<Json>} */
     async delete(key, options, ...rest) {
-      const checked = checkOptions("cache.delete", unlessIndex(options, rest));
-      await write(client, "cache.delete", key, {}, checked, [404]);
+      const { version, ...limits } = checkOptions("cache.delete", unlessIndex(options, rest));
+      return await isFound(client, build("cache.delete", key, condition(version)), limits);
     },
 
     async increment(key, options) {
-      const { by, ttl, signal, timeout } = checkOptions("cache.increment", options);
-      return (await call(client, "cache.increment", key, { by, ttl, signal, timeout })).data;
+      const checked = checkOptions("cache.increment", options);
+      return (await call(client, "cache.increment", key, checked)).data;
     },
 
     async load(key, loader, options) {
       checkFunction("cache.load", loader);
-      const { ttl, signal, timeout } = checkOptions("cache.load", options);
-      const get = () => read(client, "cache.get", key, { signal, timeout });
+      const { signal, ...shared } = checkOptions("cache.load", options);
+      const get = async () => entryOf(await read(client, key, { signal, timeout: shared.timeout }));
       // The shared load has no signal: one caller's abort must not cancel it for the others.
-      return await loads.get(key, get, () => fill(client, key, loader, { ttl, timeout }), signal);
+      return await loads.get(key, get, () => fill(client, key, loader, shared), signal);
+    },
+
+    watch: (key, options) => watchValue(client, key, checkOptions("cache.watch", options)),
+
+    watchPrefix: (prefix, options) =>
+      watchValues(client, checkPrefix(prefix), checkOptions("cache.watchPrefix", options)),
+  };
+}
+
+/**
+ * @param {Client} client
+ * @returns {Pick<Cache, "getMany" | "setMany" | "deleteMany" | "keys" | "deletePrefix">}
+ */
+function createManyKeys(client) {
+  return {
+    async getMany(keys, options) {
+      const limits = checkOptions("cache.getMany", options);
+      const entries = await readEntries(unique(keys), (request) => client.request(request, limits));
+      return new Map([...entries].map(([key, { data }]) => [key, data]));
+    },
+
+    async setMany(values, options) {
+      const { signal, timeout, ...parameters } = checkOptions("cache.setMany", options);
+      const requests = [...toMap(values)].map(([key, data]) => buildWrite(key, data, parameters));
+      await changeMany(client, requests, { signal, timeout });
+    },
+
+    async deleteMany(keys, options) {
+      const limits = checkOptions("cache.deleteMany", options);
+      const requests = unique(keys).map((key) => build("cache.delete", key));
+      const statuses = await changeMany(client, requests, limits, [404]);
+      return statuses.filter((status) => status !== 404).length;
+    },
+
+    async *keys(prefix = "", options) {
+      const parameters = { ...checkOptions("cache.keys", options), prefix: checkPrefix(prefix) };
+      for await (const page of pages(client, "cache.list", undefined, parameters)) {
+        for (const { key } of page.values) yield key;
+      }
+    },
+
+    async deletePrefix(prefix, options) {
+      const limits = checkOptions("cache.deletePrefix", options);
+      const request = build("cache.delete_prefix", undefined, { prefix: checkPrefix(prefix) });
+      await client.request(request, limits);
     },
   };
-
-  return cache;
 }
 
 /**
@@ -67,25 +124,25 @@ export function createCache(client) {
  * @param {Client} client
  * @param {string} key
  * @param {() => unknown} loader
- * @param {{ttl?: number, timeout?: number}} options
+ * @param {{ttl?: number, evictable?: boolean, timeout?: number}} options
  * @returns {Promise<import("./loads.js").Loaded>}
  */
-async function fill(client, key, loader, { ttl, timeout }) {
+async function fill(client, key, loader, { ttl, evictable, timeout }) {
   // Another load may have finished while the caller's read was in flight.
   const readAt = moment();
-  const found = await client.request(build("cache.get", key, { load: true }), { timeout }, [404]);
-  if (found.status !== 404) return { value: found.json.data, currentAt: readAt };
+  const found = await read(client, key, { timeout }, true);
+  if (found.status !== 404) return { value: entryOf(found)?.data, currentAt: readAt };
   const loadedAt = moment();
   const data = await loader();
   if (data === undefined) throw new TypeError(`The loader for "${key}" returned undefined.`);
   // As later readers will see it: a date becomes a string, for example.
-  const value = parseJSON(toJSON({ data })).data;
+  const value = isStoredAsBytes(data) ? new Uint8Array(data) : parseJSON(toJSON({ data })).data;
   const missVersion = found.json.miss_version;
   // The cluster is too old to tell whether the key has changed.
   if (missVersion === undefined) return { value, currentAt: loadedAt };
-  const request = build("cache.set", key, { body: { data: value }, ttl, missVersion });
+  const request = buildWrite(key, value, { ttl, evictable, missVersion });
   const storedAt = moment();
-  const cached = await store(client, key, request, timeout);
+  const cached = await store(client, key, value, request, timeout);
   return { value: cached ? cached.data : value, currentAt: cached ? storedAt : loadedAt };
 }
 
@@ -93,18 +150,18 @@ async function fill(client, key, loader, { ttl, timeout }) {
  * Sends a loaded value. Returns it, or the one that the key has got meanwhile, if either is cached.
  * @param {Client} client
  * @param {string} key
+ * @param {Json} data
  * @param {import("./request.js").Request} request
  * @param {number | undefined} timeout
- * @returns {Promise<{data: import("./index.js").Json} | undefined>}
+ * @returns {Promise<{data: Json} | undefined>}
  */
-async function store(client, key, request, timeout) {
+async function store(client, key, data, request, timeout) {
   const send = () => client.request(request, { timeout }, [412]);
   try {
     // A job must not wait for room for this.
     const { currentJob } = await client.platform();
-    const { status, json } = await (currentJob ? currentJob.run(undefined, send) : send());
-    if (status !== 412) return { data: json.new_data };
-    return await read(client, "cache.get", key, { timeout });
+    const { status } = await (currentJob ? currentJob.run(undefined, send) : send());
+    return status === 412 ? entryOf(await read(client, key, { timeout })) : { data };
   } catch (error) {
     if (!(error instanceof ParleyError)) throw error;
     client.log(`The loaded value of "${key}" may not be stored.`, error);
@@ -119,14 +176,32 @@ export function createRegisters(client) {
   return {
     async get(key, options, ...rest) {
       const checked = checkOptions("registers.get", unlessIndex(options, rest));
-      const found = await read(client, "register.get", key, checked);
-      return found && { value: found.value, version: found.version };
+      return registerOf(await client.request(build("register.get", key), checked, [404]));
     },
 
-    async set(key, value, given) {
-      const options = checkOptions("registers.set", given);
-      return (await write(client, "register.set", key, { body: { value } }, options)).version;
+    async set(key, value, options) {
+      const { version, ...limits } = checkOptions("registers.set", options);
+      const request = build("register.set", key, { body: { value }, ...condition(version) });
+      return (await client.request(request, limits)).json.version;
     },
+
+    async delete(key, options, ...rest) {
+      const { version, ...limits } = checkOptions("registers.delete", unlessIndex(options, rest));
+      return await isFound(client, build("register.delete", key, condition(version)), limits);
+    },
+
+    async *items(prefix = "", options) {
+      const limits = checkOptions("registers.items", options);
+      const parameters = { ...limits, prefix: checkPrefix(prefix) };
+      for await (const page of pages(client, "register.list", undefined, parameters)) {
+        yield* registersOf(page);
+      }
+    },
+
+    watch: (key, options) => watchRegister(client, key, checkOptions("registers.watch", options)),
+
+    watchPrefix: (prefix, options) =>
+      watchRegisters(client, checkPrefix(prefix), checkOptions("registers.watchPrefix", options)),
   };
 }
 
@@ -140,27 +215,49 @@ function unlessIndex(options, rest) {
   return typeof rest[0] === "object" && typeof options !== "object" ? undefined : options;
 }
 
+/** @param {unknown} prefix */
+function checkPrefix(prefix) {
+  if (typeof prefix === "string") return prefix;
+  throw new TypeError(`A prefix must be a string, not ${kindOf(prefix)}.`);
+}
+
+/** @param {Iterable<string>} keys */
+function unique(keys) {
+  return [...new Set(toArray("keys", keys))];
+}
+
 /**
- * @param {Client} client
- * @param {string} id
- * @param {string} key
- * @param {import("./index.js").CallOptions} options
+ * @param {Json} values
+ * @returns {Map<string, unknown>}
  */
-async function read(client, id, key, { signal, timeout } = {}) {
-  const { status, json } = await client.request(build(id, key), { signal, timeout }, [404]);
-  return status === 404 ? undefined : json;
+function toMap(values) {
+  if (typeof values === "object" && values?.[Symbol.iterator]) return new Map(values);
+  if (Object.prototype.toString.call(values) === "[object Object]") {
+    return new Map(Object.entries(values));
+  }
+  throw new TypeError(`The values must be an object, a Map or pairs, not ${kindOf(values)}.`);
+}
+
+/** @param {number | undefined} version */
+function condition(version) {
+  return version === 0 ? { ifNoneMatch: "*" } : { ifMatch: version };
 }
 
 /**
  * @param {Client} client
- * @param {string} id
  * @param {string} key
- * @param {import("./index.js").RouteParameters} parameters
- * @param {import("./index.js").WriteOptions} options
- * @param {number[]} [expected]
+ * @param {CallOptions} limits
+ * @param {true} [load]
  */
-async function write(client, id, key, parameters, { version, signal, timeout }, expected) {
-  const condition = version === 0 ? { ifNoneMatch: "*" } : { ifMatch: version };
-  const request = build(id, key, { ...parameters, ...condition });
-  return (await client.request(request, { signal, timeout }, expected)).json;
+function read(client, key, limits, load) {
+  return client.request(build("cache.get", key, { load, accept: ANY_VALUE_TYPE }), limits, [404]);
+}
+
+/**
+ * @param {Client} client
+ * @param {import("./request.js").Request} request
+ * @param {CallOptions} limits
+ */
+async function isFound(client, request, limits) {
+  return (await client.request(request, limits, [404])).status !== 404;
 }

@@ -82,6 +82,7 @@ def run(file: str, name: str, cluster: Cluster, directory: Path) -> None:
 
 SHARED = cases("arguments.js", "bulks.js", "calls.js", "chat.js", "leases.js", "rooms.js")
 SHARED += cases("canceling.js", "inbox.js", "late.js", "loads.js", "refusals.js", "streams.js")
+SHARED += cases("values.js")
 
 
 @pytest.mark.parametrize(("file", "name"), SHARED)

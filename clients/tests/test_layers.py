@@ -24,11 +24,11 @@ CELERY = {
     "interface": "routing channel worker broker backend init",
 }
 JAVASCRIPT = {
-    "basics": "json arguments errors routes time platform pace",
+    "basics": "json arguments errors routes time platform pace bytes",
     "wire": "request responses bulk messages streams slots browser node node-socket",
     "transport": "token nodes headroom batcher client",
-    "calls": "call many lease channel unclaimed grants loads acks",
-    "services": "values lock images downloads jobs failures delivery worker"
+    "calls": "call many lease channel unclaimed grants loads acks entries",
+    "services": "values watches lock images downloads jobs failures delivery worker"
     " subscription feed signals inbox chat room-list room",
     "interface": "parley index",
 }

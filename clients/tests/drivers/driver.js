@@ -7,6 +7,7 @@ import { Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Parley, PermanentError } from "../../javascript/index.js";
 import { parseJSON, stringifyJSON } from "../../javascript/json.js";
+import { all, valueCommands, waitFor } from "./values.js";
 
 /** @typedef {import("../../javascript/index.js").Json} Json */
 
@@ -97,21 +98,12 @@ function describeSource({ rooms, events, timeLimit, jobs, skipped }) {
   return [rooms, events, timeLimit, jobs, skipped];
 }
 
-/**
- * @template T
- * @param {AsyncIterable<T>} list
- */
-async function all(list) {
-  const items = [];
-  for await (const item of list) items.push(item);
-  return items;
-}
-
 /** @param {AsyncIterable<{id: string}>} list */
 const ids = async (list) => (await all(list)).map(({ id }) => id);
 
 /** @type {Record<string, (parley: Parley, command: Json) => Promise<unknown>>} */
 const commands = {
+  ...valueCommands,
   get: (parley, { key }) => parley.cache.get(key),
   set: (parley, { key, value, version }) =>
     parley.cache.set(key, value, { version: version ?? undefined }),
@@ -120,9 +112,6 @@ const commands = {
     await Promise.all(keys.map(create));
   },
   load(parley, { key, value, until, later }) {
-    const waitFor = async (/** @type {string | undefined} */ path) => {
-      while (path && !existsSync(path)) await sleep(10);
-    };
     const first = parley.cache.load(key, async () => {
       if (until) print({ loading: true });
       await waitFor(until);

@@ -6,11 +6,12 @@ import json
 import os
 import sys
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import astuple
 from datetime import UTC, datetime
 from typing import Any
+
+from values import run_on_values, wait_for
 
 from parley import (
     Job,
@@ -91,11 +92,6 @@ def handle(job: Job) -> object:
     if "commit" in data:
         job.commit([Parley.operation("cache.increment", data["commit"])], result=result)
     return result
-
-
-def wait_for(path: str | None) -> None:
-    while path and not os.path.exists(path):
-        time.sleep(0.01)
 
 
 def load(parley: Parley, command: dict[str, Any]) -> object:
@@ -314,6 +310,8 @@ def run(parley: Parley, command: dict[str, Any]) -> object:
             return load(parley, command)
         case {"do": "increment", "key": key}:
             return parley.cache.increment(key, command.get("by", 1), ttl=command.get("ttl"))
+        case {"do": method} if "." in method:
+            return run_on_values(parley, command, emit)
         case {"queue": queue}:
             return run_on_queue(parley, queue, command)
         case {"do": "call", "route": route, "name": name}:

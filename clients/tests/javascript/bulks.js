@@ -65,7 +65,7 @@ export async function concurrentCallsShareARequestAndKeepTheirResults() {
   assert.deepEqual([value, missing, job.data, sizes()], ["first", undefined, { n: 1 }, [5, 3]]);
 
   const plain = connect(url, { batching: false });
-  await Promise.all([plain.cache.get(name), plain.cache.getMany([name, "b"])]);
+  await Promise.all([plain.cache.get(name), plain.cache.deleteMany([name, "b"])]);
   assert.deepEqual(sizes(), [1, 1, 1]);
 }
 
@@ -134,7 +134,7 @@ export async function aProxyThatBlocksBulksGetsSingleRequests() {
   await Promise.all([parley.cache.set(name, 1), parley.cache.set(`${name}-2`, 2)]);
   assert.deepEqual(sizes(), [2, 1, 1]);
   await parley.sendMany(name, numbers(3).map((n) => ({ n })));
-  assert.deepEqual([...await parley.cache.getMany([name, "none"])], [[name, 1]]);
+  assert.equal(await parley.cache.deleteMany([name, "none"]), 1);
   assert.deepEqual([await queued(), sizes()], [numbers(3), [1, 1, 1, 1, 1]]);
 }
 
@@ -147,8 +147,8 @@ export async function manyItemsTravelInOrderInBoundedBulks() {
   assert.equal((await other.job(name, ids[299]))?.data.n, 299);
 
   await other.cache.set(`${name}-299`, null);
-  const found = await parley.cache.getMany(numbers(300).map((n) => `${name}-${n}`));
-  assert.deepEqual([[...found], sizes()], [[[`${name}-299`, null]], [256, 44]]);
+  const found = await parley.cache.deleteMany(numbers(300).map((n) => `${name}-${n}`));
+  assert.deepEqual([found, sizes()], [1, [256, 44]]);
   assert.deepEqual(await parley.sendMany(name, []), []);
   await fails(parley.sendMany(name, [{}, { n: NaN }]), "TypeError", /NaN/);
   await fails(parley.sendMany(name, [{}], /** @type {Json} */ ({ dedup: "a" })), "TypeError");
@@ -166,7 +166,7 @@ export async function bulksAreSpreadOverConnections() {
   // While no time passes, a connection has only its burst of 2,000 operations.
   const frozen = performance.now();
   performance.now = () => frozen;
-  await connect(url).cache.getMany(numbers(20 * 256).map(String));
+  await connect(url).cache.deleteMany(numbers(20 * 256).map(String));
   Reflect.deleteProperty(performance, "now");
   assert.deepEqual([...counts.values()], Array(5).fill(4 * 256));
 }

@@ -47,6 +47,10 @@ export async function program(file: File, signal: AbortSignal): Promise<unknown[
   }
   const ids: string[] = await parley.sendMany("photos", [{ file: "a" }], { priority: 9 });
   (await parley.cache.getMany<number>(ids)).get("a")?.toFixed();
+  const forget = (key: string): Promise<void> => parley.cache.delete(key);
+  const wasFound = await parley.cache.delete("a");
+  if (wasFound) await forget("b");
+  for await (const entry of parley.cache.watch<number>("a")) entry?.data.toFixed();
   const id: string = await parley.upload(file, { progress: (done, total) => done / total });
   const metrics = await parley.call<Uint8Array>("node.metrics", { accept: "text/plain" });
 

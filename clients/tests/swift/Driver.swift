@@ -70,6 +70,7 @@ private struct Driver {
     mutating func run(_ command: JSON) async throws -> JSON {
         func string(_ field: String) -> String { command[field].string! }
         if let queue = command["queue"].string { return try await parley.run(command, on: queue) }
+        if string("do").contains(".") { return try await parley.runOnValues(command) }
         switch string("do") {
         case "get": return try await parley.cache.get(string("key")) ?? .null
         case "set":

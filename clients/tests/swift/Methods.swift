@@ -17,6 +17,14 @@ func values() async throws {
     await expectError(.conflict) { try await cache.delete("s-value", version: first) }
     try await cache.delete("s-value")
     try await cache.delete("s-value")
+    // A deletion has no result unless one is asked for, so `try?` causes no warning.
+    try? await cache.delete("s-value")
+    check(try await !cache.delete("s-value"))
+    // Bytes, and a string in Base64, can each be read as the other.
+    try await cache.set("s-value", Data([0, 255]))
+    expectEqual(try await cache.get("s-value"), "AP8=")
+    try await cache.set("s-value", "AP8=")
+    expectEqual(try await cache.get("s-value", as: Data.self), Data([0, 255]))
     try await cache.set("s-value", JSON.null)
     expectEqual(try await cache.get("s-value"), .null)
     try await cache.set("s-value", 1, ttl: 0.1)

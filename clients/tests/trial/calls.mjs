@@ -19,7 +19,7 @@ const calls = {
   async "value.set"({ key, value, if_version: version }) {
     return { version: await parley.cache.set(key, value, { version }) };
   },
-  "value.delete": ({ key }) => parley.cache.delete(key),
+  "value.delete": async ({ key }) => void await parley.cache.delete(key),
   "value.increment": async ({ key }) => ({ value: await parley.cache.increment(key) }),
   async "register.get"({ key }) {
     const found = await parley.registers.get(key);

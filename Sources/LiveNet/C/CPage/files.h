@@ -104,6 +104,9 @@ END
 BEGIN("/clients/javascript/bulk.js")
 #embed "../../../../clients/javascript/bulk.js"
 END
+BEGIN("/clients/javascript/bytes.js")
+#embed "../../../../clients/javascript/bytes.js"
+END
 BEGIN("/clients/javascript/call.js")
 #embed "../../../../clients/javascript/call.js"
 END
@@ -121,6 +124,9 @@ BEGIN("/clients/javascript/delivery.js")
 END
 BEGIN("/clients/javascript/downloads.js")
 #embed "../../../../clients/javascript/downloads.js"
+END
+BEGIN("/clients/javascript/entries.js")
+#embed "../../../../clients/javascript/entries.js"
 END
 BEGIN("/clients/javascript/errors.js")
 #embed "../../../../clients/javascript/errors.js"
@@ -223,6 +229,9 @@ BEGIN("/clients/javascript/unclaimed.js")
 END
 BEGIN("/clients/javascript/values.js")
 #embed "../../../../clients/javascript/values.js"
+END
+BEGIN("/clients/javascript/watches.js")
+#embed "../../../../clients/javascript/watches.js"
 END
 BEGIN("/clients/javascript/worker.js")
 #embed "../../../../clients/javascript/worker.js"

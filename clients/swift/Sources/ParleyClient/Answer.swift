@@ -132,6 +132,9 @@ extension Parley.Answer {
         return self
     }
 
+    /// False for a 404. Throws for any other refusal.
+    func isFound() throws -> Bool { try checked(allowing: 404).status != 404 }
+
     /// Unwraps a part of the response that nodes always send, or throws.
     func required<Value>(_ part: Value?) throws -> Value {
         guard let part else {

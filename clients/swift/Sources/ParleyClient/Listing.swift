@@ -38,3 +38,18 @@ extension Parley.Answer {
         return (elements, json["next"].string)
     }
 }
+
+/// An element of a list whose object also has a `key`.
+struct Keyed<Entry: Decodable>: Decodable {
+    private enum CodingKeys: CodingKey {
+        case key
+    }
+
+    let key: String
+    let entry: Entry
+
+    init(from decoder: any Decoder) throws {
+        key = try decoder.container(keyedBy: CodingKeys.self).decode(String.self, forKey: .key)
+        entry = try Entry(from: decoder)
+    }
+}

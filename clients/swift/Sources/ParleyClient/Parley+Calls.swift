@@ -15,11 +15,16 @@ extension Parley {
         init(_ request: Request) throws {
             var headers = request.headers.filter { $0.key != "Content-Type" }
             var head: [String: JSON] = [
-                "method": .string(request.route.method), "path": .string(request.target),
+                "method": .string(request.writesBytes ? "POST" : request.route.method),
+                "path": .string(request.target),
             ]
             head["idempotency_key"] = headers.removeValue(forKey: CallKey.header).map(JSON.string)
             if !headers.isEmpty { head["headers"] = .object(headers.mapValues(JSON.string)) }
-            let body = request.body.map { Data(#","body":"#.utf8) + $0 } ?? Data()
+            let json = try request.body.map {
+                request.writesBytes
+                    ? try JSON.encode(["data": $0.base64EncodedString(), "encoding": "base64"]) : $0
+            }
+            let body = json.map { Data(#","body":"#.utf8) + $0 } ?? Data()
             text = try JSON.encode(JSON.object(head)).dropLast() + body + Data("}".utf8)
             isShareable = request.isShareable
             grantKind = request.grantKind
@@ -53,7 +58,9 @@ extension Parley {
         request.grantKind = GrantKind(request)
         // The caller gets the response's header fields, which a bulk omits.
         request.mayShare = false
-        if id == "lock.get", parameters["index"] != nil, parameters["wait"] == nil {
+        if request.route.query.contains("index"), parameters["index"] != nil,
+            parameters["wait"] == nil
+        {
             request.wait = 60  // the node's default
         }
         // Only the caller could find out what a lost attempt was granted.
@@ -70,7 +77,7 @@ extension Parley {
         var request = try Request(id, name, parameters)
         if let body { try request.setBody(body) }
         // Raw bytes may not be one JSON value.
-        if body is Data { request.mayShare = false }
+        if body is Data, !request.writesBytes { request.mayShare = false }
         return try Operation(request)
     }
 

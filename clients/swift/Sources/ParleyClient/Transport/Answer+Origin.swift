@@ -20,17 +20,28 @@ extension Parley.Answer {
             {
                 return true
             }
+            if path.hasPrefix("/cache/"), method == "GET" || method == "HEAD", versionOfBytes != nil
+            {
+                return true
+            }
             return mediaType == "application/json"
                 && (method == "HEAD" || isInBraces && hasSignature(of: "\(method) \(path) "))
         default: return false
         }
     }
 
+    /// Nil unless the body is a cached value of bytes. A proxy that compresses makes the tag weak.
+    var versionOfBytes: Int? {
+        guard mediaType == Request.bytesType else { return nil }
+        return headers["etag"].flatMap { Int($0.trimmingPrefix("W/").filter { $0 != "\"" }) }
+    }
+
     /// By route, a field in every successful response of a node. A proxy's `{"status": "ok"}` lacks
     /// it. The first match counts.
     private static let signatures = [
         (" /lock/", "lock_name"), (" /queue/", "queue"), (" /cache/", "key"),
-        (" /registers/", "key"),
+        (" /registers/", "key"), ("DELETE /cache ", "prefix"), (" /cache ", "values"),
+        (" /registers ", "registers"),
         (" /batch", "answers"), (" /bulk", "responses"), (" /images", "next"),
         ("/signals ", "status"), ("GET /rooms ", "rooms"), ("/inbox ", "rooms"),
         ("/badge ", "badge_count"), (" /rooms", "room_id"),

@@ -213,6 +213,7 @@ final class Cluster {
                 request.bytes(for: node.address, token: token, waiting: wait),
                 to: (request.route.method, request.route.path), until: deadline,
                 attemptTimeout: request.attemptTimeout, wait: wait,
+                probeInterval: request.probeInterval,
                 operationCount: max(1, request.operations.count), late: request.late)
         }
         guard isBatching, request.isShareable, node.acceptsBulks else { return try await alone() }

@@ -109,10 +109,11 @@ final class Node {
     ///   - attemptTimeout: seconds to connect, and again until the response starts.
     ///   - wait: seconds that the node may hold the request, added to `attemptTimeout` and
     ///     `deadline`.
+    ///   - probeInterval: shortens the node's own. With nil, the node is not probed.
     ///   - late: takes over the socket instead, if the request was sent.
     func send(
         _ request: [UInt8], to route: (method: String, path: String), until deadline: Double,
-        attemptTimeout: Double = .infinity, wait: Double = 0, isWatched: Bool = true,
+        attemptTimeout: Double = .infinity, wait: Double = 0, probeInterval: Double? = .infinity,
         operationCount: Int = 1, late: LateResponses? = nil
     ) async throws -> Parley.Answer {
         let connection: Connection
@@ -124,7 +125,9 @@ final class Node {
             throw NoResponseError(cause: failure.cause, wasSent: false, aliveUntil: start)
         }
         if operationCount > 1 { connection.bulkLoad.add(operationCount) }
-        let watch = isWatched ? spawn { try await self.watch(connection) } : nil
+        let watch = probeInterval.map { interval in
+            spawn { try await self.watch(connection, every: min(interval, self.probeInterval)) }
+        }
         defer { watch?.cancel() }
         connection.transcript = late == nil ? nil : []
         // A node that refuses a large body responds and closes before it has read all of it.
@@ -197,7 +200,7 @@ final class Node {
     }
 
     /// A paused node keeps its sockets open. Only `/health` distinguishes it from a long poll.
-    private func watch(_ connection: Connection) async throws {
+    private func watch(_ connection: Connection, every probeInterval: Double) async throws {
         var due = now() + probeInterval
         var failures = 0
         while failures < 2 {
@@ -224,6 +227,7 @@ final class Node {
     /// Gets `/health` or `/ready`.
     func check(_ path: String, within seconds: Double = 2) async throws -> Parley.Answer {
         let request = try Connection.request("GET", path, to: address)
-        return try await send(request, to: ("GET", path), until: now() + seconds, isWatched: false)
+        return try await send(
+            request, to: ("GET", path), until: now() + seconds, probeInterval: nil)
     }
 }

@@ -4,6 +4,7 @@ import Foundation
 struct Request: Sendable {
     /// The longest wait of one request by `lock` or `work`. Proxies cut off longer ones.
     static let maxWait = 240.0
+    static let bytesType = "application/octet-stream"
     private static let grantingIDs: Set = [
         "lock.acquire", "queue.receive", "queue.take", "image.begin",
     ]
@@ -14,6 +15,8 @@ struct Request: Sendable {
     var headers: [String: String] = [:]
     var body: Data?
     var isRead: Bool
+    /// The body is a value for the cache. In a bulk or batch, it travels in Base64.
+    let writesBytes: Bool
     /// It may be part of a bulk, unless it waits or is large.
     var mayShare: Bool
     /// The requests in a bulk that the library has put together.
@@ -32,6 +35,8 @@ struct Request: Sendable {
     var timeout: Double?
     /// Seconds after which the request fails over, even if the node is healthy.
     var attemptTimeout = 10.0
+    /// Seconds of silence after which the node is probed, if that is sooner than usual.
+    var probeInterval = Double.infinity
     /// Such a request is never queued behind others.
     var keepsLease = false
     /// The job whose handler makes the request.
@@ -53,14 +58,15 @@ struct Request: Sendable {
         self.route = route
         isRead = route.retry == .unchanged
         isRetryable = route.retry != .never
-        mayShare = route.isShareable
+        writesBytes = id == "cache.set_bytes"
+        mayShare = route.isShareable || writesBytes
         var parameters = parameters
-        if let placeholder = route.path.firstRange(of: #/\{\w+\}/#) {
+        if let start = route.path.firstIndex(of: "{"), let end = route.path.firstIndex(of: "}") {
             guard let name, !name.isEmpty else { throw ParleyError("\(id) needs a name.") }
             // A file name keeps the slashes between its directories.
             let parts = id == "node.file" ? name.components(separatedBy: "/") : [name]
             let text = parts.map(Self.escaped).joined(separator: "/")
-            var path = route.path.replacingCharacters(in: placeholder, with: text)
+            var path = route.path.replacingCharacters(in: start...end, with: text)
             // Some routes have a second parameter, such as a job's ID after the name of its queue.
             for key in ["id", "key", "sequence_number", "user"] where path.contains("{\(key)}") {
                 // A proxy would resolve "..", and so address the whole queue.
@@ -117,9 +123,13 @@ struct Request: Sendable {
         guard route.method != "GET", route.method != "HEAD" else {
             throw ParleyError("\(route.method) \(route.path) takes no body.")
         }
+        guard value is Data || !writesBytes else {
+            throw ParleyError("The body of cache.set_bytes must be Data.")
+        }
         body = try value as? Data ?? JSON.encode(value)
         let isImage = route.path.hasPrefix("/images")
-        headers["Content-Type"] = isImage ? "application/offset+octet-stream" : "application/json"
+        let type = writesBytes ? Self.bytesType : "application/json"
+        headers["Content-Type"] = isImage ? "application/offset+octet-stream" : type
     }
 
     /// Makes it a repetition of the request that had this key, whose sender takes the grants.
