@@ -7,7 +7,7 @@ import { stringifyJSON } from "./json.js";
 const CALL = ["signal", "timeout"];
 const AS_USER = [...CALL, "user"];
 const JOB = ["priority", "attempts", "group", "keep", "timeLimit", "backoff"];
-const SEND_MANY = [...CALL, ...JOB, "delay", "at", "limit"];
+const SEND_MANY = [...CALL, ...JOB, "delay", "at", "limit", "traceparent"];
 const SEND = [...SEND_MANY, "dedup", "key", "replace", "idempotencyKey"];
 
 /** The options of each method. */

@@ -25,6 +25,7 @@ const WAITS_OR_IS_STALE = /[?&](wait|index|consistency)=/;
 /** A bulk would lose any other header, such as the `Lock-Token` of a release. */
 const CARRIED_HEADERS = new Set([
   "Accept", "Authorization", "Content-Type", "Idempotency-Key", "If-Match", "If-None-Match",
+  "traceparent",
 ]);
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
@@ -50,10 +51,12 @@ export function encodeOperation({ method, path, headers, bytes }) {
     [method, bytes] = ["POST", encoder.encode(JSON.stringify(inBase64(bytes)))];
   }
   const { "If-Match": ifMatch, "If-None-Match": ifNoneMatch, "Idempotency-Key": key } = headers;
+  const { traceparent } = headers;
   const hasCondition = (ifMatch ?? ifNoneMatch) !== undefined;
   const text = JSON.stringify({
     method,
     idempotency_key: key,
+    traceparent,
     headers: hasCondition ? { "If-Match": ifMatch, "If-None-Match": ifNoneMatch } : undefined,
   });
   return {

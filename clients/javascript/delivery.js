@@ -92,6 +92,7 @@ export class Delivery {
       key: json.key ?? null,
       schedule: json.schedule ?? null,
       scheduledAt: json.scheduled_at ?? null,
+      traceparent: json.traceparent ?? null,
       change,
       messages: () => affectedMessages(this.#client, change, limits),
       signal: lease.signal,

@@ -349,6 +349,8 @@ export interface SendOptions extends CallOptions, JobOptions {
   key?: string;
   /** Instead, take the place of the waiting job with this `key`, or follow the running one. */
   replace?: boolean;
+  /** A W3C trace context, which the worker gets with the job. A malformed one is ignored. */
+  traceparent?: string;
 }
 
 export interface Submission {
@@ -378,6 +380,8 @@ export interface Job<T = Json> extends Leased {
   readonly schedule: string | null;
   /** The due time for which the schedule sent it, in ISO 8601. */
   readonly scheduledAt: string | null;
+  /** The W3C trace context of the send. */
+  readonly traceparent: string | null;
   /** What has happened in a room, if a source has sent the job. */
   readonly change: RoomChange | null;
   /**

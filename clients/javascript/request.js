@@ -45,6 +45,8 @@ export function build(id, name, { body, ...parameters } = {}) {
     } else if (header) {
       const isVersion = header.startsWith("If-") && typeof value === "number";
       const text = isVersion ? `"${value}"` : format(header, value);
+      // A node would ignore it, but it cannot even be sent.
+      if (header === "traceparent" && /[^ -~]/.test(text)) continue;
       if ((headers[header] ??= text) !== text) throw new TypeError(`${header} has two values.`);
     } else {
       throw unknownOption(id, given, [...route.query, ...route.headers].concat(second ?? []));

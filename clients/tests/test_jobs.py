@@ -34,6 +34,17 @@ def test_a_job_is_refused_at_its_limit(client: Driver, name: str) -> None:
     assert client.failure("send", queue=name, data={}, limit=1)["status"] == 429
 
 
+def test_a_handler_sees_the_trace_of_the_send(
+    start: Start, client: Driver, cluster: Cluster, name: str
+) -> None:
+    parent = f"00-{'ab' * 16}-{'cd' * 8}-01"
+    client.call("send", queue=name, data={}, traceparent="malformed")
+    client.call("send", queue=name, data={}, traceparent=parent)
+    worker = work(start, cluster.nodes, name)
+    assert "job" in worker.read()
+    assert worker.read() == {"traceparent": parent}
+
+
 # Keys
 
 

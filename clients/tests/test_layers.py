@@ -13,7 +13,7 @@ PYTHON = {
     "transport": "slots retries transport bulks lanes direct cluster",
     "calls": "attempts grants calls many leases guard websocket",
     "services": "values loads locks images downloads queues jobs outcomes deliveries"
-    " exchanges order workers messages subscriptions rooms chat_calls badges live_inbox",
+    " tracing exchanges order workers messages subscriptions rooms chat_calls badges live_inbox",
     "interface": "client schedules sources blocking blocking_chat blocking_values async"
     " async_chat async_handlers async_values init main",
 }

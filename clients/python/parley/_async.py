@@ -38,6 +38,7 @@ from ._rooms import Membership, Start
 from ._schedules import AsyncSchedules
 from ._signals import on_stop_signals
 from ._sources import AsyncSources
+from ._tracing import traced_operations, traced_parameters
 from ._workers import Worker
 
 
@@ -81,7 +82,7 @@ class AsyncLock(BaseLock):
     async def commit(self, operations: Iterable[Operation]) -> list[Any]:
         """Applies a batch only if you still hold the lock; otherwise raises `LeaseLost`."""
         with self._guard.shielded(), Grants(cluster := self._hold.cluster) as grants:
-            return await cluster.run_async(self._hold.commit, list(operations), grants)
+            return await cluster.run_async(self._hold.commit, traced_operations(operations), grants)
 
 
 class AsyncJob(BaseJob):
@@ -116,7 +117,9 @@ class AsyncJob(BaseJob):
         """Applies the operations and acknowledges the job atomically, or raises `LeaseLost`."""
         delivery, outcome = self._delivery, self._core.result(result, self._delivery)
         with self._guard.shielded(), Grants(cluster := delivery.cluster) as grants:
-            answers = await cluster.run_async(delivery.commit, list(operations), outcome, grants)
+            answers = await cluster.run_async(
+                delivery.commit, traced_operations(operations), outcome, grants
+            )
             self._guard.disarm()
             return answers
 
@@ -158,7 +161,7 @@ class AsyncParley(BaseClient):
         **parameters: Parameter,
     ) -> Any:
         """Calls any route of /openapi.yaml. Returns the decoded JSON, or bytes for other types."""
-        body = self._core.body(body)
+        body, parameters = self._core.body(body), traced_parameters(operation_id, parameters)
         with Grants(cluster := self._cluster) as grants:
             return await cluster.run_async(
                 _calls.call, cluster, operation_id, name, body, parameters, grants
@@ -167,7 +170,9 @@ class AsyncParley(BaseClient):
     async def batch(self, operations: Iterable[Operation]) -> list[Any]:
         """Applies all operations or none, and returns their results."""
         with Grants(cluster := self._cluster) as grants:
-            return await cluster.run_async(_calls.batch, cluster, list(operations), grants)
+            return await cluster.run_async(
+                _calls.batch, cluster, traced_operations(operations), grants
+            )
 
     @contextlib.asynccontextmanager
     async def lock(

@@ -15,6 +15,7 @@ from ._guard import LeaseGuard
 from ._handoff import bridge_to
 from ._headroom import current_job
 from ._outcomes import error_fields
+from ._tracing import handler_span
 from ._workers import Finished, Worker
 
 T = TypeVar("T")
@@ -138,21 +139,17 @@ class HandlerLoop(Generic[T]):
         # It stays set until the next job, because the task runs nothing else.
         current_job.set(delivery)
         try:
-            with LeaseGuard(delivery.lease, task) as guard:
-                if delivery.lease.lost.is_set():
-                    return Finished.unstarted(delivery)
-                result = self._handler(self._job_type(delivery, self._core, guard))
-                if type(result) is CoroutineType or inspect.isawaitable(result):
-                    result = await result
-                else:
-                    check_has_run(result, "handler")
-                    # It cannot be moved to a thread, because it may use the loop's objects.
-                    warn_once(
-                        f"The handler of {delivery.queue!r} is not async, so it blocks the event"
-                        " loop. Use `async def`, or Parley.work, which runs handlers in threads."
-                    )
-            has_result = result is not None and not delivery.is_committed
-            outcome = self._core.result(result, delivery) if has_result else {}
+            with handler_span(delivery):
+                with LeaseGuard(delivery.lease, task) as guard:
+                    if delivery.lease.lost.is_set():
+                        return Finished.unstarted(delivery)
+                    result = self._handler(self._job_type(delivery, self._core, guard))
+                    if type(result) is CoroutineType or inspect.isawaitable(result):
+                        result = await result
+                    else:
+                        _warn_of_blocking(result, delivery.queue)
+                has_result = result is not None and not delivery.is_committed
+                outcome = self._core.result(result, delivery) if has_result else {}
             return Finished(delivery, None, outcome)
         except BaseException as error:
             if isinstance(error, SystemExit | KeyboardInterrupt):
@@ -161,3 +158,12 @@ class HandlerLoop(Generic[T]):
             is_lost = isinstance(error, asyncio.CancelledError) and delivery.lease.lost
             cause = delivery.lease.error() if is_lost else error
             return Finished(delivery, cause, error_fields(cause))
+
+
+def _warn_of_blocking(result: object, queue: str) -> None:
+    check_has_run(result, "handler")
+    # It cannot be moved to a thread, because it may use the loop's objects.
+    warn_once(
+        f"The handler of {queue!r} is not async, so it blocks the event"
+        " loop. Use `async def`, or Parley.work, which runs handlers in threads."
+    )

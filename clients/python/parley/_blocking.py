@@ -38,6 +38,7 @@ from ._rooms import Membership, Start
 from ._schedules import Schedules
 from ._signals import on_stop_signals
 from ._sources import Sources
+from ._tracing import handler_span, traced_operations, traced_parameters
 from ._workers import Finished, Worker
 
 P = ParamSpec("P")
@@ -50,7 +51,7 @@ class Lock(BaseLock):
     def commit(self, operations: Iterable[Operation]) -> list[Any]:
         """Applies a batch only if you still hold the lock; otherwise raises `LeaseLost`."""
         with Grants(cluster := self._hold.cluster) as grants:
-            return cluster.run(self._hold.commit, list(operations), grants)
+            return cluster.run(self._hold.commit, traced_operations(operations), grants)
 
 
 class Locking(contextlib.AbstractContextManager[Lock]):
@@ -117,7 +118,9 @@ class Job(BaseJob):
         """Applies the operations and acknowledges the job atomically, or raises `LeaseLost`."""
         delivery, outcome = self._delivery, self._core.result(result, self._delivery)
         with Grants(delivery.cluster) as grants:
-            return delivery.cluster.run(delivery.commit, list(operations), outcome, grants)
+            return delivery.cluster.run(
+                delivery.commit, traced_operations(operations), outcome, grants
+            )
 
 
 class Parley(BaseClient):
@@ -155,14 +158,14 @@ class Parley(BaseClient):
         **parameters: Parameter,
     ) -> Any:
         """Calls any route of /openapi.yaml. Returns the decoded JSON, or bytes for other types."""
-        body = self._core.body(body)
+        body, parameters = self._core.body(body), traced_parameters(operation_id, parameters)
         with Grants(self._cluster) as grants:
             return self._core.run(_calls.call, operation_id, name, body, parameters, grants)
 
     def batch(self, operations: Iterable[Operation]) -> list[Any]:
         """Applies all operations or none, and returns their results."""
         with Grants(self._cluster) as grants:
-            return self._core.run(_calls.batch, list(operations), grants)
+            return self._core.run(_calls.batch, traced_operations(operations), grants)
 
     def lock(
         self,
@@ -483,9 +486,10 @@ def _handle(core: Core, delivery: Delivery, handler: Callable[[Job], object]) ->
         return Finished.unstarted(delivery)
     outer = current_job.set(delivery)
     try:
-        # Otherwise the job would be acknowledged although nothing has run.
-        check_has_run(result := handler(Job(delivery, core)), "handler")
-        outcome = {} if delivery.is_committed else core.result(result, delivery)
+        with handler_span(delivery):
+            # Otherwise the job would be acknowledged although nothing has run.
+            check_has_run(result := handler(Job(delivery, core)), "handler")
+            outcome = {} if delivery.is_committed else core.result(result, delivery)
         return Finished(delivery, None, outcome)
     except BaseException as error:
         return Finished(delivery, error, error_fields(error))

@@ -197,6 +197,8 @@ class BaseJob:
         #: The ID of the schedule that sent the job, and the time for which it did.
         self.schedule: str | None = delivery.fields["schedule"]
         self.scheduled_at: datetime | None = delivery.scheduled_at
+        #: The W3C trace context of the send.
+        self.traceparent: str | None = delivery.fields["traceparent"]
         #: Set when the job is canceled or past its time limit, or another worker may have it.
         self.lost: threading.Event = delivery.lease.lost
 

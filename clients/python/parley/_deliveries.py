@@ -21,7 +21,7 @@ from ._transport import Outcome
 
 #: The fields that a node leaves out unless the job has them.
 _OPTIONAL: dict[str, Any] = dict.fromkeys(
-    ["group", "key", "schedule", "scheduled_at", "time_limit"]
+    ["group", "key", "schedule", "scheduled_at", "time_limit", "traceparent"]
 ) | {"ack_token": "", "provisional": False}
 
 

@@ -63,7 +63,7 @@ def _may_fit(value: object) -> bool:
 def error_fields(error: BaseException) -> dict[str, Any]:
     errors = _with_causes(error)
     text = "; caused by ".join(
-        _describe(each)[: _MAX_ERROR_LENGTH // len(errors)] for each in errors
+        describe_error(each)[: _MAX_ERROR_LENGTH // len(errors)] for each in errors
     )
     texts = {
         "error": text,
@@ -104,7 +104,7 @@ def _with_causes(error: BaseException) -> list[BaseException]:
     return list(found.values())
 
 
-def _describe(error: BaseException) -> str:
+def describe_error(error: BaseException) -> str:
     try:
         message = str(error)
     except BaseException:

@@ -11,6 +11,7 @@ from ._cluster import Cluster
 from ._errors import ParleyError, interrupted_error
 from ._many import Item, are_json, send_bulk, send_singly
 from ._requests import Answer, Parameter, Request, request_from
+from ._tracing import trace_headers
 
 #: The defaults of `send`, as `send_options` gets them.
 _NO_OPTIONS = (None, None, None, None, False, None, None, None, None, None, None)
@@ -36,14 +37,15 @@ def is_given(key: object) -> bool:
 
 
 def send_options(*values: Parameter) -> dict[str, Parameter]:
-    """Names the options of `send`. Most sends have none, and so need not look at each."""
+    """Names the options of `send`, and adds the caller's trace."""
+    # Most sends have no options, and so need not look at each.
     if values == _NO_OPTIONS:
-        return {}
+        return {**trace_headers()}
     delay, at, priority, key, replace, attempts, group, keep, time_limit, backoff, limit = values
     return {
         "delay": delay, "priority": priority, "attempts": attempts, "group": group,
         "keep": keep, "time_limit": time_limit, "backoff": backoff, "limit": limit, "at": at,
-        "key": key if is_given(key) else None, "replace": replace or None,
+        "key": key if is_given(key) else None, "replace": replace or None, **trace_headers(),
     }  # fmt: skip
 
 
@@ -74,6 +76,7 @@ def send_requests(
     """Encodes all items, so that none is sent if one is invalid."""
     if isinstance(items, Mapping | str | bytes):
         raise TypeError(f"items must be a list of jobs, not a {type(items).__name__}.")
+    options = {**options, **trace_headers()}
     return [send_request(queue, convert(item), None, options) for item in items]
 
 

@@ -42,6 +42,7 @@ async function handle(job) {
     return print({ change, room_deleted, messages, image, restriction });
   }
   if (job.key) print({ key: job.key, messages: (await all(job.messages())).length });
+  if (job.traceparent) print({ traceparent: job.traceparent });
   if (data.progress) await job.progress(data.progress);
   print({ job: data, attempts, group, schedule, due: seconds(job.scheduledAt) });
   while (data.until && !existsSync(data.until)) await sleep(50, undefined, { signal });

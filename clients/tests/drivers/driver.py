@@ -64,6 +64,8 @@ def handle(job: Job) -> object:
             more["restriction"] = (change.restriction, change.changed_by, known)
         emit(change=event, room_deleted=change.room_deleted, messages=messages, **more)
         return None
+    if job.traceparent:
+        emit(traceparent=job.traceparent)
     if job.key:
         emit(key=job.key, messages=len([*job.messages()]))
     if "progress" in data:
@@ -166,6 +168,8 @@ def run_on_queue(parley: Parley, queue: str, command: dict[str, Any]) -> object:
     for name in options.keys() & {"start_at", "end_at", "at"}:
         options[name] = datetime.fromtimestamp(options[name], UTC)
     match command:
+        case {"do": "send", "data": data, "traceparent": _}:
+            return parley.call("queue.send", queue, data, **options)["id"]
         case {"do": "send", "data": data}:
             return parley.send(queue, data, **options)
         case {"do": "submit", "data": data}:

@@ -18,7 +18,8 @@ extension Parley {
                     key: command["key"].string, replace: command["replace"] == true,
                     attempts: command["attempts"].int, group: command["group"].string,
                     keep: command["keep"].double, timeLimit: command["time_limit"].double,
-                    backoff: command["backoff"].double, limit: command["limit"].int))
+                    backoff: command["backoff"].double, limit: command["limit"].int,
+                    traceparent: command["traceparent"].string))
         case "submit":
             let sent = try await submit(queue, command["data"], dedup: command["dedup"].string)
             return [.string(sent.id), .bool(sent.duplicate)]
@@ -122,6 +123,7 @@ extension Parley {
             return .null
         }
         if let key = job.key { emit(["key": json(key), "messages": json(messages.array?.count)]) }
+        if let trace = job.traceparent { emit(["traceparent": json(trace)]) }
         if data["progress"] != .null { try await job.progress(data["progress"]) }
         emit([
             "job": data, "attempts": json(job.attempts), "group": json(job.group),

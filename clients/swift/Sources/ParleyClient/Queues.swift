@@ -16,6 +16,8 @@ extension Parley {
         public let schedule: String?
         /// The due time for which the schedule sent it.
         public let scheduledAt: Date?
+        /// The W3C trace context of the send.
+        public let traceparent: String?
         /// What has happened in a room, or which upload has finished, if a source sent the job.
         public let change: RoomChange?
         let lease: Lease
@@ -77,18 +79,20 @@ extension Parley {
     ///   - backoff: the delay after the first failure, by default a second. It doubles with each
     ///     further one, up to an hour.
     ///   - limit: the job is refused if the queue holds this many, by default a million.
+    ///   - traceparent: a W3C trace context, which the worker gets with the job.
     @discardableResult
     public func send(
         _ queue: String, _ data: some Encodable, delay: Double? = nil, at: Date? = nil,
         priority: Int? = nil,
         dedup: String? = nil, key: String? = nil, replace: Bool = false, attempts: Int? = nil,
         group: String? = nil, keep: Double? = nil,
-        timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil
+        timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil,
+        traceparent: String? = nil
     ) async throws -> String {
         let parameters: [String: Any?] = [
             "delay": delay, "priority": priority, "attempts": attempts, "group": group,
             "keep": keep, "time_limit": timeLimit, "backoff": backoff, "limit": limit,
-            "at": at, "key": key, "replace": replace ? true : nil,
+            "at": at, "key": key, "replace": replace ? true : nil, "traceparent": traceparent,
         ]
         let request = try Request(sending: data, to: queue, dedup: dedup, parameters)
         return try await cluster.perform(request).jobID
@@ -109,12 +113,13 @@ extension Parley {
         priority: Int? = nil,
         dedup: String? = nil, key: String? = nil, replace: Bool = false, attempts: Int? = nil,
         group: String? = nil, keep: Double? = nil,
-        timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil
+        timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil,
+        traceparent: String? = nil
     ) async throws -> Submission {
         let parameters: [String: Any?] = [
             "delay": delay, "priority": priority, "attempts": attempts, "group": group,
             "keep": keep, "time_limit": timeLimit, "backoff": backoff, "limit": limit,
-            "at": at, "key": key, "replace": replace ? true : nil,
+            "at": at, "key": key, "replace": replace ? true : nil, "traceparent": traceparent,
         ]
         let request = try Request(sending: data, to: queue, dedup: dedup, parameters)
         let answer = try await cluster.perform(request)
@@ -132,11 +137,13 @@ extension Parley {
         _ queue: String, _ items: some Sequence<some Encodable>, delay: Double? = nil,
         at: Date? = nil,
         priority: Int? = nil, attempts: Int? = nil, group: String? = nil, keep: Double? = nil,
-        timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil
+        timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil,
+        traceparent: String? = nil
     ) async throws -> [String] {
         let parameters: [String: Any?] = [
             "delay": delay, "priority": priority, "attempts": attempts, "group": group,
             "keep": keep, "time_limit": timeLimit, "backoff": backoff, "limit": limit, "at": at,
+            "traceparent": traceparent,
         ]
         let requests = try items.map { try Request(sending: $0, to: queue, parameters) }
         // In a bulk, a small job could overtake one that lacks room, and so fail the handler.

@@ -205,8 +205,8 @@ final class Worker<Value: Decodable & Sendable> {
             let job = Parley.Job(
                 id: delivery.id, data: try delivery.message.get(), deliveries: delivery.count,
                 attempts: delivery.attempts, group: delivery.group, key: delivery.key,
-                schedule: delivery.schedule,
-                scheduledAt: delivery.scheduledAt, change: delivery.change, lease: lease,
+                schedule: delivery.schedule, scheduledAt: delivery.scheduledAt,
+                traceparent: delivery.traceparent, change: delivery.change, lease: lease,
                 receipt: receipt, context: context)
             let output = try await handle(job, timeLimit: delivery.timeLimit)
             let plain = try receipt.ack(result: output == .nothing ? .nothing : .dropped)
@@ -348,6 +348,7 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
         case keep
         case schedule
         case provisional
+        case traceparent
         case scheduledAt = "scheduled_at"
         case ackToken = "ack_token"
         case timeLimit = "time_limit"
@@ -364,6 +365,7 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
     let change: Parley.RoomChange?
     let schedule: String?
     let scheduledAt: Date?
+    let traceparent: String?
     let timeLimit: Double?
     let isKept: Bool
     /// The cluster takes the job back, unless a renewal confirms that it has arrived.
@@ -387,6 +389,7 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
         change = found?.roomID == group ?? "" ? found : nil
         schedule = try fields.decodeIfPresent(String.self, forKey: .schedule)
         scheduledAt = Date(rfc3339: try fields.decodeIfPresent(String.self, forKey: .scheduledAt))
+        traceparent = try fields.decodeIfPresent(String.self, forKey: .traceparent)
         timeLimit = try fields.decodeIfPresent(Double.self, forKey: .timeLimit)
         isKept = fields.contains(.keep)
         isProvisional = try fields.decodeIfPresent(Bool.self, forKey: .provisional) == true
