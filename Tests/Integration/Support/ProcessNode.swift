@@ -12,6 +12,7 @@ final class NodeProcess {
         init() {
             let ports = FreePorts.take(4)
             (webSocket, http, xmlRPC, tcp) = (ports[0], ports[1], ports[2], ports[3])
+            ResponseLog.addNode(port: http)
         }
 
         var all: [UInt16] { [webSocket, http, xmlRPC, tcp] }

@@ -166,6 +166,7 @@ struct HTTPAnswer: CustomStringConvertible {
             throw LiveFailure(
                 "not an HTTP response: \(String(decoding: bytes.prefix(200), as: UTF8.self))")
         }
+        ResponseLog.append(answer, to: request, port: port)
         return answer
     }
 

@@ -170,6 +170,5 @@ class Connection(http.client.HTTPConnection):
             response.read(),
             response.getheader("Content-Type", ""),
         )
-        openapi.record(self.port, openapi.Exchange(method, target, sent, status, kind, body))
         decoded = json.loads(body) if body and "json" in kind else {}
         return Response(status, decoded, dict(response.headers))

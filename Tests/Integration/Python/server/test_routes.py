@@ -1,14 +1,15 @@
 """The OpenAPI description matches the node, and the libraries know each of its routes."""
 
 import contextlib
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import openapi_spec_validator
 import pytest
-from calls import Call, Connection, fields_of
-from openapi import DESCRIPTION, description, routes
+from calls import Call, Connection, fields_of, types_of
+from openapi import DESCRIPTION, Object, description, routes
 
 from cluster import ROOT, Cluster, until
 
@@ -25,6 +26,41 @@ def test_the_description_is_valid_openapi() -> None:
     assert api["components"]["securitySchemes"]["bearer"]["scheme"] == "bearer"
     assert {"bearer": []} in api["security"]
     assert api["paths"]["/ready"]["get"]["security"] == []
+
+
+def schemas(part: Any) -> Iterator[Object]:
+    """All schemas that have a type."""
+    if isinstance(part, dict) and isinstance(part.get("type"), str | list):
+        yield part
+    if isinstance(part, dict | list):
+        for each in part.values() if isinstance(part, dict) else part:
+            yield from schemas(each)
+
+
+def test_a_generated_client_sends_only_what_its_caller_sets() -> None:
+    """It would send a default even beside another name or place for the same field."""
+    assert any("x-default" in each for each in schemas(description()))
+    assert not [each for each in schemas(description()) if "default" in each]
+
+
+def test_a_generated_client_has_numbers_of_64_bits() -> None:
+    for each in schemas(description()):
+        for kind, expected in [("integer", "int64"), ("number", "double")]:
+            assert kind not in types_of(each) or each.get("format") == expected, each
+
+
+def test_a_generated_client_accepts_further_members_in_a_response() -> None:
+    api = description()
+    responses = [call["responses"] for path in api["paths"].values() for call in path.values()]
+    # Only requests have an Operation.
+    named = [each for name, each in api["components"]["schemas"].items() if name != "Operation"]
+    for each in schemas([responses, named]):
+        assert "properties" not in each or each.get("additionalProperties") is True, each
+
+
+def test_each_route_has_one_tag_and_each_tag_has_routes() -> None:
+    used = {tuple(each.operation["tags"]) for each in routes().values()}
+    assert used == {(each["name"],) for each in description()["tags"]}
 
 
 @pytest.mark.parametrize("library", ["python", "javascript", "swift"])

@@ -242,7 +242,6 @@ class Cluster:
         with response:
             status, content = response.status, response.read()
         kind = response.headers.get("Content-Type", "")
-        openapi.record(self.port(node), openapi.Exchange(method, path, sent, status, kind, content))
         return status, json.loads(content) if content and "json" in kind else content
 
     def history(self, name: str) -> list[str]:

@@ -1,9 +1,10 @@
 """The routes of clients/openapi.yaml, and a check of the nodes' responses against that file.
 
-`Cluster`, `Gateway` and the Python library (see shared_fixtures.py) pass responses to `record`.
-It is checked after each test, so the check does not change the test's timing.
+`Gateway`, `http.client` and the Python library pass responses to `record` (see recording.py). They
+are checked after each test, so that the check does not change the test's timing.
 """
 
+import fnmatch
 import functools
 import json
 import re
@@ -14,11 +15,17 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import yaml
-from jsonschema import Draft202012Validator  # type: ignore[import-untyped]
+from jsonschema import Draft202012Validator, FormatChecker  # type: ignore[import-untyped]
 
 DESCRIPTION = Path(__file__).resolve().parents[4] / "clients/openapi.yaml"
 JSON, PROBLEM = "application/json", "application/problem+json"
 Object = dict[str, Any]
+#: The refusals of malformed HTTP, which come before routing. Only they may be a route's `default`.
+BAD_HTTP = {408, 414, 417, 426, 431, 501, 505}
+#: Beyond this many responses, each new one has the oldest checked at once.
+MAX_BACKLOG = 5_000
+#: Stands for a body whose content is not validated.
+_UNCHECKED = object()
 
 
 @dataclass(frozen=True)
@@ -45,8 +52,8 @@ class Exchange(NamedTuple):
 
 #: The HTTP ports of real nodes. Responses from other servers are not checked.
 node_ports: set[int] = set()
-#: Of a test with more traffic, only the end is checked.
-_recorded = deque[Exchange](maxlen=5_000)
+_recorded = deque[Exchange]()
+_found: set[str] = set()
 _valid_shapes: set[Hashable] = set()
 
 
@@ -79,62 +86,116 @@ def _resolved(part: Any) -> Any:
 
 def record(port: int, exchange: Exchange) -> None:
     """Any thread may call this."""
-    if port in node_ports:
+    if port not in node_ports:
+        return
+    if "json" not in exchange.content_type:
         # Do not keep images and backups in memory.
-        is_json = "json" in exchange.content_type
-        _recorded.append(exchange if is_json else exchange._replace(request_body=b"", body=b""))
+        exchange = exchange._replace(request_body=b"", body=exchange.body[:1])
+    _recorded.append(exchange)
+    if len(_recorded) > MAX_BACKLOG:
+        _check_oldest()
 
 
 def take_violations() -> list[str]:
     """How the responses since the last call differ from the description."""
-    found: set[str] = set()
     for _ in range(len(_recorded)):
-        method, target, sent, status, content_type, body = _recorded.popleft()
-        route, value = _route(method, target), _decoded(body)
-        found.update(_violations(route, status, content_type.partition(";")[0], value))
-        if route and route.name == "bulk" and status == 200 and value and (bulk := _decoded(sent)):
-            for each, response in zip(bulk.get("operations", []), value["responses"], strict=False):
-                route = _route(str(each.get("method")).upper(), str(each.get("path")))
-                media_type = PROBLEM if response["status"] >= 400 else JSON
-                found.update(_violations(route, response["status"], media_type, response["body"]))
-    return sorted(found)
+        _check_oldest()
+    return sorted(_found.pop() for _ in range(len(_found)))
+
+
+def _check_oldest() -> None:
+    try:
+        exchange = _recorded.popleft()
+    except IndexError:  # Another thread has taken it.
+        return
+    _found.update(violations(exchange))
+
+
+def violations(exchange: Exchange) -> Iterator[str]:
+    """How a response, and each one inside a bulk, differs from the description."""
+    method, target, sent, status, content_type, body = exchange
+    if not (route := _route(method, target)):
+        return
+    media_type = content_type.partition(";")[0] if body else ""
+    value = _decoded(body) if "json" in media_type else _UNCHECKED
+    yield from _violations(route, status, media_type, value)
+    if route.name == "bulk" and status == 200:
+        operations, responses = _list(_decoded(sent), "operations"), _list(value, "responses")
+        for each, response in zip(operations, responses, strict=False):
+            if route := _route(str(each.get("method")).upper(), str(each.get("path"))):
+                status, value = response["status"], response["body"]
+                media_type = "" if value is None else PROBLEM if status >= 400 else JSON
+                yield from _violations(route, status, media_type, value)
+
+
+def _list(value: Any, name: str) -> list[Object]:
+    found = value.get(name, []) if isinstance(value, dict) else []
+    return [each if isinstance(each, dict) else {} for each in found]
 
 
 def _decoded(body: bytes) -> Any:
-    """None without a body, and for stored data that is nested too deeply for Python."""
+    """None, which no response's schema allows, if it is not JSON."""
     try:
-        # Python also limits the digits of an integer.
-        return json.loads(body or "null", parse_int=lambda digits: int(digits[:100]))
+        # Python limits the digits of an integer, and the depth. Stored data may exceed both.
+        return json.loads(body, parse_int=lambda digits: int(digits[:100]))
     except RecursionError:
+        return _UNCHECKED
+    except ValueError:
         return None
 
 
-def _route(method: str, target: str) -> Route | None:
-    found = [
-        each for each in routes().values() if each.method == method and each.pattern.match(target)
-    ]
+@functools.cache
+def _routes_of(method: str) -> list[Route]:
     # Literal segments come first, because letters sort before "{".
-    return min(found, key=lambda each: each.path, default=None)
+    found = [each for each in routes().values() if each.method == method]
+    return sorted(found, key=lambda each: each.path)
 
 
-def _violations(route: Route | None, status: int, media_type: str, body: Any) -> Iterator[str]:
-    if not route or (shape := (route.name, status, media_type, _shape(body))) in _valid_shapes:
+def _route(method: str, target: str) -> Route | None:
+    return next((each for each in _routes_of(method) if each.pattern.match(target)), None)
+
+
+def _violations(route: Route, status: int, media_type: str, body: Any) -> Iterator[str]:
+    """`media_type` is empty if there is no body."""
+    if (shape := (route.name, status, media_type, _shape(body))) in _valid_shapes:
         return
-    response = route.operation["responses"].get(str(status))
-    if response is None:
-        errors = ["the status is not listed"]
-    elif body is None or route.method == "HEAD":
-        errors = []
-    elif content := response.get("content", {}).get(media_type):
-        if isinstance(body, dict):
-            body = {name: value for name, value in body.items() if name != "ignored"}
-        found = Draft202012Validator(content["schema"]).iter_errors(body)
-        errors = [f"{each.json_path}: {each.message[-300:]}" for each in found]
-    else:
-        errors = [f"{media_type} is not listed"]
+    errors = list(_errors(route, status, media_type, body))
     if not errors:
         _valid_shapes.add(shape)
     yield from (f"{route.name} {status}: {error}" for error in errors)
+
+
+def _errors(route: Route, status: int, media_type: str, body: Any) -> Iterator[str]:
+    response = route.operation["responses"].get("default" if status in BAD_HTTP else str(status))
+    if response is None:
+        yield "the status is not listed"
+        return
+    content = response.get("content", {})
+    if not media_type:
+        if route.method != "HEAD" and content.keys() and content.keys() <= {JSON, PROBLEM}:
+            yield "the body or its type is missing"
+    elif not any(fnmatch.fnmatchcase(media_type, each) for each in content):
+        yield f"{media_type} is not listed"
+    elif body is not _UNCHECKED and media_type in content:
+        if isinstance(body, dict):
+            body = {name: value for name, value in body.items() if name != "ignored"}
+        validator = Draft202012Validator(content[media_type]["schema"], format_checker=_formats)
+        yield from (f"{e.json_path}: {e.message[-300:]}" for e in validator.iter_errors(body))
+
+
+def _fits_int64(value: object) -> bool:
+    return not isinstance(value, int) or -(2**63) <= value < 2**63
+
+
+def _is_time(value: object) -> bool:
+    pattern = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)"
+    return not isinstance(value, str) or bool(re.fullmatch(pattern, value))
+
+
+#: A generated client cannot decode a response that breaks these.
+_formats = FormatChecker([])
+_formats.checks("int64")(_fits_int64)
+_formats.checks("date-time")(_is_time)
 
 
 def _shape(value: Any, depth: int = 6) -> Hashable:
@@ -144,4 +205,4 @@ def _shape(value: Any, depth: int = 6) -> Hashable:
     if depth and isinstance(value, list):
         return frozenset(_shape(each, depth - 1) for each in value)
     is_word = isinstance(value, str) and re.fullmatch(r"[A-Za-z_ -]{0,32}", value)
-    return type(value).__name__, is_word and value
+    return type(value).__name__, is_word and value, _fits_int64(value)

@@ -9,28 +9,34 @@ import os
 import secrets
 import signal
 import sys
-import weakref
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import openapi
 import pytest
+import recording
 
 from cluster import PROGRAMS, ROOT, Cluster
 from driving import DRIVERS, Driver, Start
 from gateway import Gateway
 from installing import Installations
-from parley._connection import Connection
-from parley._http import Exchange
-from parley._requests import Answer
 
 if TYPE_CHECKING:
     from playwright.sync_api import Browser
 
 #: These files keep the cores busy with browsers, compilers or many programs. They run one after the
 #: other, so that the nodes of other tests still answer in time.
-HEAVY_FILES = ["console", "team_chat", "documents", "trial", "packages", "recipes", "signatures"]
+HEAVY_FILES = [
+    "console",
+    "generated_client",
+    "team_chat",
+    "documents",
+    "trial",
+    "packages",
+    "recipes",
+    "signatures",
+]
 #: These start next, so that none of them is left to run alone at the end.
 SLOW_FILES = [
     "javascript",
@@ -63,27 +69,18 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         item.add_marker(pytest.mark.xdist_group(group(item)))
 
 
-@pytest.fixture(autouse=True)
-def validate_responses() -> Iterator[None]:
-    """Fails a test in which a node's response differs from clients/openapi.yaml."""
-    send, finish = Connection.send, Exchange._finish
-    messages = weakref.WeakKeyDictionary[Connection, bytes]()
-
-    def keep_and_send(self: Connection, message: bytes, is_head: bool) -> None:
-        messages[self] = message
-        send(self, message, is_head)
-
-    def finish_and_record(self: Exchange) -> Answer:
-        body = messages.pop(self._connection, b"").partition(b"\r\n\r\n")[2]
-        sent, answer = (self.request.method, self.request.path, body), finish(self)
-        exchange = openapi.Exchange(*sent, answer.status, answer.media_type, answer.body)
-        openapi.record(self.node.address.port, exchange)
-        return answer
-
+@pytest.fixture(scope="session")
+def record_responses() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Connection, "send", keep_and_send)
-        patch.setattr(Exchange, "_finish", finish_and_record)
+        recording.record_library(patch)
+        recording.record_http_client(patch)
         yield
+
+
+@pytest.fixture(autouse=True)
+def validate_responses(record_responses: None) -> Iterator[None]:
+    """Fails a test in which a node's response differs from clients/openapi.yaml."""
+    yield
     if violations := openapi.take_violations():
         pytest.fail("\n".join(["Responses differ from openapi.yaml:", *violations]), pytrace=False)
 
