@@ -63,6 +63,7 @@ extension ScenarioRun {
         "pack-truncated-under-waiting-append", "rest-of-bulk-needs-log-space",
         "cut-off-node-ends-waits", "results-outlast-clock-jumps",
         "ban-ends-during-outage", "held-runs-follow-room",
+        "prefix-removal-outdates-load", "sweep-spares-later-write",
         "retry-in-tail-needs-no-block", "slow-bulk-is-halved", "stalled-node-announces-net-change",
         "snapshot-keeps-its-space", "throttled-client-makes-progress",
         "watch-answered-by-next-tick", "stale-log-room-expires", "stuck-learner-is-removed",

@@ -78,9 +78,7 @@ struct PlantedTests {
             1520...1528,
             1530...1536,
             1540...1544,
-            1550...1552,
-            1563...1569,
-            1570...1570,
+            1550...1570,
         ].flatMap { (range: ClosedRange<Int>) in range }
         let numbers = try Self.fileNames().compactMap { name in Int(name.prefix { $0 != "-" }) }
         #expect(numbers.sorted() == required)

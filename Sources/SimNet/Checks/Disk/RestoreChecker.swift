@@ -53,7 +53,7 @@ package struct RestoreChecker: Checker {
         guard applied.rawValue >= nextTwin else { return }
         let state = model.witness.state
         // The pause grows with the state, which bounds the cost per entry.
-        nextTwin = applied.rawValue + UInt64(12 + state.byteCount / 512)
+        nextTwin = applied.rawValue + UInt64(12 + state.residentByteCount / 512)
         exercised += 1
         let twin = try Self.restored(state, of: "a replica")
         if twin != state || twin.nextExpiry != state.nextExpiry {

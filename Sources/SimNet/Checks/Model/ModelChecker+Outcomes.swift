@@ -62,8 +62,20 @@ extension ModelChecker {
                 "\(query) is answered with \(actual.map { "\($0)" } ?? "nothing"), but the reference model expects "
                     + "\(expected.map { "\($0)" } ?? "nothing")")
         }
+        try compareCacheSize(step, node)
         try compareRevocations(step, node)
         try checkSessionsAndExpiry(step, node)
+    }
+
+    /// Hidden values are freed in the same entries, and evictable ones count toward no limit.
+    private func compareCacheSize(_ step: Step, _ node: Node) throws(Violation) {
+        guard let cache = node.state.services.state(of: Cache.self) else { return }
+        let expected = model.services.cache.contents.size
+        try step.require(
+            cache.count == expected.count && cache.evictableBytes == expected.evictableBytes
+                && cache.byteCount <= expected.maxDurableBytes,
+            "stores \(cache.count) values with \(cache.evictableBytes) evictable and "
+                + "\(cache.byteCount) durable bytes, but the reference model has \(expected)")
     }
 
     private func compareRevocations(_ step: Step, _ node: Node) throws(Violation) {

@@ -252,7 +252,8 @@ package struct ModelChecker: Checker {
     /// True after each entry while the services hold little, and at least after 48 entries, or after
     /// one entry and 4 seconds.
     private func isServiceCheckDue(_ applied: LogIndex) -> Bool {
-        let entries = min(1 + witness.state.services.otherByteCount / 512, 48)
+        let services = witness.state.services
+        let entries = min(1 + (services.otherByteCount + services.evictableBytes) / 512, 48)
         return applied.rawValue >= servicesComparedAt.entry + UInt64(entries)
             || applied.rawValue > servicesComparedAt.entry
                 && model.stamp - servicesComparedAt.stamp >= .seconds(4)

@@ -144,6 +144,7 @@ extension ClientRequest {
         guard case .service(let message, _) = self else { return false }
         if [Revocations.number, Members.number].contains(message.service) { return true }
         if case .remove? = message.command(to: Cache.self) { return true }
+        if case .removePrefix? = message.command(to: Cache.self) { return true }
         if case .deleteMessage? = message.roomCommand?.action { return true }
         if case .release? = message.command(to: Locks.self) { return true }
         switch message.command(to: Queues.self) {

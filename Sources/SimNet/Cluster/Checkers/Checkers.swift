@@ -35,6 +35,7 @@ public struct Checkers: Sendable {
     var freshReads = FreshReadChecker()
     private var copyAge = CopyAgeChecker()
     private var expiry = ExpiryChecker()
+    private var eviction = EvictionChecker()
     private var jobProposals = JobProposalChecker()
     private var presence: PresenceChecker
     private var readiness = ReadinessChecker()
@@ -96,7 +97,7 @@ public struct Checkers: Sendable {
             stateMachineSafety, committedDurable, stateAgreement, restore, memory, clusterTime,
             freshReads, copyAge, expiry, jobProposals, presence, calm, readiness, access, isolation,
             failover, conversation, invariants, rollback, loadBalancer, durableFirst, oneChange,
-            snapshotTransfer, calendar,
+            snapshotTransfer, calendar, eviction,
         ]
         return first.map { (type(of: $0).name, $0.exercised) } + [
             (ModelChecker.name, modelChecker?.exercised ?? 0), (FanOutChecker.name, chat.exercised),
@@ -239,6 +240,7 @@ public struct Checkers: Sendable {
         }
         try muted.filter(access.stepped(id, node, event, effects, at: localTime))
         try muted.filter(isolation.stepped(id, node, effects))
+        try muted.filter(eviction.stepped(id, node, event, effects))
         try muted.filter(failover.stepped(id, node, event, localTime: localTime))
         guard memory.isDue() else { return }
         try muted.filter(memory.check(id, node))

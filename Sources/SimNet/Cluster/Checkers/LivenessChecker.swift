@@ -187,6 +187,9 @@ struct LivenessChecker {
             "packs with much dead space, and their blocks,", packs.count + packs.reduce(0, +),
             BlockChecker.name)
         guard mayWrite else { return found }
+        add(
+            "bytes of evictable values beyond their room",
+            EvictionChecker.excess(at: world.nodes[host]), EvictionChecker.name)
         add("damaged blocks", world.simNodes[host].packs.noticed.count, BlockChecker.name)
         // Mirrors stay in memory. A few blocks are always being filled, read or written.
         if world.options.usesPacks, world.remoteClusters == nil {

@@ -67,6 +67,9 @@ public struct Load: Equatable, Sendable {
     /// How many clients fill `limits.stateBytes` with jobs whose handlers write. Unless this is 0, they
     /// are the only clients.
     package var pipelines = 0
+    /// The state limit, of which two further clients write four times as much in evictable values; 0
+    /// for no such clients.
+    package var crawlBytes = 0
 
     /// Some clients vanish without closing their connection, as a phone does when it changes
     /// networks. The node notices seconds later, when the client may already be back.
@@ -339,7 +342,7 @@ extension Options: CustomStringConvertible {
         add("kept-history")
         add("rate", "short-history", "hot-spot", "sources", "combined", "lag", "link-delay")
         add("libraries")
-        add("archive", "stream", "backlog-jobs", "fill", "replacement", "rollout")
+        add("archive", "stream", "backlog-jobs", "fill", "crawl", "replacement", "rollout")
         add("capacity", "large-disks", "page", "outage", "ends-full", "backups")
         if load.pipelines > 0 { add("pipelines", "state-limit") }
         for fault in Fault.allCases where self[fault] > .zero {

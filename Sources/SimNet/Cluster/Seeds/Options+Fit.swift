@@ -68,6 +68,10 @@ extension Options {
             load.streamBytes = 0
             load.backlogBytes = 0
         }
+        // Their durable data would fill the crawlers' small state.
+        if storesMuch || load.fillBytes > 0 || load.pipelines > 0 || load.hasGreedyCaller {
+            load.crawlBytes = 0
+        }
         if !managesSpace { disks.backupPeriod = .zero }
         // Commands share an entry only if they arrive before the same tick. A tick that is due at
         // once is at most 20 microseconds late.
@@ -139,6 +143,7 @@ extension Options {
         if storesMuch || load.pipelines > 0 || load.hasGreedyCaller {
             limits.snapshotPartBytes = max(limits.snapshotPartBytes, 512)
         }
+        if load.crawlBytes > 0 { limits.snapshotPartBytes = max(limits.snapshotPartBytes, 4_096) }
     }
 
     /// The others take a snapshot whenever the ballast is written, and keep no log before it.

@@ -148,6 +148,8 @@ let sharedDraws: KeyValuePairs<String, Draws> = [
     50% lock-query-owners 1..3
     50% lock-page 1..3
     50% cache-page 1..4
+    50% prefix-page 1..6
+    50% answer-bytes 1<<64
     50% cache-removals 1..4
     50% register-block 0..399
     50% idempotency-key-life 3s..30s

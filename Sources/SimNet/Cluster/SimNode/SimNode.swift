@@ -298,6 +298,7 @@ extension Options {
         if load.hasGreedyCaller {
             configuration.limits.stateBytes = Options.greedyStateBytes
         }
+        if load.crawlBytes > 0 { configuration.limits.stateBytes = load.crawlBytes }
         configuration.limits.history = historyLimits(host, boot: configuration.boot)
         if isUndersized {
             if undersizedStateBytes > 0 {

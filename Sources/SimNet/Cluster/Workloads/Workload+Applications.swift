@@ -34,8 +34,10 @@ extension Workload {
             (name: "backlog", bytes: load.backlogBytes, simulation: jobs),
         ]
         kinds += (0..<4).map { ("fill\($0)", load.fillBytes / 4, values) }
+        let pages = ServiceSimulation(Cache.number, CrawlerWorkload.self)
+        kinds += (0..<2).map { ("crawler\($0)", load.crawlBytes * 2, pages) }
         return zip(first..., kinds.filter { $0.bytes > 0 }).map { number, kind in
-            let think = Interval.milliseconds(kind.simulation.service == Cache.number ? 800 : 200)
+            let think = Interval.milliseconds(kind.name.hasPrefix("fill") ? 800 : 200)
             return client(number, kind.simulation, think: think, run, nodes, seed) { options in
                 options.tag = kind.name
                 options.keys = ["\(kind.name) 0", "\(kind.name) 1"]

@@ -191,14 +191,24 @@ package struct CacheModel: Sendable {
 
 extension CacheModel.Contents {
     /// What an evictable value counts as, in addition to its key and its bytes.
-    package static let evictableOverhead = 160
+    private static let evictableOverhead = 160
 
     /// Includes the hidden ones.
-    package var evictableValues: [(key: TextKey, version: UInt64, bytes: Int)] {
+    fileprivate var evictableValues: [(key: TextKey, version: UInt64, bytes: Int)] {
         [values, hiddenValues].joined().filter { $0.value.options.contains(.evictable) }.map {
             let bytes = Self.evictableOverhead + $0.key.text.utf8.count + $0.value.bytes.count
             return ($0.key, $0.value.version, bytes)
         }
+    }
+
+    /// The size of all stored values, hidden or not.
+    package var size: (count: Int, evictableBytes: Int, maxDurableBytes: Int) {
+        let durable = [values, hiddenValues].joined().reduce(0) { sum, item in
+            let content = item.key.text.utf8.count + item.value.bytes.count
+            return item.value.options.contains(.evictable) ? sum : sum + content + 280
+        }
+        let evictable = evictableValues.reduce(0) { $0 + $1.bytes }
+        return (values.count + hiddenValues.count, evictable, durable)
     }
 
     /// In order, hidden or not.

@@ -6,8 +6,9 @@ package struct CacheWorkload: ServiceWorkload {
     private let options: WorkloadOptions
     /// The versions last seen, by position in `keys`.
     private var versions: [UInt64]
-    /// Where the next page of the last list begins.
-    private var nextPage: String?
+    /// The request for the next page of the last list.
+    private var nextPage: ServiceMessage?
+    private let directory: DirectoryClient
     private var loader = LoadingClient()
     /// The client has written a value since faults stopped.
     private var hasWritten = false
@@ -19,6 +20,7 @@ package struct CacheWorkload: ServiceWorkload {
         tag = options.tag ?? "c\(id.rawValue)"
         versions = Array(repeating: 0, count: options.keys.count)
         self.options = options
+        directory = DirectoryClient(options)
     }
 
     package var isSatisfied: Bool { hasWritten && hasRead }
@@ -31,12 +33,11 @@ package struct CacheWorkload: ServiceWorkload {
         if isQuiescing, !hasWritten {
             return .cache(keys[index], .put(value, ifVersion: nil, life: nil))
         }
-        if !isQuiescing, let start = nextPage.take() {
-            return .cachedKeys(after: start)
-        }
+        if !isQuiescing, let page = nextPage.take() { return page }
         if !isQuiescing, !options.mayMeetOldNodes {
             if let request = loader.store(value, options, &prng) { return request }
             if prng.chance(1, in: 4) { return loader.next(value, options, &prng) }
+            if prng.chance(2, in: 5) { return directory.next(value, &prng) }
         }
         if !isQuiescing, options.isIrregular, prng.chance(1, in: 3) {
             return unusualRequest(keys[index], value, &prng)
@@ -101,7 +102,7 @@ package struct CacheWorkload: ServiceWorkload {
         case 1: return .cache(other, .remove(ifVersion: prng.chance(1, in: 2) ? expected : nil))
         case 2: return .cache(key, .put(value, ifVersion: expected, life: nil))
         case 3:
-            let life = prng.pick([lifetimes.lowerBound, .seconds(366 * 24 * 3_600)])
+            let life = prng.pick([lifetimes.lowerBound, lifetimes.upperBound])
             return .cache(key, .put(value, ifVersion: nil, life: life))
         case 4: return .cachedKeys(after: prng.pick(["", other]))
         // Simulated HTTP clients cannot express these two.
@@ -125,11 +126,13 @@ package struct CacheWorkload: ServiceWorkload {
             let life = RequestRules.cacheLifetimes.outlier(&prng)
             let commands: [CacheCommand] = [
                 .put(value, ifVersion: nil, life: life), .increment(by: 1, life: life),
+                .touch(life: life),
             ]
             return .cache(key, prng.pick(commands))
         case 1: return .cache(options.invalidKey(&prng), .put(value, ifVersion: nil, life: nil))
         case 2: return .cache(options.invalidKey(&prng), .remove(ifVersion: nil))
         case 3: return .cached(options.invalidKey(&prng))
+        case 4: return prng.pick([.cache(key, .evict(keeping: 0)), .cache("", .removePrefix)])
         default:
             let json = prng.pick(RequestRules.malformedJSON)
             return .cache(key, .put(json, ifVersion: nil, life: nil))
@@ -145,8 +148,12 @@ package struct CacheWorkload: ServiceWorkload {
             version = value.version
             if isQuiescing { hasRead = true }
         case (.list(_, let next, _)?, nil):
-            nextPage = next
+            nextPage = next.map { .cachedKeys(request.key, after: $0) }
             return true
+        case (.values?, nil), (.prefixRemoved?, .removePrefix?): return true
+        case (.touched(let current)?, .touch?): version = current
+        case (.changed(version: 0)?, let command?) where command.options.contains(.mustExist):
+            version = 0
         case (.current?, nil), (.notInteger?, .increment?), (.overflow?, .increment?): return true
         case (.incremented(_, let written, _)?, .increment?): version = written
         case (.absent?, nil):
@@ -155,7 +162,8 @@ package struct CacheWorkload: ServiceWorkload {
         case (.missed(let miss)?, nil):
             loader.missed(request.key, at: miss)
             version = 0
-        case (.absent?, .remove?), (.removed?, .remove?), (.outdated?, .fill?): version = 0
+        case (.absent?, .remove?), (.absent?, .touch?), (.removed?, .remove?), (.outdated?, .fill?):
+            version = 0
         case (.written(let written)?, .put?), (.written(let written)?, .fill?):
             version = written
             if isQuiescing { hasWritten = true }

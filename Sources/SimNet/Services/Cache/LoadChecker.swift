@@ -60,13 +60,20 @@ package struct LoadChecker: RequestChecker {
         switch answer {
         case .missed(let version) where keys[pending.key]?.misses[version] == nil:
             keys[pending.key, default: KeyState()].misses[version] = requestCount
-        case .written, .removed, .incremented, .absent:
-            // Before the first miss of a key, nobody can be loading it.
-            guard pending.command != nil, let state = keys[pending.key],
-                pending.number > state.lastChange?.number ?? 0
-            else { return }
-            keys[pending.key]?.lastChange = pending
+        case .written, .removed, .incremented: record(pending, asChangeOf: pending.key)
+        case .absent:
+            if case .remove? = pending.command { record(pending, asChangeOf: pending.key) }
+        case .prefixRemoved:
+            for key in keys.keys where TextKey(key).isUnder(TextKey(pending.key)) {
+                record(pending, asChangeOf: key)
+            }
         default: break
         }
+    }
+
+    private mutating func record(_ change: PendingRequest, asChangeOf key: String) {
+        // Before the first miss of a key, nobody can be loading it.
+        guard let state = keys[key], change.number > state.lastChange?.number ?? 0 else { return }
+        keys[key]?.lastChange = change
     }
 }

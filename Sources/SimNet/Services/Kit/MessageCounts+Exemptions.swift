@@ -31,7 +31,7 @@ extension MessageCounts {
                 "image.appointed",
             ], "answers a command that only nodes submit"
         ),
-        ("responses", ["queue.ran"], "answers only the leader's own command"),
+        ("responses", ["queue.ran", "cache.evicted"], "answers only the leader's own command"),
         (
             "responses", ["queue.tooMany"],
             "needs 10,000 schedules, or 100 clients that wait for one job"

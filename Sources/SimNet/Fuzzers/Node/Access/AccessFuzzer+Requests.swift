@@ -40,7 +40,9 @@ extension AccessFuzzer {
                 .putSource("a", source), .deleteSource("a"),
             ]
             return .queue(name, prng.pick(commands))
-        case 3: return .cache(name, .put([0x31], ifVersion: nil, life: nil))
+        case 3:
+            let put = CacheCommand.put([0x31], ifVersion: nil, life: nil)
+            return .cache(name, prng.pick([put, .touch(life: nil), .removePrefix]))
         case 4:
             let command: RegisterOperation = prng.pick([.set(value: []), .remove(ifVersion: nil)])
             return ServiceMessage(Registers.self, name, command: command)
@@ -65,8 +67,8 @@ extension AccessFuzzer {
             ]
             return .queues(prng.pick(queries), name)
         case 3:
-            return ServiceMessage(
-                Cache.self, name, query: prng.pick([.value, .list(KeyListing())]))
+            let keys = [name, prng.pick(Self.names), prng.pick(Self.names)]
+            return prng.pick([.cached(name), .cachedKeys(name), .cachedKeys(), .cached(keys: keys)])
         case 4:
             return ServiceMessage(
                 Registers.self, name, query: prng.pick([.value, .list(KeyListing())]))

@@ -110,6 +110,15 @@ struct BatchWorkload: ServiceWorkload {
             switch prng.chance(1, in: 5) ? prng.below(3) : kind {
             case 0 where prng.chance(1, in: 2):
                 return .cache(resource, .remove(ifVersion: expected))
+            case 0 where !options.mayMeetOldNodes && prng.chance(1, in: 2):
+                let flags = CacheOptions.draw(&prng)
+                let commands: [CacheCommand] = [
+                    .put(value, ifVersion: nil, life: nil, options: flags), .touch(life: nil),
+                    .increment(by: 1, life: nil, mustExist: true), .removePrefix,
+                ]
+                let command = prng.pick(commands)
+                let isPrefix = command == .removePrefix
+                return .cache(isPrefix ? String(resource.dropLast()) : resource, command)
             case 0: return .cache(resource, .put(value, ifVersion: expected, life: nil))
             case 1 where prng.chance(1, in: 6): return .lock(resource, .release(fence: nil))
             case 1: return lock(resource, &prng)
@@ -174,6 +183,7 @@ struct BatchWorkload: ServiceWorkload {
         return switch prng.below(4) {
         case 0: .locks(.state, resource)
         case 1: .queues(.state, resource)
+        case 2 where !options.mayMeetOldNodes: .cached(keys: BatchKeys.pair)
         default: .cached(BatchKeys.pair[prng.int(in: 0..<2)])
         }
     }

@@ -71,6 +71,7 @@ struct BulkWorkload: ServiceWorkload {
         case 2: ServiceMessage(Registers.self, name, query: .value)
         case 3:
             ServiceMessage(Registers.self, name, query: prng.pick([.value, .list(KeyListing())]))
+        case 4: .cached(keys: names)
         default: .cached(name)
         }
     }
@@ -81,7 +82,9 @@ struct BulkWorkload: ServiceWorkload {
         switch prng.below(12) {
         case 0, 1:
             let expected = prng.chance(1, in: 3) ? cacheVersions[index] : nil
-            return .cache(name, .put(options.value(text), ifVersion: expected, life: nil))
+            let flags = prng.chance(1, in: 4) ? CacheOptions.draw(&prng) : []
+            return .cache(
+                name, .put(options.value(text), ifVersion: expected, life: nil, options: flags))
         case 2: return .cache(name, .remove(ifVersion: nil))
         case 3, 4:
             return .cache(

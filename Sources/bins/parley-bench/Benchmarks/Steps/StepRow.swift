@@ -15,7 +15,7 @@ struct StepState {
         self.build = build
     }
 
-    static var all: [StepState] { locks + queues + chat + values + cluster }
+    static var all: [StepState] { locks + queues + chat + values + prefixes + cluster }
 }
 
 /// Something to measure. Each measurement starts from a copy of the state.
