@@ -173,7 +173,7 @@ def subjects() -> str:
         "Each [seed](../internals/Simulation.md#what-a-seed-does) has a subject from each table. "
     )
     text += f"[The source](../../{source}) has the options that they draw.\n"
-    halves = (ROOT / source).read_text().split("static let faults")
+    halves = [(ROOT / source.replace(".", f"{end}.")).read_text() for end in ("", "+Faults")]
     for title, half in zip(["Clients", "Faults"], halves, strict=True):
         rows = []
         for found in find_all(pattern, half):
