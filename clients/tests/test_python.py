@@ -114,6 +114,7 @@ def program(cluster: Cluster, code: str) -> Iterator[subprocess.Popen[str]]:
         "Room",
         "Chat",
         "Signals",
+        "Watch",
     ],
 )
 def test_the_sync_and_async_classes_have_the_same_methods(kind: str) -> None:

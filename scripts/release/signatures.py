@@ -45,9 +45,16 @@ def python(old: Path, new: Path) -> Iterator[str]:
             yield f"{change.obj.path}{detail}: {change.kind.value}"
     for name in sorted(map(str, set(before.exports or []) & set(after.members))):
         was, now = before[name], after[name]
-        is_tuple = was.is_class and "NamedTuple" in map(str, was.bases)
-        if is_tuple and list(was.attributes) != list(now.attributes):
+        if (fields := tuple_fields(was)) and fields != tuple_fields(now):
             yield f"{name}: Callers unpack this tuple, so its fields cannot change"
+
+
+def tuple_fields(member: Any) -> list[str]:
+    """Those of a named tuple. The attributes that a subclass adds are not among them."""
+    for each in [member, *member.mro()] if member.is_class else []:
+        if "NamedTuple" in map(str, each.bases):
+            return list(each.attributes)
+    return []
 
 
 def javascript(old: Path, new: Path) -> list[str]:

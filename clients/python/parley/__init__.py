@@ -40,6 +40,7 @@ from ._routes import VERSION
 from ._schedules import AsyncSchedules, Schedule, Schedules
 from ._sources import AsyncSources, Source, Sources
 from ._values import Entry, Register
+from ._watches import AsyncWatch, Watch
 
 __version__ = VERSION
 __all__ = [
@@ -54,6 +55,7 @@ __all__ = [
     "AsyncSchedules",
     "AsyncSignals",
     "AsyncSources",
+    "AsyncWatch",
     "Cache",
     "Change",
     "Chat",
@@ -98,4 +100,5 @@ __all__ = [
     "Sources",
     "Subscriber",
     "Unavailable",
+    "Watch",
 ]

@@ -4,12 +4,13 @@ import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from typing import Any, TypeVar, cast
 
-from . import _values
+from . import _values, _watches
 from ._arguments import Duration, resolved
 from ._client import Core
 from ._loads import Turn, moment
 from ._many import send_all
 from ._values import Entry, Register
+from ._watches import AsyncWatch
 
 T = TypeVar("T")
 
@@ -135,6 +136,14 @@ class AsyncCache:
                 return cast(T, turn.share(*await filled))
         return cast(T, entry.data)
 
+    def watch(self, key: str) -> AsyncWatch[Entry | None]:
+        """Yields the entry or None at once, and the latest after each change. Outages delay it."""
+        return AsyncWatch(self._core, _watches.of_value(key))
+
+    def watch_prefix(self, prefix: str) -> AsyncWatch[dict[str, Entry]]:
+        """Like `watch`, for all entries with a prefix. Raises `Conflict` beyond 10,000 keys."""
+        return AsyncWatch(self._core, _watches.of_values(prefix))
+
 
 class AsyncRegisters:
     """Strings by key. A register's version grows with each write."""
@@ -167,3 +176,11 @@ class AsyncRegisters:
         """Returns whether there was a register. Raises `Conflict` if `version` does not match."""
         cluster = self._core.cluster
         return await cluster.run_async(_values.delete_register, cluster, key, version)
+
+    def watch(self, key: str) -> AsyncWatch[Register | None]:
+        """Yields the register or None at once, and the latest after each change."""
+        return AsyncWatch(self._core, _watches.of_register(key))
+
+    def watch_prefix(self, prefix: str) -> AsyncWatch[dict[str, Register]]:
+        """Like `watch`, for all with a prefix. Raises `Conflict` beyond 10,000 keys or 2 MiB."""
+        return AsyncWatch(self._core, _watches.of_registers(prefix))

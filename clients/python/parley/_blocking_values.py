@@ -3,12 +3,13 @@
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, TypeVar, cast
 
-from . import _values
+from . import _values, _watches
 from ._arguments import Duration, check_has_run
 from ._client import Core
 from ._loads import Turn, moment
 from ._many import send_all
 from ._values import Entry, Register
+from ._watches import Watch
 
 T = TypeVar("T")
 
@@ -127,6 +128,14 @@ class Cache:
                 return cast(T, turn.share(*filled))
         return cast(T, entry.data)
 
+    def watch(self, key: str) -> Watch[Entry | None]:
+        """Yields the entry or None at once, and the latest after each change. Outages delay it."""
+        return Watch(self._core, _watches.of_value(key))
+
+    def watch_prefix(self, prefix: str) -> Watch[dict[str, Entry]]:
+        """Like `watch`, for all entries with a prefix. Raises `Conflict` beyond 10,000 keys."""
+        return Watch(self._core, _watches.of_values(prefix))
+
 
 class Registers:
     """Strings by key. A register's version grows with each write."""
@@ -154,3 +163,11 @@ class Registers:
     def delete(self, key: str, *, version: int | None = None) -> bool:
         """Returns whether there was a register. Raises `Conflict` if `version` does not match."""
         return self._core.run(_values.delete_register, key, version)
+
+    def watch(self, key: str) -> Watch[Register | None]:
+        """Yields the register or None at once, and the latest after each change."""
+        return Watch(self._core, _watches.of_register(key))
+
+    def watch_prefix(self, prefix: str) -> Watch[dict[str, Register]]:
+        """Like `watch`, for all with a prefix. Raises `Conflict` beyond 10,000 keys or 2 MiB."""
+        return Watch(self._core, _watches.of_registers(prefix))

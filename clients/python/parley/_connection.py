@@ -7,6 +7,7 @@ It can also be half-closed, which ends a wait at the node while a late grant can
 
 import asyncio
 import contextlib
+import select
 import socket
 import ssl
 import time
@@ -124,6 +125,8 @@ class Connection:
         """Blocks the thread. True if the response has arrived; otherwise `wait` must follow."""
         poller = self._poller
         assert poller
+        if self._unsent:
+            self._write_until(deadline, poller)
         while not self._unsent and (seconds := deadline - time.monotonic()) > 0:
             if poller.poll(seconds * 1000) and self._advance():
                 break
@@ -151,6 +154,15 @@ class Connection:
         if not outcome[0].keeps_alive or self._received or self._unsent:
             self.is_reusable = False
         return outcome
+
+    def _write_until(self, deadline: float, poller: "select.poll") -> None:
+        poller.modify(self._socket, select.POLLOUT)
+        try:
+            while self._unsent and (seconds := deadline - time.monotonic()) > 0:
+                if poller.poll(seconds * 1000):
+                    self._write(b"")
+        finally:
+            poller.modify(self._socket, select.POLLIN)
 
     async def _repeat(self, step: Callable[[], bool], done: asyncio.Future[None]) -> None:
         """Calls `step` whenever there is input, until it returns True. Writes in the meantime."""

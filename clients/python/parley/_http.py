@@ -175,6 +175,8 @@ class Node:
         self.last_response_at = 0.0
         #: The /health request in flight, shared by all waiting requests.
         self.probe: asyncio.Task[bool] | None = None
+        #: Likewise, the comparison with the other nodes. It is true if this one hangs.
+        self.comparison: asyncio.Task[bool] | None = None
         self.refuses_bulks_until = self.refuses_receipt_lists_until = 0.0
         self._connect_seconds = _MIN_CONNECT_SECONDS
         self.idle = idle

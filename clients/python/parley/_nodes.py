@@ -36,12 +36,12 @@ class Nodes:
         if not node.ip:
             await asyncio.shield(self._lookup(node.address))
 
-    def fail_over(self, node: Node) -> None:
-        """Switches to the next node, unless another request has already done so."""
+    def fail_over(self, node: Node, to: Node | None = None) -> None:
+        """Switches `to` a node or to the next one, unless another request has already done so."""
         self.idle.close(node)
         if self.current is node:
             index = self.all.index(node) if node in self.all else -1
-            self.current = self.all[(index + 1) % len(self.all)]
+            self.current = to if to and to in self.all else self.all[(index + 1) % len(self.all)]
         self.refresh(node)
 
     def check_clock(self, node: Node, refusal: ParleyError) -> None:

@@ -6,7 +6,7 @@ import math
 import random
 import ssl
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol, TypeVar
 
@@ -18,6 +18,7 @@ from ._headroom import JOB_HEADER, NoRoom
 from ._http import Exchange, Node, attempt_error
 from ._loop import Tick, background_loop
 from ._nodes import Nodes
+from ._probes import comparison_interval, until_replaced, until_unhealthy
 from ._requests import Answer, Request
 from ._retries import RetryState, raise_if_retryable
 from ._slots import Slots
@@ -403,16 +404,27 @@ class Transport:
     ) -> Answer:
         """Waits until the deadline, or until the node fails its health probes."""
         limit = asyncio.timeout_at(deadline)
-        watches: list[asyncio.Task[None]] = []
-        timer = self.loop.call_later(
-            probe_interval, self._start_watch, watches, node, limit, probe_interval
-        )
+        tasks: list[asyncio.Task[None]] = []
+
+        async def expire_after(check: Callable[..., Awaitable[None]], *arguments: object) -> None:
+            await check(*arguments, self.spawn)
+            if not limit.expired():
+                limit.reschedule(0)
+
+        def start(check: Callable[..., Awaitable[None]], *arguments: object) -> None:
+            tasks.append(self.loop.create_task(expire_after(check, *arguments)))
+
+        later = self.loop.call_later
+        timers = [later(probe_interval, start, until_unhealthy, node, probe_interval)]
+        if interval := comparison_interval(self.nodes, request):
+            timers.append(later(interval, start, until_replaced, self.nodes, node, interval))
         try:
             return await node.exchange(request, token, limit, begun)
         finally:
-            timer.cancel()
-            for watch in watches:
-                watch.cancel()
+            for timer in timers:
+                timer.cancel()
+            for task in tasks:
+                task.cancel()
 
     async def ensure_resolved(self, node: Node, seconds: float) -> None:
         """Resolves the node's host name if necessary. Raises `AttemptError`."""
@@ -423,34 +435,6 @@ class Transport:
             raise AttemptError("name resolution timed out") from None
         except OSError as error:
             raise attempt_error(error) from error
-
-    def _start_watch(
-        self, tasks: list[asyncio.Task[None]], node: Node, limit: asyncio.Timeout, interval: float
-    ) -> None:
-        tasks.append(self.loop.create_task(self._watch(node, limit, interval)))
-
-    async def _watch(self, node: Node, limit: asyncio.Timeout, probe_interval: float) -> None:
-        """Expires `limit` when the node has failed two consecutive health probes."""
-        failures = 0
-        while failures < 2:
-            if not node.probe or node.probe.done():
-                node.probe = self.spawn(self.is_healthy(node, "/health", probe_interval))
-            if await asyncio.shield(node.probe):
-                failures = 0
-                # Align the wakeups of all waiting requests, so that they share one probe.
-                await asyncio.sleep(probe_interval - self.loop.time() % probe_interval)
-            else:
-                failures += 1
-        if not limit.expired():
-            limit.reschedule(0)
-
-    async def is_healthy(self, node: Node, path: str, probe_interval: float) -> bool:
-        """A proxy may hide the route, so only silence and server errors count against a node."""
-        limit = asyncio.timeout(max(0.5, 0.3 * probe_interval))
-        try:
-            return (await node.exchange(Request("GET", path), "", limit)).status < 500
-        except AttemptError:
-            return False
 
 
 def _claim_headroom(request: Request) -> bool:

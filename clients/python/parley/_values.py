@@ -55,16 +55,17 @@ def read_request(key: str) -> Request:
 def parse_entry(answer: Answer) -> Entry | None:
     if answer.media_type != OCTET_STREAM:
         return None if answer.is_error(404) else entry_from(answer.json())
-    found = Entry(answer.body, answer.version or 0)
-    if ttl := answer.headers.get("parley-ttl"):
-        found.ttl = float(ttl)
-    return found
+    return new_entry(answer.body, answer.version or 0, answer.headers.get("parley-ttl"))
 
 
 def entry_from(item: dict[str, Any]) -> Entry:
-    found = Entry(_data(item), item["version"])
-    if "ttl" in item:
-        found.ttl = float(item["ttl"])
+    return new_entry(_data(item), item["version"], item.get("ttl"))
+
+
+def new_entry(data: Any, version: int, ttl: float | str | None) -> Entry:
+    found = Entry(data, version)
+    if ttl is not None:
+        found.ttl = float(ttl)
     return found
 
 

@@ -15,6 +15,7 @@ from ._cluster import Cluster
 from ._errors import BY_STATUS, AttemptError, ParleyError
 from ._http import Node, attempt_error
 from ._json import decode, encode
+from ._probes import is_healthy, probe_seconds
 from ._retries import RetryState
 from ._routes import STATUSES
 
@@ -119,7 +120,7 @@ class ChatConnection:
 
     async def is_ready(self) -> bool:
         if not self._probe or self._probe.done():
-            probe = self._cluster.is_healthy(self.node, "/ready", self._probe_interval)
+            probe = is_healthy(self.node, "/ready", probe_seconds(self._probe_interval))
             self._probe = self._cluster.spawn(probe)
         return await asyncio.shield(self._probe)
 
