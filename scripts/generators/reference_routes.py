@@ -121,6 +121,8 @@ def request(call: Object) -> list[str]:
         for each in call.get("parameters", [])
     ]
     examples = []
+    if media_type := call.get("x-optional-body"):
+        examples.append(f"Optional body: {literal(media_type)}\n")
     for media_type, body in call.get("requestBody", {}).get("content", {}).items():
         rows += [row("body", *each) for each in properties(body["schema"])]
         if shown := body.get("example", media_type):

@@ -15,7 +15,7 @@ enum ResponseLog {
 
     /// Writes one line: the status, and in Base64 the request, the media type and the body.
     static func append(_ answer: HTTPAnswer, to request: String, port: UInt16) {
-        guard let file, answer.status >= 200, nodePorts.withLock({ $0.contains(port) }) else {
+        guard let file, nodePorts.withLock({ $0.contains(port) }) else {
             return
         }
         let type = answer.field("Content-Type") ?? ""

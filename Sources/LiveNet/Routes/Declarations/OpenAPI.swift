@@ -95,7 +95,6 @@ public enum OpenAPI {
         lines += ["responses:"] + route.responses.map { "  \"\($0.status)\": \(response($0))" }
         for (name, error) in errors
         where !route.responses.contains(where: { $0.status == error.status }) {
-            if isPublic, error.status == 403 { continue }
             lines.append("  \"\(error.status)\": {$ref: \"#/components/responses/\(name)\"}")
         }
         lines.append("  default: {$ref: \"#/components/responses/Refused\"}")
@@ -145,8 +144,9 @@ public enum OpenAPI {
         case .optional: [line(object, isRequired: false)]
         case .object: [line(object)]
         case .data: ["x-body-is-data: true", line(object)]
-        case .raw(let type): [line(.bytes, type: type)]
-        case .bytes(let type, let isRequired): [line(.bytes, type: type, isRequired: isRequired)]
+        case .raw(let type), .bytes(let type, isRequired: true): [line(.bytes, type: type)]
+        // Generated clients cannot leave out a binary `requestBody`.
+        case .bytes(let type, isRequired: false): ["x-optional-body: \(type)"]
         }
     }
 
@@ -166,7 +166,8 @@ public enum OpenAPI {
         "Invalid": HTTPResponseSpec(400, "the request is invalid: detail says why"),
         "Unauthenticated": HTTPResponseSpec(
             401, "the token is missing, invalid, expired or revoked"),
-        "Forbidden": HTTPResponseSpec(403, "the token does not allow it; nothing was done"),
+        "Forbidden": HTTPResponseSpec(
+            403, "the token or the origin does not allow it; nothing was done"),
         "TooLarge": HTTPResponseSpec(413, "the body or one of its fields is too large"),
         "Unsupported": HTTPResponseSpec(415, "the body is compressed, or has another type"),
         "KeyReused": HTTPResponseSpec(422, "the Idempotency-Key came with another request"),

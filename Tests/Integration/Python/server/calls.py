@@ -25,7 +25,8 @@ class Field(NamedTuple):
 
 def body_of(route: Route) -> tuple[str, Object]:
     """The media type of the request's body, and its description."""
-    content = route.operation.get("requestBody", {}).get("content", {JSON: {"schema": {}}})
+    other: Object = {route.operation.get("x-optional-body", JSON): {"schema": {}}}
+    content = route.operation.get("requestBody", {}).get("content", other)
     [(media_type, body)] = content.items()
     return media_type, body
 

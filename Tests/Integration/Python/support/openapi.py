@@ -114,7 +114,7 @@ def _check_oldest() -> None:
 def violations(exchange: Exchange) -> Iterator[str]:
     """How a response, and each one inside a bulk, differs from the description."""
     method, target, sent, status, content_type, body = exchange
-    if not (route := _route(method, target)):
+    if status < 200 or not (route := _route(method, target)):
         return
     media_type = content_type.partition(";")[0] if body else ""
     value = _decoded(body) if "json" in media_type else _UNCHECKED
@@ -166,7 +166,8 @@ def _violations(route: Route, status: int, media_type: str, body: Any) -> Iterat
 
 
 def _errors(route: Route, status: int, media_type: str, body: Any) -> Iterator[str]:
-    response = route.operation["responses"].get("default" if status in BAD_HTTP else str(status))
+    listed = route.operation["responses"]
+    response = listed.get(str(status), listed["default"] if status in BAD_HTTP else None)
     if response is None:
         yield "the status is not listed"
         return

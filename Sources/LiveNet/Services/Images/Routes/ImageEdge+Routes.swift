@@ -41,6 +41,7 @@ extension ImageEdge {
             "image.delete", .delete, "/images/{id}", "Delete an image, or end its upload",
             responses: [
                 HTTPResponseSpec(204, "it is gone"), HTTPResponseSpec(404, "there is none"),
+                otherVersion,
             ]
         ) { .image($0.key, .remove) },
         HTTPRoute(
