@@ -47,7 +47,9 @@ def test_a_route_reads_its_fields_as_documented(nodes: Cluster, route: Route) ->
     failures = []
     with contextlib.closing(Connection(nodes.port(1))) as node:
         containers = [
-            each for each in ["batch", "bulk"] if send(node, minimal(route), each).status != 400
+            each
+            for each in ["batch", "bulk"]
+            if send(node, minimal(route), each).status not in (400, 415)
         ]
         assert "bulk" in containers or not route.operation.get("x-shareable")
         for container in ["", *containers]:
@@ -110,7 +112,7 @@ def cases(route: Route, container: str) -> Iterator[Case]:
     if has_json:
         yield from body_cases(route, container)
     reads_body = has_json and not {"x-ignores-body", "x-body-is-data"} & route.operation.keys()
-    if route.method not in ("GET", "HEAD") or route.operation["x-retry"] == "attempt":
+    if route.operation["x-retry"] != "repeat":
         for location in ["query", "body"] if reads_body else ["query"]:
             call = minimal(route).adding(location, "colour", "red")
             yield Case(f"an unknown name in the {location}", call, "refused", "colour")
@@ -223,7 +225,10 @@ def prepared(route: Route, field: Field) -> Call:
                 call = prepare(call, other).adding(other.location, other.name, sample(other.schema))
         return call
 
-    return prepare(minimal(route), field)
+    call = prepare(minimal(route), field)
+    if field.name == "encoding":
+        return call.without("data").adding("body", "data", "AP8=")
+    return call
 
 
 # Values
