@@ -82,6 +82,7 @@ def test_a_truncated_response_is_not_accepted(data: bytes) -> None:
     [
         (OK + b"Content-Length: 2\r\n\r\nhi", True),
         (OK + b"Content-Length: 2\r\nConnection: close\r\n\r\nhi", True),
+        (b"HTTP/1.1 404 Not Found\r\nContent-Length: 2\r\n\r\nhi", True),
         (OK + b"Content-Length: 3\r\n\r\nhi", False),
         (OK + b"Content-Length: 1\r\n\r\nhi", False),
         (OK + b"Content-Length: 2\r\n", False),

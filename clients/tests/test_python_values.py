@@ -97,7 +97,7 @@ def test_concurrent_calls_with_bytes_share_requests(gateway: Gateway, name: str)
     async def main() -> list[Any]:
         async with AsyncParley(gateway.url) as parley:
             await asyncio.gather(*[parley.cache.set(*item, ttl=600) for item in values.items()])
-            return await asyncio.gather(*map(parley.cache.entry, values))
+            return list(await asyncio.gather(*map(parley.cache.entry, values)))
 
     assert [(it.data, bool(it.ttl)) for it in asyncio.run(main())] == [
         (value, True) for value in values.values()

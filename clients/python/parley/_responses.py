@@ -36,7 +36,7 @@ class Head:
     keeps_alive: bool
     #: That of the body, if the head gives a valid one.
     length: int | None
-    #: The status is 200, and `length` alone says where the response ends.
+    #: The status is 200 or 404, and `length` alone says where the response ends.
     is_plain: bool
 
 
@@ -83,7 +83,7 @@ def _head(text: bytes) -> Head:
     keeps_alive = found[1] == "1" and "close" not in headers.get("connection", "").lower()
     length = _LENGTH.fullmatch(headers.get("content-length", ""))
     # An empty name comes from an empty line, with which the head has ended earlier.
-    is_plain = status == 200 and "transfer-encoding" not in headers and "" not in headers
+    is_plain = status in (200, 404) and "transfer-encoding" not in headers and "" not in headers
     return Head(status, headers, media_type, keeps_alive, length and int(length[0]), is_plain)
 
 
