@@ -72,6 +72,24 @@ struct CachePrefixTests {
         #expect(list(KeyListing(isWatched: true), of: "p/", in: log) == .tooManyKeys)
     }
 
+    @Test("a list is charged for the keys that it visits, and a watch waits for a sweep")
+    func unlistedKeys() {
+        var log = filledLog()
+        log.limits.keysPerPrefixPage = 3
+        log.service.configure(log.limits)
+        func work(of listing: KeyListing) -> Int {
+            var work = 0
+            let query = ServiceMessage(Cache.self, "p/", query: .list(listing))
+            _ = log.service.answer(encoded: query, at: .zero, work: &work)
+            return work
+        }
+        #expect(work(of: KeyListing()) == 0)
+        #expect(work(of: KeyListing(isWatched: true)) == 3)
+        _ = log.apply(.removePrefix, to: "p/")
+        #expect(work(of: KeyListing()) == 3)
+        #expect(list(KeyListing(isWatched: true), of: "p/", in: log) == .sweeping)
+    }
+
     @Test("a key finds exactly its prefixes, longest first", arguments: UInt64(1)...4)
     func prefixesOfKey(seed: UInt64) {
         var prng = Prng(seed: seed)

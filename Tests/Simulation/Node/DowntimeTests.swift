@@ -112,7 +112,10 @@ struct DowntimeTests {
             #expect(
                 cache.answer(.list(KeyListing()), of: "", at: .zero)
                     == .list([], next: nil, at: .zero))
-            #expect(cache.answer(encoded: .cached("c"), at: .zero) == CacheAnswer.absent.encoded())
+            var work = 0
+            #expect(
+                cache.answer(encoded: .cached("c"), at: .zero, work: &work)
+                    == CacheAnswer.absent.encoded())
         }
     }
 

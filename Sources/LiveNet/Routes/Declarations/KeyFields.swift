@@ -5,7 +5,8 @@ import Protocols
 enum KeyFields {
     static let prefix = Field(
         "prefix", .string.bytes(0...TextRules.maximumName),
-        "Lists only the keys that begin with this, up to 10,000 per page instead of 100.")
+        "Lists only the keys that begin with this, up to 10,000 per page instead of 100, unless the read is stale."
+    )
     static let after = CommonFields.after(.string.bytes(0...TextRules.maximumName))
     private static let version = Field(
         "index", .unsigned, "Waits until the version differs from this one. 0 means absent."
@@ -26,7 +27,9 @@ enum KeyFields {
     }
 
     static func listing(_ request: RouteRequest) throws(HTTPProblem) -> KeyListing {
-        let listing = KeyListing(after: request[after] ?? "", isWatched: request.has(pageIndex))
+        let listing = KeyListing(
+            after: request[after] ?? "", isWatched: request.has(pageIndex),
+            isStale: request[CommonFields.consistency] == "stale")
         guard !listing.isWatched || listing.after.isEmpty else {
             throw .invalid("after", "Send after or index, not both. A watch has only one page.")
         }

@@ -220,6 +220,7 @@ public enum CacheEdge: ServiceEdge {
                 { false }
             return CacheShapes.page.response(
                 (keys.map { ($0, time) }, next, isFirst ? decoded?.index : nil))
+        case .sweeping?: return HTTPProblem(.unavailable).response
         case .tooManyKeys?: return KeyFields.tooManyKeysProblem.response
         case .incremented(let sum, let version, let lifetime)?:
             return CacheShapes.sum.response((key, sum, version, lifetime)).tagged(version)

@@ -21,6 +21,10 @@ extension Cache {
         (try? CacheAnswer(decoding: answer))?.index
     }
 
+    public static func asksForRetry(_ answer: [UInt8]) -> Bool {
+        answer.first == CacheAnswer.sweepingKind
+    }
+
     /// A cluster that records no removals cannot promise anything about a miss.
     public static func downgrade(_ query: ServiceMessage, to version: UInt32) -> ServiceMessage {
         let isLoad = (try? CacheQuery(decoding: query.body)) == .load
@@ -32,32 +36,45 @@ extension Cache {
         case .value: self[key].map { .value($0, at: time) } ?? .absent
         case .load: self[key].map { .value($0, at: time) } ?? .missed(version: lastVersion)
         case .invalidation: .current
-        case .list(let listing): list(listing, prefix: key, at: time)
+        case .list(let listing): list(listing, prefix: key, at: time).answer
         case .values(let keys): .values(values(of: keys), at: time)
         }
     }
 
     /// Saves the copy of a value that `answer(_:of:at:)` would make.
-    public func answer(encoded query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
+    public func answer(encoded query: ServiceMessage, at time: ClusterTime, work: inout Int)
+        -> [UInt8]?
+    {
         guard let decoded = try? CacheQuery(decoding: query.body) else { return nil }
         if case .value = decoded { return table.encodedAnswer(for: TextKey(query.key), at: time) }
-        return answer(decoded, of: query.key, at: time).encoded()
+        guard case .list(let listing) = decoded else {
+            return answer(decoded, of: query.key, at: time).encoded()
+        }
+        let (answer, unlisted) = list(listing, prefix: query.key, at: time)
+        work += unlisted
+        return answer.encoded()
     }
 
-    private func list(_ listing: KeyListing, prefix: String, at time: ClusterTime) -> CacheAnswer {
+    /// `unlisted` is the number of values that it has visited, but does not return.
+    private func list(_ listing: KeyListing, prefix: String, at time: ClusterTime) -> (
+        answer: CacheAnswer, unlisted: Int
+    ) {
         var keys: [CachedKey] = []
         // Hidden values count toward the limit, since there may be millions.
-        var remaining = listing.limit(prefix: prefix, pageLimits)
+        var hidden = 0
+        let limit = listing.limit(prefix: prefix, pageLimits)
         for (key, value) in table.elements(from: listing.start(prefix: prefix)) {
             guard key.begins(with: prefix) else { break }
-            guard remaining > 0 else {
-                return listing.isWatched ? .tooManyKeys : .list(keys, next: key.text, at: time)
+            let isHidden = table.hides(key, version: value.version, end: value.end)
+            guard keys.count + hidden < limit else {
+                guard listing.isWatched else {
+                    return (.list(keys, next: key.text, at: time), hidden)
+                }
+                return (hidden > 0 || isHidden ? .sweeping : .tooManyKeys, limit)
             }
-            remaining -= 1
-            if table.hides(key, version: value.version, end: value.end) { continue }
-            keys.append(CachedKey(key.text, value))
+            if isHidden { hidden += 1 } else { keys.append(CachedKey(key.text, value)) }
         }
-        return .list(keys, next: nil, at: time)
+        return (.list(keys, next: nil, at: time), hidden)
     }
 
     private func values(of keys: [String]) -> [CachedValue?] {

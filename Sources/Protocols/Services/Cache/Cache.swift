@@ -69,7 +69,7 @@ public struct Cache: Service {
 
     /// A value must be JSON unless it is binary, and live long enough to be read.
     public static func checkAdmission(_ command: CacheCommand, for key: String) throws(FieldError) {
-        if case .evict = command { try ensure(false, "only the leader evicts") }
+        if case .evict = command { try ensure(false, "only nodes evict") }
         if let life = command.life { try ensure("ttl", life, in: minLifetime...maxLifetime) }
         guard let bytes = command.bytes, !command.options.contains(.binary) else { return }
         try ensure(JSONSyntax.isValue(bytes), "data must be JSON")
@@ -80,7 +80,7 @@ public struct Cache: Service {
         switch answer {
         case .written, .removed, .incremented, .touched, .prefixRemoved, .evicted: true
         case .value, .absent, .changed, .current, .list, .notInteger, .overflow, .missed, .outdated,
-            .values, .tooManyKeys:
+            .values, .tooManyKeys, .sweeping:
             false
         }
     }

@@ -30,6 +30,8 @@ public enum CacheAnswer: Wire {
     case values([CachedValue?], at: ClusterTime)
     /// A watched prefix has more keys than one page.
     case tooManyKeys
+    /// A watched prefix has more stored keys than one page, but some are about to be freed.
+    case sweeping
     /// No value has the prefix now.
     case prefixRemoved
     case evicted(count: Int)
@@ -44,8 +46,9 @@ public enum CacheAnswer: Wire {
         }
     }
 
-    /// The first byte of `value`.
+    /// The first bytes of `value` and `sweeping`.
     static let valueKind: UInt8 = 0
+    static let sweepingKind: UInt8 = 17
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -64,6 +67,7 @@ public enum CacheAnswer: Wire {
         case .touched(let version): writer.write(kind: 12, version)
         case .values(let values, let time): writer.write(kind: 13, values, time)
         case .tooManyKeys: writer.write(byte: 14)
+        case .sweeping: writer.write(byte: Self.sweepingKind)
         case .prefixRemoved: writer.write(byte: 15)
         case .evicted(let count): writer.write(kind: 16, count)
         }
@@ -86,6 +90,7 @@ public enum CacheAnswer: Wire {
         case 12: self = .touched(version: try reader.read())
         case 13: self = .values(try reader.read(), at: try reader.read())
         case 14: self = .tooManyKeys
+        case Self.sweepingKind: self = .sweeping
         case 15: self = .prefixRemoved
         case 16: self = .evicted(count: try reader.read())
         default: throw .malformed

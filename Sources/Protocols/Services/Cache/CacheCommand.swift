@@ -16,7 +16,7 @@ public enum CacheCommand: Wire {
     /// Removes all values whose keys begin with the command's key.
     case removePrefix
     /// Removes the evictable values that were written first, until the rest takes at most this many
-    /// bytes, or `StateLimits.expiriesPerEntry` are gone. Only a leader proposes it.
+    /// bytes, or `StateLimits.expiriesPerEntry` are gone. Only nodes propose it.
     case evict(keeping: Int)
 
     /// The value that it writes, unless that depends on the current one.

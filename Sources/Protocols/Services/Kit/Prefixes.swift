@@ -15,8 +15,11 @@ public struct KeyListing: Wire {
     public var after: String
     /// The client waits for a change, so a page is of no use unless it has all keys.
     public var isWatched: Bool
+    /// No caller is charged for a stale read, so it gets a short page.
+    public var isStale: Bool
 
-    public init(after: String = "", isWatched: Bool = false) {
+    public init(after: String = "", isWatched: Bool = false, isStale: Bool = false) {
+        self.isStale = isStale
         self.after = after
         self.isWatched = isWatched
     }
@@ -25,14 +28,17 @@ public struct KeyListing: Wire {
 
     /// The maximum number of keys on the page.
     package func limit(prefix: String, _ limits: PageLimits) -> Int {
-        prefix.isEmpty && !isWatched ? limits.keys : limits.keysOfPrefix
+        prefix.isEmpty && !isWatched || isStale ? limits.keys : limits.keysOfPrefix
     }
 
-    public func write(to writer: inout ByteWriter) { writer.write(fields: after, isWatched) }
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: after, isWatched, isStale)
+    }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         after = try reader.read()
         isWatched = try reader.read()
+        isStale = try reader.read()
     }
 }
 

@@ -108,7 +108,8 @@ public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     /// False for an answer that reports that nothing was done. Such an answer aborts a batch.
     static func isSuccess(_ answer: Answer) -> Bool
     /// True for an encoded answer that reports that nothing was done, and that a retry may succeed.
-    /// A `Call` is executed again after such an answer. Defaults to false.
+    /// A `Call` is executed again after such an answer, and a query is refused as unavailable.
+    /// Defaults to false.
     static func asksForRetry(_ answer: [UInt8]) -> Bool
     /// True if a valid command is certain to succeed in a batch; false if that is unknown.
     ///

@@ -9,8 +9,8 @@ public protocol ServiceBytes: Equatable, Sendable {
     ) throws(Refusal) -> ServiceReply
     /// See `Service.cannotFail`.
     func cannotFail(encoded command: ServiceMessage, isFirst: Bool) -> Bool
-    /// Nil if the query cannot be decoded.
-    func answer(encoded query: ServiceMessage, at time: ClusterTime) -> [UInt8]?
+    /// Nil if the query cannot be decoded. Adds the `Work` that the answer's size does not reflect.
+    func answer(encoded query: ServiceMessage, at time: ClusterTime, work: inout Int) -> [UInt8]?
     /// The traits of a command or a query.
     static func traits(ofEncoded request: ServiceMessage) -> CommandTraits
     var summary: ServiceSummary { get }
@@ -69,7 +69,9 @@ extension Service {
             && cannotFail(decoded, of: command.key, isFirst: isFirst)
     }
 
-    public func answer(encoded query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
+    public func answer(encoded query: ServiceMessage, at time: ClusterTime, work: inout Int)
+        -> [UInt8]?
+    {
         guard let decoded = try? Query(decoding: query.body) else { return nil }
         return answer(decoded, of: query.key, at: time).encoded()
     }

@@ -157,6 +157,16 @@ public struct Registers: Service {
         return .list(page, next: nil)
     }
 
+    public func answer(encoded query: ServiceMessage, at time: ClusterTime, work: inout Int)
+        -> [UInt8]?
+    {
+        guard let decoded = try? RegisterQuery(decoding: query.body) else { return nil }
+        let answer = answer(decoded, of: query.key, at: time)
+        // It has read a whole page to find that out.
+        if case .tooManyKeys = answer { work += pageLimits.keysOfPrefix }
+        return answer.encoded()
+    }
+
     // MARK: - Snapshots
 
     /// Writes the removals, then the blocks in key order, without re-encoding them.

@@ -160,7 +160,7 @@ package struct CacheChecker: RequestChecker {
         case .incremented(let sum, let version, let life):
             try issued(version, mayVanish: life != nil || state.mayBeEvictable)
             state.values[version] = Array("\(sum)".utf8)
-        case .current, .list, .notInteger, .overflow, .outdated, .values, .tooManyKeys,
+        case .current, .list, .notInteger, .overflow, .outdated, .values, .tooManyKeys, .sweeping,
             .prefixRemoved, .evicted:
             break
         }

@@ -28,10 +28,12 @@ extension CacheModel.Contents {
     private func list(
         _ listing: KeyListing, prefix: TextKey, at now: ClusterTime, _ limits: StateLimits
     ) -> CacheAnswer {
-        let isShort = prefix.text.isEmpty && !listing.isWatched
+        let isShort = prefix.text.isEmpty && !listing.isWatched || listing.isStale
         let limit = isShort ? limits.cacheKeysPerPage : limits.keysPerPrefixPage
         let keys = storedKeys(under: prefix, from: TextKey(listing.after))
-        if listing.isWatched, keys.count > limit { return .tooManyKeys }
+        if listing.isWatched, keys.count > limit {
+            return keys.prefix(limit + 1).allSatisfy(values.contains) ? .tooManyKeys : .sweeping
+        }
         let page = keys.prefix(limit).compactMap { key in
             values[key].map { CachedKey(key.text, $0) }
         }

@@ -95,7 +95,9 @@ extension Vitals {
                         "Free space on the disk of DATA_DIR, enlarge it, or delete data through Parley."
                 ))
         }
-        for (limit, total, age, queue) in refusals where age < Self.refusalLife {
+        // Losing a copy is what its writer has asked for.
+        for (limit, total, age, queue) in refusals
+        where age < Self.refusalLife && limit != .eviction {
             let refused = queue.map { "a worker of queue \($0)" } ?? "a request"
             found.append(
                 Finding(

@@ -165,9 +165,11 @@ extension Node {
         if let limit = base.admission.checkRequests(info, load) { return .limit(limit) }
         if let limit = base.admission.checkSpace(info, load),
             !base.state.services.hasAnswered(info),
-            let limit = base.withContext({
-                agents.queues.checkHeadroom(after: limit, &info, load, from: connection, &$0)
-            })
+            let limit = limit == .eviction
+                ? limit
+                : base.withContext({
+                    agents.queues.checkHeadroom(after: limit, &info, load, from: connection, &$0)
+                })
         {
             guard limit == .jobMemory || limit == .jobDisk else { return .limit(limit) }
             return base.withContext {

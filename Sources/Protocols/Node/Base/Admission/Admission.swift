@@ -207,7 +207,7 @@ package struct Admission: Equatable, Sendable {
         let excess = load.evictableBytes - evictableRoom(stateBytes: load.stateBytes)
         if excess + inFlight > stateLimit / 10 { return .eviction }
         guard disks.allowance != nil else { return nil }
-        return inFlight + info.size > disks.logForGrowth / 2 ? .compaction : nil
+        return inFlight + info.size > disks.logForGrowth / 2 ? .eviction : nil
     }
 
     // MARK: The headroom

@@ -141,8 +141,8 @@ private let infos: [Limit: Limit.Info] = [
         remedy: "The cluster is nearly full. Delete data, or raise STATE_LIMIT on all nodes."),
     .eviction: .init(
         error: .overloaded, setting: "STATE_LIMIT",
-        cause: "Evictable values are written faster than older ones are evicted",
-        remedy: "Write fewer of them at once, or raise STATE_LIMIT on all nodes."),
+        cause: "Evictable values are written faster than the nodes make room for them",
+        remedy: "Write fewer of them at once, raise STATE_LIMIT, or enlarge the smallest disk."),
     .disk: .init(
         error: .stateFull, cause: "The nodes' disks are full",
         advice: "delete data or ask the operator",

@@ -8,9 +8,15 @@ extension NodeBase {
 
     /// How many bytes of evictable values may stay; nil if all do. It leaves a little room, so that
     /// not every write needs an eviction.
+    ///
+    /// A follower leaves this to the leader, unless it has far less room: it may hold more blocks in
+    /// memory, or have a lower limit.
     package var evictionTarget: Int? {
         let room = admission.evictableRoom(stateBytes: state.byteCount)
-        return state.services.evictableBytes > room ? max(room - stateLimit / 200, 0) : nil
+        let excess = state.services.evictableBytes - room
+        let isDue =
+            raft.role == .leader ? excess > 0 : excess > stateLimit / 12 && isApplyingRecentEntries
+        return isDue ? max(room - stateLimit / 200, 0) : nil
     }
 
     /// The number of requests that count against `WaitingCommands.limit`.

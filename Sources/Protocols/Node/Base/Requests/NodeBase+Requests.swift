@@ -132,6 +132,12 @@ extension NodeBase {
             return refuse(query, .invalidRequest, to: connection)
         }
         charge(work, to: connection)
+        // Such an answer has one byte, which spares all others the lookup.
+        if answer.body.count == 1,
+            state.services.type(of: query.service)?.asksForRetry(answer.body) == true
+        {
+            return refuse(query, .unavailable, to: connection)
+        }
         answeredBytes += answer.body.count
         explainFailures(in: answer, to: query, connection)
         emit(.reply(connection, .answered(answer)))

@@ -96,10 +96,12 @@ extension ReplicatedState {
     /// does not change it; see `Service.index(of:)`.
     public func fingerprint(of query: ServiceMessage) -> UInt64 { examine(query).fingerprint }
 
-    fileprivate func examine(_ query: ServiceMessage) -> (fingerprint: UInt64, answerBytes: Int) {
-        let answer = services.answer(query, at: .zero) ?? []
+    fileprivate func examine(_ query: ServiceMessage) -> (fingerprint: UInt64, work: Int) {
+        var work = 0
+        let answer = services.answer(query, at: .zero, work: &work) ?? []
+        work += services.work(of: query, answerBytes: answer.count)
         let index = services.type(of: query.service)?.index(of: answer)
-        return (index ?? query.answered(answer).fingerprint, answer.count)
+        return (index ?? query.answered(answer).fingerprint, work)
     }
 }
 
@@ -120,8 +122,8 @@ extension NodeBase {
         endWatch(of: connection)
         let caller = caller(of: connection)
         guard wait > .zero else { return read(query, for: connection, by: caller) }
-        let (fingerprint, bytes) = state.examine(query)
-        charge(state.services.work(of: query, answerBytes: bytes), to: connection)
+        let (fingerprint, work) = state.examine(query)
+        charge(work, to: connection)
         guard fingerprint == known else {
             return read(query, for: connection, by: caller, endsWatch: true)
         }

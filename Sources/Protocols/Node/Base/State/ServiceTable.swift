@@ -110,10 +110,18 @@ public struct ServiceTable: Sendable {
 
     /// Nil if no service can decode the query.
     public func answer(_ query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
-        if query.service == Chat.number { return chat.answer(encoded: query, at: time + downtime) }
+        var work = 0
+        return answer(query, at: time, work: &work)
+    }
+
+    /// See `ServiceBytes.answer(encoded:at:work:)`.
+    func answer(_ query: ServiceMessage, at time: ClusterTime, work: inout Int) -> [UInt8]? {
+        if query.service == Chat.number {
+            return chat.answer(encoded: query, at: time + downtime, work: &work)
+        }
         guard let index = index(of: query.service) else { return nil }
         let time = summaries[index].countsDowntime ? time + downtime : time
-        return others[index].answer(encoded: query, at: time)
+        return others[index].answer(encoded: query, at: time, work: &work)
     }
 
     /// See `Service.finalize`.

@@ -19,14 +19,17 @@ extension ReplicatedState {
         if let answer = answerFromWholeState(query, work: &work) { return answer }
         let answer =
             clusterVersion < NodeConfiguration.newestVersion
-            ? answerDowngraded(query, at: time) : services.answer(query, at: time)
+            ? answerDowngraded(query, at: time, work: &work)
+            : services.answer(query, at: time, work: &work)
         work += services.work(of: query, answerBytes: answer?.count ?? 0)
         return answer.map(query.answered)
     }
 
-    private func answerDowngraded(_ query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
+    private func answerDowngraded(_ query: ServiceMessage, at time: ClusterTime, work: inout Int)
+        -> [UInt8]?
+    {
         services.type(of: query.service).flatMap {
-            services.answer($0.downgrade(query, to: effectiveVersion), at: time)
+            services.answer($0.downgrade(query, to: effectiveVersion), at: time, work: &work)
         }
     }
 
