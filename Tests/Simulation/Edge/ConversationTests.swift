@@ -26,7 +26,7 @@ private struct TestCodec: ConversationCodec {
         case "/whole": (.queryNode(.backup), .other)
         case "/value": (.service(serviceRequest(value)), .other)
         case "/lock": (.service(serviceRequest(lock)), .other)
-        case "/image" where request.method == .patch:
+        case "/images" where request.method == .patch:
             (.upload(id: "i", offset: 0, hasChecksum: true), .images)
         case "/image": (.download(id: "i", range: nil, ifNoneMatch: nil), .images)
         case "/calls":
@@ -120,7 +120,7 @@ struct ConversationTests {
     func earlyResponse() {
         var edge = ClientEdge(kind: .http, limits: Self.streaming, at: .zero)
         var out = Outbox<EdgeEffect>()
-        let head = "PATCH / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n"
+        let head = "PATCH /images HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n"
         edge.step(.received(Array(head.utf8)), at: .zero, into: &out)
         out.removeAll()
         edge.step(.respond(HTTPResponse(.conflict)), at: .zero, into: &out)
@@ -132,10 +132,11 @@ struct ConversationTests {
     func expectationInHTTP10() {
         var edge = ClientEdge(kind: .http, limits: Self.streaming, at: .zero)
         var out = Outbox<EdgeEffect>()
-        let head = "PATCH / HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n"
+        let head = "PATCH /images HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n"
         edge.step(.received(Array(head.utf8)), at: .zero, into: &out)
         let fields: HTTPFields = ["Expect": "100-continue", "Content-Length": "9"]
-        let request = HTTPRequest(method: .patch, version: .http10, target: "/", fields: fields)
+        let request = HTTPRequest(
+            method: .patch, version: .http10, target: "/images", fields: fields)
         #expect(out.effects == [.request(request)])
     }
 
@@ -291,7 +292,7 @@ struct ConversationTests {
         let fields = "Content-Length: 4\r\n"
         let append = ImageRequest.append(id: "i", at: 0, hasChecksum: true, length: 4)
         #expect(
-            driver.receiveRequest("PATCH /image", fields)
+            driver.receiveRequest("PATCH /images", fields)
                 == [.connected, .sendRequest(.images(append))])
         #expect(driver.step(.edge(.received([1, 2, 3, 4]))) == [])
         #expect(driver.step(.answer(.images(.readyForPiece(3)))) == [.piece([1, 2, 3])])

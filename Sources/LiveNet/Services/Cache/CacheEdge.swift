@@ -163,8 +163,12 @@ public enum CacheEdge: ServiceEdge {
     }
 
     private static func bytes(inBase64 json: [UInt8]) throws(HTTPProblem) -> [UInt8] {
+        // The decoder alone would skip padding in the middle, and drop a lone last character.
         guard json.first == UInt8(ascii: "\""),
-            let bytes = Base64.decode(JSONScanner.string(json[...]).utf8)
+            case let text = Array(JSONScanner.string(json[...]).utf8),
+            let bytes = Base64.decode(text),
+            text.count - text.suffix(2).count(where: { $0 == UInt8(ascii: "=") })
+                == (bytes.count * 4 + 2) / 3
         else { throw .invalid("data", "With encoding, data must be a string in Base64.") }
         return bytes
     }

@@ -75,7 +75,8 @@ public enum CacheAnswer: Wire {
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
-        case Self.valueKind: self = .value(try reader.read(), at: try reader.read())
+        case Self.valueKind:
+            self = .value(try reader.read(), at: reader.isAtEnd ? .zero : try reader.read())
         case 1: self = .absent
         case 2: self = .written(version: try reader.read())
         case 3: self = .removed(version: try reader.read())
@@ -130,14 +131,15 @@ public struct CachedValue: ExpiringValue {
     }
 
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: version, end, options, bytes)
+        writer.write(fields: version, end, bytes, options)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         version = try reader.read()
         end = try reader.read()
-        options = try reader.read()
         bytes = try reader.read()
+        // `parley-bench check` also reads the answers of the previous release, which end here.
+        options = reader.isAtEnd ? [] : try reader.read()
     }
 }
 

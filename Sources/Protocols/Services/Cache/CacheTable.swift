@@ -128,10 +128,10 @@ struct CacheTable: Equatable, Sendable {
         let (version, options, reader) = value.fields
         if hides(key, version: version, end: value.expiry) { return CacheAnswer.absent.encoded() }
         var writer = ByteWriter(capacity: reader.remaining + 40)
-        writer.write(kind: CacheAnswer.valueKind, version, value.expiry, options)
+        writer.write(kind: CacheAnswer.valueKind, version, value.expiry)
         writer.write(count: reader.remaining)
         writer.bytes.append(bytes: reader.bytes, in: reader.offset..<reader.end)
-        time.write(to: &writer)
+        writer.write(fields: options, time)
         return writer.bytes
     }
 

@@ -45,7 +45,7 @@ package struct CacheWorkload: ServiceWorkload {
         if !isQuiescing, prng.chance(1, in: 6) { return counterRequest(keys[index], &prng) }
         let expected = prng.chance(1, in: 2) ? versions[index] : nil
         switch isQuiescing ? 0 : prng.int(in: 0..<10) {
-        case 5 where operation % 4 == 0:
+        case 5 where operation % 4 == 0 && !options.mayMeetOldNodes:
             return .cachedKeys(after: index == 0 ? "" : keys[index])
         case 0..<6: return .cached(keys[index])
         case 6: return .cache(keys[index], .remove(ifVersion: expected))

@@ -74,7 +74,7 @@ public struct HTTP1Limits: Equatable, Sendable {
     /// which may be as large as a job.
     public static let acknowledgmentEnvelopeBytes = 4 << 10
     /// Streams the bodies of image uploads: the request is returned before its body, which may have
-    /// any length. Applies to all PATCH requests, and to POST requests to `/images` with the tus
+    /// any length. Applies below `/images`, to PATCH requests and to POST requests with the tus
     /// content type.
     public var streamsPatches = false
 

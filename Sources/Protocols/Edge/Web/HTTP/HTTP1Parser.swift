@@ -190,12 +190,10 @@ public struct HTTP1Parser: Equatable, Sendable {
 
     @inline(__always)
     private var shouldStreamBody: Bool {
-        guard limits.streamsPatches else { return false }
-        // The edit of a chat message is an ordinary request.
-        if draft.method == .patch { return !draft.target.hasPrefix("/rooms/") }
-        guard draft.method == .post else { return false }
-        return draft.target.hasPrefix("/images")
-            && draft.fields.mediaType == "application/offset+octet-stream"
+        guard limits.streamsPatches, draft.method == .patch || draft.method == .post,
+            draft.target.hasPrefix("/images")
+        else { return false }
+        return draft.method == .patch || draft.fields.mediaType == "application/offset+octet-stream"
     }
 
     /// Returns the request before its body. The caller must handle `Expect: 100-continue`.

@@ -36,7 +36,7 @@ public struct RequestInfo: Equatable, Sendable {
     /// How long the client is willing to wait, in addition to the request timeout.
     package var maxWait = Interval.zero
     package var growth = Growth.none
-    /// It adds only values that may be evicted.
+    /// It adds a value that may be evicted.
     package var isEvictable = false
     /// About how many bytes it may add to the state.
     package var size = NodeBase.commandOverhead

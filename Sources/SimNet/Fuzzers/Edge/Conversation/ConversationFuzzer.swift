@@ -141,8 +141,10 @@ struct ConversationFuzzer {
         }
         let query = prng.oneOf(["", "?access_token=a"])
         isPrivate = codec.access != nil && !query.isEmpty
+        let path = method == "PATCH" ? "/images" : "/"
         var event = ConversationEvent.edge(
-            .received(Array("\(method) /\(query) HTTP/1.1\r\nHost: node\r\n\(rest)".utf8) + body))
+            .received(
+                Array("\(method) \(path)\(query) HTTP/1.1\r\nHost: node\r\n\(rest)".utf8) + body))
         if prng.oneIn(5) {
             // The token's key is being fetched. The request does not wait a second time.
             codec.isDeferring = true

@@ -247,11 +247,10 @@ struct RequestGenerator {
             let type = isUpload ? "application/offset+octet-stream" : "text/plain"
             fields.append(("Content-Type", prng.anyCase(type) + prng.oneOf(["", " ; a=b"])))
         }
-        let createsImage =
-            request.summary.method == "POST" && isUpload
-            && request.summary.target.hasPrefix("/images")
+        let method = request.summary.method
         request.isStreamed =
-            limits.streamsPatches && (request.summary.method == "PATCH" || createsImage)
+            limits.streamsPatches && request.summary.target.hasPrefix("/images")
+            && (method == "PATCH" || method == "POST" && isUpload)
     }
 
     /// Returns the body.
