@@ -132,7 +132,7 @@ def is_listening(cluster: Cluster) -> bool:
 
 
 def use_values(call: Caller) -> None:
-    call.each("register.set register.get")
+    call.each("register.set register.get register.list register.delete register.set")
     for data in [7, None, ["a"], {"b": 1}]:
         call("cache.set", data=data, ttl=60.5)
         call("cache.get", 304, if_none_match=call("cache.get")["ETag"])
@@ -141,6 +141,9 @@ def use_values(call: Caller) -> None:
     call("cache.get", 404)
     call.each("cache.increment cache.get cache.list")
     call("cache.increment", by=-2, ttl=60)
+    call("cache.set_bytes", raw=b"\xff", ttl=60, evictable=True)
+    call.each("cache.get cache.touch")
+    call("cache.get_many", keys=["a", "b"])
 
 
 def use_locks(call: Caller) -> None:
