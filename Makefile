@@ -96,7 +96,7 @@ bench: ### run a chat load on the local nodes; CHAT_OPTIONS are those of parley-
 load-test: ### load every HTTP route of the local nodes with locust
 	@scripts/benchmarks/bench load-test
 
-bench-peers: ### compare Parley with NATS, Redis, RabbitMQ, etcd, Garage and others: ROUNDS=5, PART=servers,tmpfs,images,library,lean,celery,memory; OTHER_NODE=file and OTHER_LIBRARY=dir add another build
+bench-peers: ### compare Parley with NATS, Redis, RabbitMQ, etcd, Garage and others: ROUNDS=5, PART=servers,tmpfs,images,library,lean,celery,django,memory; OTHER_NODE=file and OTHER_LIBRARY=dir add another build
 	@scripts/benchmarks/bench-peers
 
 bench-node: ### measure Parley alone: PART=threads, growth, history, storage, copies, packs, export, inbox, subscribers or builds
@@ -119,7 +119,7 @@ rolling-update: ### update the previous release under load, roll back, and updat
 partition: ### partition nodes with iptables during image uploads; needs root
 	@scripts/faults/partition
 
-trial: ### run programs while nodes are killed: MINUTES=10; KIND=celery runs Celery, KIND=isolation a caller who exhausts the cluster
+trial: ### run programs while nodes are killed: MINUTES=10; KIND=celery runs Celery, KIND=django a shop and a crawler, KIND=isolation a caller who exhausts the cluster
 	@scripts/faults/trial $(or $(KIND),faults)
 
 ##@ Packages

@@ -16,9 +16,10 @@ PYTHON = {
     " tracing exchanges order workers messages subscriptions rooms chat_calls badges live_inbox",
     "interface": "client watches schedules sources blocking blocking_chat blocking_values async"
     " async_chat async_handlers async_values init main",
+    "adapters": "adapters django_aliases django_values django windows limits",
 }
 CELERY = {
-    "basics": "errors names urls tls process waits workflows namespace settings messages prefetch"
+    "basics": "errors names tls process waits workflows namespace settings messages prefetch"
     " priorities declarations testing",
     "cluster": "publications bindings revocations replies held consumers results chords",
     "interface": "routing channel worker broker backend init",

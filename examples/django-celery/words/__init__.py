@@ -1,1 +1,1 @@
-"""A Django site that counts words with Celery. docs/building/Celery.md explains how to run it."""
+"""A Django site that counts words with Celery. docs/building/Django.md explains how to run it."""

@@ -6,6 +6,15 @@ ALLOWED_HOSTS = ["localhost", "127.0.0.1"]
 ROOT_URLCONF = "words.urls"
 SECRET_KEY = "an example has no secrets"
 
+# The cache finds the nodes in PARLEY_HTTP_NODES. Sessions, pages and rate limits all use it.
+CACHES = {"default": {"BACKEND": "parley.django.ParleyCache", "KEY_PREFIX": "words"}}
+SESSION_ENGINE = "django.contrib.sessions.backends.cache"
+MIDDLEWARE = [
+    "django.contrib.sessions.middleware.SessionMiddleware",
+    "django_ratelimit.middleware.RatelimitMiddleware",
+]
+RATELIMIT_VIEW = "words.urls.too_many_requests"
+
 
 def _celery_url(node: str) -> str:
     url = urlsplit(node if "://" in node else f"//{node}")

@@ -28,6 +28,7 @@ PYTHON_GUIDES = [
     "Chat",
     "Clients",
     "Connections",
+    "Django",
     "Libraries",
     "Locks",
     "Moderation",

@@ -121,6 +121,9 @@ class Cluster:
     def rpc_port(self, node: int) -> int:
         return self._ports[node][3]
 
+    def pid(self, node: int) -> int:
+        return self._processes[node].pid
+
     def url(self, node: int) -> str:
         return f"http://127.0.0.1:{self.port(node)}"
 

@@ -20,7 +20,7 @@ from kombu.exceptions import ContentDisallowed, DecodeError, EncodeError
 from kombu.utils.encoding import bytes_to_str
 
 from .._arguments import log
-from .._celery_urls import moved
+from .._celery_urls import moved, parse_urls, without_secrets
 from .._errors import Conflict, Full
 from . import _process, _testing
 from ._chords import Chord
@@ -29,7 +29,6 @@ from ._messages import MAX_DELAY
 from ._namespace import Limits, Namespace, open_namespace
 from ._results import MAX_BYTES, Watch, from_json, step, store, to_json, write
 from ._settings import backend_limits
-from ._urls import parse_urls, without_secrets
 from ._workflows import wait_for_room
 
 Meta = dict[str, Any]

@@ -15,7 +15,7 @@ from celery import current_app, signals
 from kombu.transport import virtual
 
 from .._arguments import warn_once
-from .._celery_urls import moved
+from .._celery_urls import moved, parse_urls, without_secrets
 from .._errors import Postpone
 from .._routes import VERSION
 from . import _names, _process, _testing
@@ -25,7 +25,6 @@ from ._declarations import EXCHANGE_TYPES, check_task_queue
 from ._errors import OUTAGES, translated
 from ._namespace import Namespace, Sender, open_namespace
 from ._settings import USE_A_PATH, BrokerOptions, unsupported
-from ._urls import parse_urls, without_secrets
 
 
 class Transport(virtual.Transport):

@@ -95,7 +95,7 @@ class Channel(RoutingChannel):
 
     def _hold(self, queue: str, answer: Answer) -> Held:
         delivery = Delivery(self._cluster, queue, answer.json(), self._options.lease)
-        message = parse_job(delivery.data, delivery.receipt["receipt"], delivery.count > 1)
+        message = parse_job(delivery, self._prompt.prefix)
         try:
             self._cluster.run(delivery.lease.start, answer.sent_at)
         except BaseException:

@@ -283,7 +283,7 @@ class Consumer(Worker):
 
     def _pass_on(self, delivery: Delivery) -> None:
         try:
-            message = parse_job(delivery.data, delivery.receipt["receipt"], delivery.count > 1)
+            message = parse_job(delivery, self._namespace.prefix)
         except (KeyError, TypeError, ValueError) as error:
             log.error("The %s is not a Celery message: %r", delivery.subject, error)
             return self.settle(Received(delivery, {}, consumer=self), error)

@@ -2,11 +2,13 @@
 
 import base64
 import time
+import uuid
 from datetime import UTC, datetime
 from typing import Any
 
 from kombu.utils import json
 
+from .._deliveries import Delivery
 from .._queues import send_request
 from .._requests import Parameter, Request
 
@@ -65,8 +67,31 @@ def job_request(queue: str, message: Message, key: str, **options: Parameter) ->
         return send_request(queue, shown | {"encoded": encoded} | fields, key, options)
 
 
-def parse_job(job: dict[str, Any], receipt: str, is_redelivered: bool) -> Message:
+def _scheduled_task(delivery: Delivery, queue: str, due: float) -> Message:
+    """The message for a schedule's data, such as {"task": "add", "args": [1], "kwargs": {}}."""
+    data: dict[str, Any] = {"args": [], "kwargs": {}, **delivery.data}
+    task, args, kwargs = data.pop("task"), data.pop("args"), data.pop("kwargs")
+    if data or (type(task), type(args), type(kwargs)) != (str, list, dict):
+        raise ValueError("A schedule's data must have a task, and may have args and kwargs.")
+    # Each run has an ID of its own, which a redelivery keeps.
+    id = str(uuid.uuid5(uuid.NAMESPACE_URL, f"parley:{delivery.queue}/{delivery.id}/{due}"))
+    route = {"exchange": "", "routing_key": queue}
+    return {
+        "body": json.dumps([args, kwargs, {}]),
+        "content-type": "application/json",
+        "content-encoding": "utf-8",
+        "headers": {"task": task, "id": id, "argsrepr": repr(args), "kwargsrepr": repr(kwargs)},
+        "properties": {"correlation_id": id, "delivery_info": route},
+        "sent_at": due,
+    }
+
+
+def parse_job(delivery: Delivery, prefix: str) -> Message:
     """Raises `KeyError`, `TypeError` or `ValueError` if the job is not a message."""
+    job, receipt, is_redelivered = delivery.data, delivery.receipt["receipt"], delivery.count > 1
+    if delivery.scheduled_at and "properties" not in job and "encoded" not in job:
+        queue = delivery.queue.removeprefix(prefix)
+        job = _scheduled_task(delivery, queue, delivery.scheduled_at.timestamp())
     message: Message = json.loads(job["encoded"]) if "encoded" in job else dict(job)
     summary = {header: job[name] for name, header in _SUMMARY.items() if name in job}
     properties = message["properties"]

@@ -7,11 +7,13 @@ import os
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from dataclasses import dataclass
-from typing import Any, NamedTuple, ParamSpec, TypeVar, cast
+from typing import Any, NamedTuple, ParamSpec, TypeVar
 
+from .._adapters import complete
 from .._blocking import Parley
 from .._bulks import MAX_OPERATIONS
 from .._calls import batch, call
+from .._celery_urls import Location
 from .._client import Redirection
 from .._cluster import Cluster
 from .._errors import AttemptError, ParleyError
@@ -22,7 +24,6 @@ from .._retries import RetryState
 from .._values import Entry, parse_entry
 from ._errors import translated
 from ._tls import Options, make_context, tls_options
-from ._urls import Location
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -209,13 +210,7 @@ class _BlockingSender(Sender):
         return self._namespace.request(request)
 
 
-@translated
-def _complete(blocking_call: Coroutine[Any, Any, T]) -> T:
-    try:
-        blocking_call.send(None)
-    except StopIteration as returned:
-        return cast(T, returned.value)
-    raise AssertionError("A blocking call was suspended.")
+_complete = translated(complete)
 
 
 def _entries(keys: list[str], answers: list[Answer]) -> dict[str, Entry]:
