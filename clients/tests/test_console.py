@@ -268,6 +268,25 @@ def test_actions(own_cluster: Cluster, held: contextlib.ExitStack, new_console: 
     expect(page.locator(".message p")).to_have_text([f"{number}" for number in range(131)])
 
 
+def test_an_edited_value_stays_bytes_and_evictable(
+    own_cluster: Cluster, new_console: Opener
+) -> None:
+    own_cluster.call("POST", "/cache/a?evictable=true", {"data": "AP8=", "encoding": "base64"})
+    console = new_console(own_cluster)
+    console.open("/cache")
+    console.submit({"Key": "a", "Value, as JSON or text": "AP8="})
+    console.sees("a holds bytes", within="#toast")
+    console.go("/cache/a")
+    console.sees("bytes, shown in Base64", "AP8=", re.compile(r"Evictable\s*yes"))
+    console.submit({"Bytes, in Base64": "?"})
+    console.sees("not valid Base64", within="#toast")
+    console.submit({"Bytes, in Base64": "/wA="})
+    console.press("Replace")
+    console.sees("/wA=", within="pre")
+    [item] = own_cluster.call("POST", "/cache", {"keys": ["a"]})["values"]
+    assert (item["data"], item["encoding"], item["evictable"]) == ("/wA=", "base64", True)
+
+
 def test_a_private_room_with_edits_and_deletions(own_cluster: Cluster, new_console: Opener) -> None:
     cluster, console = own_cluster, new_console(own_cluster)
     page = console.page

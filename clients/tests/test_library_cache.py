@@ -156,7 +156,9 @@ def test_a_load_stores_bytes(start: Start, cluster: Cluster, name: str) -> None:
     assert (item["data"], item["encoding"], item["evictable"]) == (value["base64"], "base64", True)
 
 
-def test_a_batch_writes_bytes_and_deletes_a_prefix_and_a_register(start: Start, cluster: Cluster, name: str) -> None:
+def test_a_batch_writes_bytes_and_deletes_a_prefix_and_a_register(
+    start: Start, cluster: Cluster, name: str
+) -> None:
     driver, value = start(cluster.nodes), blob(50_000)
     cluster.call("POST", f"/cache/{name}:a", {"data": 1})
     cluster.call("PUT", f"/registers/{name}", {"value": "a"})

@@ -164,12 +164,12 @@ def test_a_watch_renews_a_token_that_ends_during_a_poll(
     start: Start, closed_cluster: Cluster, name: str
 ) -> None:
     cluster, subject = closed_cluster, Subject("cache.watch_prefix", f"{name}:a")
-    tokens = [cluster.token("--user", user, "--allow", f"read cache*:{name}:") for user in "ab"]
+    tokens = [cluster.token("--user", user, "--read", f"cache*:{name}:") for user in "ab"]
     with Gateway(cluster.url(1)) as gateway:
-        driver = subject.watch(start(gateway.url, tokens=[tokens[0], tokens[1]], reuse=True))
+        driver = subject.watch(start(gateway.url, tokens=tokens, reuse=True))
         assert driver.read() == subject.state(None)
         until(lambda: polls(gateway), "the poll")
-        cluster.call("PUT", "/revocations/root/a")
+        cluster.call("POST", "/access/revoked/parley%2Fa")
         subject.write(cluster, "red")
         assert driver.read() == subject.state("red")
         assert gateway.requests[-1].headers["authorization"].endswith(tokens[1])

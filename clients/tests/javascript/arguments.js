@@ -87,13 +87,14 @@ export async function largeNumbersComeBackWithTheirType() {
 export async function valuesThatJSONCannotRepresentAreRefused() {
   const wrong = [
     NaN, -Infinity, Symbol(), () => {}, new Map([[1, 2]]), new Set([1]), /a/, [undefined],
-    new Date(NaN), Promise.resolve(1), new Uint8Array(2), new ArrayBuffer(2), new Blob(["a"]),
+    new Date(NaN), Promise.resolve(1), new Uint16Array(2), new ArrayBuffer(2), new Blob(["a"]),
     Object.assign(new Error("no"), { code: 7 }),
   ];
   for (const value of wrong) {
     await fails(parley.cache.set(name, value), "TypeError", /JSON cannot represent/);
     await fails(parley.send(name, { a: { deep: value } }), "TypeError", /\(at "(deep|0)"\)/);
   }
+  await fails(parley.cache.set(name, [new Uint8Array(2)]), "TypeError", /Uint8Array/);
   await fails(parley.cache.load(name, () => 0 / 0), "TypeError", /NaN/);
   const write = parley.operation("cache.set", name, { body: { data: new Set() } });
   await fails(parley.batch([write]), "TypeError", /Set/);

@@ -160,13 +160,14 @@ export async function bulksAreSpreadOverConnections() {
   const counts = new Map();
   const { url } = await spy((operations = [], response) => {
     counts.set(response.socket, (counts.get(response.socket) ?? 0) + operations.length);
-    reply(response, 200, { responses: operations.map(() => ({ status: 404, body: {} })) });
+    const badge = { status: 200, body: { badge_count: 0 } };
+    reply(response, 200, { responses: operations.map(() => badge) });
     return true;
   });
   // While no time passes, a connection has only its burst of 2,000 operations.
   const frozen = performance.now();
   performance.now = () => frozen;
-  await connect(url).cache.deleteMany(numbers(20 * 256).map(String));
+  await connect(url).chat.badgeCounts(numbers(20 * 256).map(String));
   Reflect.deleteProperty(performance, "now");
   assert.deepEqual([...counts.values()], Array(5).fill(4 * 256));
 }

@@ -86,7 +86,7 @@ export async function aBatchIsAtomic() {
   const parley = connect();
   const first = parley.operation("cache.set", name, { body: { data: 1 } });
   const second = parley.operation("register.set", name, { body: { value: "a" }, ifMatch: 7 });
-  const error = await fails(parley.batch([first, second]), "Conflict", /Operation 1.*never/);
+  const error = await fails(parley.batch([first, second]), "Conflict", /Operation 1.*not exist/);
   assert.equal(error.answer.operation, 1);
   assert.equal(await parley.cache.get(name), undefined);
   assert.equal((await parley.batch([first]))[0].new_data, 1);

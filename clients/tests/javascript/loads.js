@@ -10,7 +10,7 @@ async function emptyCache() {
   const { url } = await mockNode((request, response) => {
     if (request.url === "/health") return reply(response, 200);
     isStored ||= request.method !== "GET";
-    if (isStored) return reply(response, 200, { key: name, data: "stored", new_data: "stored" });
+    if (isStored) return reply(response, 200, { key: name, data: "stored" });
     if (node.isSlow) node.reads.push(() => reply(response, 404));
     else reply(response, 404, { miss_version: 1 });
   });
@@ -51,10 +51,10 @@ export async function oneCallersAbortDoesNotFailTheOthers() {
       runs.push("first");
       await until(() => mayEnd);
       if (usesSignal) stop.signal.throwIfAborted();
-      return 1;
+      return "stored";
     }, { signal: stop.signal });
     await until(() => runs.length > 0);
-    const others = [1, 2, 3].map(() => cache.load(name, () => runs.push("other")));
+    const others = [1, 2, 3].map(() => cache.load(name, () => runs.push("other") && "stored"));
     await cache.get(name);
     stop.abort();
     await fails(first, "AbortError");
