@@ -41,6 +41,7 @@ extension MessageCounts {
             "needs a narrow token and a source with a wider prefix"
         ),
         ("responses", ["queue.tooFrequent"], "needs several schedules of a caller with a low rate"),
+        ("responses", ["cache.sweeping"], "a node refuses the watch instead"),
         ("responses", ["batch.refused"], "nodes reject invalid batches before they are logged"),
         ("responses", ["member.refused"], "needs a full table or a member that replaces itself"),
         ("errors", ["userRevoked"], "is rare outside the access fuzzer"),

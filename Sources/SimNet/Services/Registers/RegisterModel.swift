@@ -40,8 +40,8 @@ package struct RegisterModel: Sendable {
         guard case .list(let listing) = query else {
             return .value(values[TextKey(key)] ?? RegisterValue())
         }
-        let limit =
-            key.isEmpty && !listing.isWatched ? limits.cacheKeysPerPage : limits.keysPerPrefixPage
+        let isShort = key.isEmpty && !listing.isWatched || listing.isStale
+        let limit = isShort ? limits.cacheKeysPerPage : limits.keysPerPrefixPage
         var page: [NamedRegister] = []
         var bytes = 0
         for (name, content) in values
