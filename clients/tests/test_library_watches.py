@@ -35,7 +35,7 @@ class Subject:
         def is_done() -> bool:
             """After an election, the outcome of a write can be unknown."""
             request = (method, path, body) if value else ("DELETE", path, None)
-            return cluster.request(*request, node=node)[0] in (200, 404)
+            return cluster.request(*request, node)[0] in (200, 404)
 
         until(is_done, "the write")
 

@@ -11,7 +11,7 @@ from dataclasses import astuple
 from datetime import UTC, datetime
 from typing import Any
 
-from values import run_on_values, wait_for
+from value_commands import run_on_values, wait_for
 
 from parley import (
     Job,

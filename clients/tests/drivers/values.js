@@ -1,4 +1,4 @@
-// The driver's commands for the cache and the registers. values.py describes them.
+// The driver's commands for the cache and the registers. value_commands.py describes them.
 
 import { Buffer } from "node:buffer";
 import { existsSync } from "node:fs";

@@ -1,4 +1,4 @@
-// The driver's commands for the cache and the registers. drivers/values.py describes them.
+// The commands for the cache and the registers, as in drivers/value_commands.py.
 
 import Foundation
 import ParleyClient
