@@ -34,8 +34,9 @@ class Subject:
 
         def is_done() -> bool:
             """After an election, the outcome of a write can be unknown."""
-            request = (method, path, body) if value else ("DELETE", path, None)
-            return cluster.request(*request, node)[0] in (200, 404)
+            if value is None:
+                return cluster.request("DELETE", path, node=node)[0] in (200, 404)
+            return cluster.request(method, path, body, node)[0] == 200
 
         until(is_done, "the write")
 
