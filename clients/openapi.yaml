@@ -198,7 +198,7 @@ paths:
         - name: prefix
           in: query
           required: false
-          description: "Lists only the keys that begin with this, up to 10,000 per page instead of 100."
+          description: "Lists only the keys that begin with this, up to 10,000 per page instead of 100, unless the read is stale."
           schema: {type: string, minLength: 0, maxLength: 255}
         - name: after
           in: query
@@ -2072,7 +2072,7 @@ paths:
         - name: prefix
           in: query
           required: false
-          description: "Lists only the keys that begin with this, up to 10,000 per page instead of 100."
+          description: "Lists only the keys that begin with this, up to 10,000 per page instead of 100, unless the read is stale."
           schema: {type: string, minLength: 0, maxLength: 255}
         - name: after
           in: query
@@ -2217,7 +2217,7 @@ paths:
       summary: "Begin a tus 1.0 upload; the first bytes may come with it"
       tags: [Images]
       x-retry: key
-      requestBody: {required: false, content: {application/offset+octet-stream: {schema: {type: string, format: binary}}}}
+      x-optional-body: application/offset+octet-stream
       parameters:
         - name: Upload-Length
           in: header
@@ -2362,6 +2362,7 @@ paths:
       responses:
         "204": {description: "it is gone"}
         "404": {description: "there is none", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "412": {description: "`Tus-Resumable` names another version", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -3892,6 +3893,7 @@ paths:
         "200": {description: "the greeting", content: {"application/json": {schema: {type: object, required: [message, port, websocket], properties: {message: {description: "A greeting with the node's name.", type: string}, port: {description: "Its HTTP port.", type: integer, format: int64}, websocket: {description: "Its WebSocket port, or 0.", type: integer, format: int64}, peers: {description: "The other nodes, unless the cluster requires tokens.", type: array, items: {type: string}}, user_prefixes: {description: "The identity providers whose users have a prefix in chat. Only for moderators.", type: array, items: {type: object, required: [issuer, prefix], properties: {issuer: {description: "The name of a provider.", type: string}, prefix: {description: "What precedes its users' names.", type: string}}, additionalProperties: true}}}, additionalProperties: true}}, "text/html": {schema: {type: string}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
@@ -3913,6 +3915,7 @@ paths:
         "200": {description: "it is alive", content: {"application/json": {schema: {type: object, required: [status, node], properties: {status: {description: "The outcome.", type: string, enum: ["ok"]}, node: {description: "The name of this node.", type: string}}, additionalProperties: true}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
@@ -3934,6 +3937,7 @@ paths:
         "200": {description: "it is ready", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["ready"]}}, additionalProperties: true}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
@@ -4134,6 +4138,7 @@ paths:
         "200": {description: "the description", content: {"application/yaml": {schema: {type: string}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
@@ -4162,6 +4167,7 @@ paths:
         "404": {description: "there is no such file", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Unsupported"}
         "422": {$ref: "#/components/responses/KeyReused"}
@@ -4184,7 +4190,7 @@ components:
   responses:
     Invalid: {description: "the request is invalid: detail says why", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
     Unauthenticated: {description: "the token is missing, invalid, expired or revoked", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
-    Forbidden: {description: "the token does not allow it; nothing was done", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+    Forbidden: {description: "the token or the origin does not allow it; nothing was done", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
     TooLarge: {description: "the body or one of its fields is too large", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
     Unsupported: {description: "the body is compressed, or has another type", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
     KeyReused: {description: "the Idempotency-Key came with another request", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}

@@ -19,6 +19,7 @@ struct DirectoryContents {
     private var hasBlockedJobs: Bool { version >= 22 }
     private var hasSubscribers: Bool { version >= 23 }
     private var hasRestrictionRecords: Bool { version >= 28 }
+    private var hasValueOptions: Bool { version >= 29 }
 
     private static let lines = 60
 
@@ -60,12 +61,14 @@ struct DirectoryContents {
         if hasPrivateRooms { try writePrivateRoom("early", at: node) }
         if hasSources { try writeTicket("early-ticket", at: node) }
         if hasSubscribers { try writeForum("early-forum", at: node) }
+        if hasValueOptions { try writeValues("early", at: node) }
         if withSnapshot { try fillLog(of: node) }
         if hasServices { try writeServices(to: node) }
         if hasJobs { try writeJobs(to: "late", at: node) }
         if hasPrivateRooms { try writePrivateRoom("late", at: node) }
         if hasSources { try writeTicket("late-ticket", at: node) }
         if hasSubscribers { try writeForum("late-forum", at: node) }
+        if hasValueOptions { try writeValues("late", at: node) }
         if withSnapshot { try writeCheckpoint(at: node) }
     }
 
@@ -295,6 +298,9 @@ struct DirectoryContents {
         }
         for name in hasPrivateRooms ? ["early", "late"] : [] {
             missing += try missingInPrivateRoom(name, at: node)
+        }
+        for name in hasValueOptions ? ["early", "late"] : [] {
+            missing += try missingValues(name, at: node)
         }
         for name in hasSources ? ["early-ticket", "late-ticket"] : [] {
             missing += try missingInTicket(name, at: node)

@@ -30,6 +30,7 @@ extension Promises {
         election-safety: A term has at most one leader (Raft section 5.2).
         endless: Virtual time advances: nothing asks to be woken at the same instant forever.
         erasure: An erased text leaves all files within the erasure delay.
+        eviction: Evictable values are dropped only when room is short, stay within bounds, and cause no refusal of other requests and no report of a full state.
         exclusion: While a client holds an exclusive lock, no other client holds it, and each later grant has a higher fence.
         expiry: A leader proposes the expiry of leases, waits, values and sessions as soon as it is due.
         failover: A leader removes a dead node's clients from wait queues, where they would otherwise be granted locks and messages.
