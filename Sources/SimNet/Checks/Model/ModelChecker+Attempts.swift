@@ -84,6 +84,8 @@ extension ServiceMessage {
     fileprivate var attemptKey: UInt64? {
         var digest: Digest?
         for part in batch?.commands ?? [self] where !part.isQuery {
+            // No client asks for the leader's evictions.
+            if case .evict? = part.command(to: Cache.self) { continue }
             switch part.service {
             case Locks.number, Cache.number, Registers.number:
                 var sum = digest ?? Digest()
