@@ -23,6 +23,7 @@ from django.views.decorators.cache import cache_page
 
 from cluster import Cluster, until
 from parley import Cache, Full, Parley, ParleyError, Unavailable
+from parley.django import ParleyCache
 from ports import free_ports
 
 pytestmark = [pytest.mark.long, pytest.mark.filterwarnings("ignore:Cache key")]
@@ -57,6 +58,10 @@ def stored(cluster: Cluster, name: str) -> Callable[[], list[Any]]:
         return list(cluster.call("POST", "/cache", {"keys": keys})["values"]) if keys else []
 
     return read
+
+
+class Subclass(ParleyCache):
+    pass
 
 
 def custom_key(key: str, prefix: str, version: int) -> str:
@@ -199,9 +204,14 @@ def test_so_is_one_for_a_full_cluster(tmp_path: Path) -> None:
         check_only_copies_are_skipped(cache, bytes(500_000), Full)
 
 
-def test_and_one_for_which_eviction_is_behind(cache: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("status", [503, None])
+def test_and_one_for_which_eviction_is_behind(
+    cache: Any, monkeypatch: pytest.MonkeyPatch, status: int | None
+) -> None:
+    """The error has no status if the last attempt went to a node that is down."""
+
     def refuse(*_: object, **__: object) -> None:
-        raise Unavailable("No node could serve the request.", 503)
+        raise Unavailable("No node could serve the request.", status)
 
     cache.set_many(OLD_VALUES)
     monkeypatch.setattr(Cache, "set", refuse)
@@ -212,7 +222,8 @@ def test_and_one_for_which_eviction_is_behind(cache: Any, monkeypatch: pytest.Mo
 def test_all_calls_fail_if_the_cluster_is_down() -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
     with configured(address, default={"OPTIONS": {"timeout": 0.2}}) as cache:
-        for call in (cache.get, cache.incr, cache.delete, lambda key: cache.set(key, 1)):
+        writes = (lambda key: cache.set(key, 1), lambda key: cache.add(key, 1))
+        for call in (cache.get, cache.incr, cache.delete, *writes):
             with pytest.raises(Unavailable):
                 call(PAGE)
 
@@ -256,6 +267,7 @@ def test_clear_spares_other_aliases_and_applications(
     ("cleared", "aliases"),
     [
         ("default", {"default": {}, "sessions": {"VERSION": 2}}),
+        ("default", {"default": {}, "sessions": {"VERSION": 2, "BACKEND": f"{__name__}.Subclass"}}),
         ("pages", {"default": {"VERSION": 2}, "pages": {"VERSION": 2}}),
         ("pages", {"default": {}} | {n: {"KEY_FUNCTION": custom_key} for n in ("pages", "other")}),
     ],
@@ -267,6 +279,14 @@ def test_clear_is_refused_for_shared_keys(cluster: Cluster, cleared: str, aliase
         pytest.raises(ImproperlyConfigured, match="KEY_PREFIX"),
     ):
         caches[cleared].clear()
+
+
+def test_a_backend_without_an_alias_cannot_clear(cluster: Cluster, name: str, cache: Any) -> None:
+    """A wrapper may create its backend on first use, when Django no longer tells the alias."""
+    cache.set("session", 1)
+    with pytest.raises(ImproperlyConfigured, match="alias"):
+        ParleyCache(cluster.urls, {"KEY_PREFIX": name}).clear()
+    assert cache.get("session") == 1
 
 
 @pytest.mark.parametrize(("key_prefix", "scope"), [("", "django:"), ("shop", "shop.")])

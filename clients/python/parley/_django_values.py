@@ -1,17 +1,20 @@
 """Encodes and writes the values of Django's cache. A `ttl` of 0 means that a value has expired."""
 
+import contextlib
 import pickle
+from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from ._arguments import warn_once
 from ._async_values import AsyncCache
-from ._errors import Conflict, OutcomeUnknown, ParleyError, Unavailable
+from ._errors import Conflict, ParleyError
 
 _MAX_VALUE_BYTES = 1 << 20
 _INTEGERS = range(-(1 << 63), 1 << 63)
 #: Fixed, so that servers with different versions of Python can read each other's values.
 _PICKLE_PROTOCOL = 5
 _PRECONDITION_FAILED = 412
+_CAUSES: dict[int | None, str] = {413: "are larger than 1 MiB", 507: "find the cluster full"}
 
 Data = int | bytes
 
@@ -52,7 +55,8 @@ async def add(cache: AsyncCache, write: Write, ttl: float | None) -> bool:
     except Conflict:
         return False
     except ParleyError as error:
-        _skip_copy(error, write.is_evictable)
+        with _skipping_copy(error, write.is_evictable):
+            await cache.get(write.key)
         return False
     return True
 
@@ -66,8 +70,8 @@ async def store(cache: AsyncCache, write: Write, ttl: float | None) -> None:
         write.check_size()
         await cache.set(write.key, write.data, ttl=ttl, evictable=write.is_evictable)
     except ParleyError as error:
-        _skip_copy(error, write.is_evictable)
-        await cache.delete(write.key)
+        with _skipping_copy(error, write.is_evictable):
+            await cache.delete(write.key)
 
 
 async def store_many(cache: AsyncCache, writes: dict[Any, Write], ttl: float | None) -> list[Any]:
@@ -86,19 +90,25 @@ async def store_many(cache: AsyncCache, writes: dict[Any, Write], ttl: float | N
         if values := {each.key: each.data for each in copies.values() if not each.is_too_large}:
             await cache.set_many(values, ttl=ttl, evictable=True)
     except ParleyError as error:
-        _skip_copy(error, is_evictable=True)
-        failed = list(copies)
+        with _skipping_copy(error, is_evictable=True):
+            await cache.delete_many([each.key for each in copies.values()])
+        return list(copies)
     if failed:
         await cache.delete_many([copies[key].key for key in failed])
     return failed
 
 
-def _skip_copy(error: ParleyError, is_evictable: bool) -> None:
-    """Raises the error, unless a working cluster has had no room for a copy."""
-    is_silent = isinstance(error, Unavailable | OutcomeUnknown) and error.status is None
-    if not is_evictable or is_silent or error.status in (400, 401, 403):
+@contextlib.contextmanager
+def _skipping_copy(error: ParleyError, is_evictable: bool) -> Iterator[None]:
+    """Raises the error, unless a working cluster has had no room for a copy.
+
+    The block must make a request, which raises if the cluster is down. The error cannot tell,
+    because its status is that of the last node tried, which may be the only one that is down.
+    """
+    if not is_evictable or error.status in (400, 401, 403):
         raise error
-    cause = "are larger than 1 MiB" if error.status == 413 else f"got the status {error.status}"
+    yield
+    cause = _CAUSES.get(error.status, "the cluster does not accept in time")
     warn_once(f"Django's cache does not store evictable values that {cause}.")
 
 

@@ -8,6 +8,7 @@ from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.core.cache.backends.base import DEFAULT_TIMEOUT, BaseCache
 from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation
+from django.utils.module_loading import import_string
 
 from . import _django_values
 from ._adapters import complete, shared_clients, valid_key, valid_ttl
@@ -182,11 +183,16 @@ class ParleyCache(BaseCache):
         return total
 
     def _prefix_to_clear(self) -> str:
-        if self._alias and (own := settings.CACHES.get(self._alias)):
+        if self._alias is None:
+            raise ImproperlyConfigured(
+                "This backend has no alias, so clearing it would delete the values of 'default'. "
+                "Get it from django.core.cache.caches."
+            )
+        if own := settings.CACHES.get(self._alias):
             aliases = {
                 alias: params
                 for alias, params in settings.CACHES.items()
-                if params["BACKEND"] == own["BACKEND"]
+                if params["BACKEND"] == own["BACKEND"] or _is_parley_cache(params["BACKEND"])
             }
             if others := affected_aliases(self._alias, aliases, settings.SESSION_CACHE_ALIAS):
                 raise ImproperlyConfigured(
@@ -194,3 +200,11 @@ class ParleyCache(BaseCache):
                     f"{others[0]!r}. Give one of them a KEY_PREFIX."
                 )
         return self._space.owned_prefix
+
+
+def _is_parley_cache(path: str) -> bool:
+    try:
+        backend = import_string(path)
+    except ImportError:
+        return False
+    return isinstance(backend, type) and issubclass(backend, ParleyCache)
