@@ -65,7 +65,7 @@ export function watchValues(client, prefix, options) {
       return entry ? [[key, entry]] : [];
     }));
     const identity = [...known].map(([key, { version }]) => [key, version]);
-    return { index, identity, state: new Map(known) };
+    return { index, identity, state: structuredClone(known) };
   });
 }
 

@@ -32,10 +32,13 @@ var (
 func main() {
 	nodes := os.Getenv("PARLEY_HTTP_NODES")
 	if nodes == "" {
-		nodes = "http://localhost:8001,http://localhost:8002,http://localhost:8003"
+		nodes = "localhost:8001,localhost:8002,localhost:8003"
 	}
 	config.Servers = nil
 	for _, url := range strings.Split(nodes, ",") {
+		if url = strings.TrimSpace(url); !strings.Contains(url, "://") {
+			url = "http://" + url
+		}
 		config.Servers = append(config.Servers, openapi.ServerConfiguration{URL: url})
 	}
 	if token := os.Getenv("PARLEY_ACCESS"); token != "" {
@@ -61,6 +64,7 @@ func try(ctx context.Context, timeout time.Duration, send func(context.Context) 
 	}
 	refusal, _ := err.(*openapi.GenericOpenAPIError)
 	if refusal == nil || response.StatusCode == 429 || response.StatusCode >= 500 {
+		log.Print(err)
 		node = (node + 1) % len(config.Servers)
 		select {
 		case <-ctx.Done():

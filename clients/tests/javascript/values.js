@@ -51,11 +51,14 @@ export async function returnEndsAPendingPoll() {
 
 export async function theCallerMayChangeAState() {
   const { cache } = connect();
-  await cache.set(`${name}:a`, 1);
+  await cache.set(`${name}:a`, [1]);
   const watch = cache.watchPrefix(`${name}:`);
-  (await watch.next()).value.clear();
-  await cache.set(`${name}:b`, 2);
-  assert.deepEqual([...(await watch.next()).value.keys()], [`${name}:a`, `${name}:b`]);
+  const { value: first } = await watch.next();
+  first.get(`${name}:a`).data.pop();
+  first.clear();
+  await cache.set(`${name}:b`, [2]);
+  const { value: second } = await watch.next();
+  assert.deepEqual([...second.values()].map(({ data }) => data), [[1], [2]]);
 }
 
 export async function aLongWaitByCallEndsWithADeletion() {

@@ -66,7 +66,9 @@ class Programs(contextlib.ExitStack[None]):
 
     def start(self, *arguments: str) -> Program:
         output = self._cluster.directory / f"{arguments[0]}-{arguments[-1]}.log"
-        environment = self._cluster.environment | {"PARLEY_HTTP_NODES": ",".join(self._urls)}
+        # As in the tutorial, the addresses have no scheme.
+        nodes = ",".join(url.removeprefix("http://") for url in self._urls)
+        environment = self._cluster.environment | {"PARLEY_HTTP_NODES": nodes}
         with output.open("wb") as file:
             process = subprocess.Popen([self._executable, *arguments], stdout=file, env=environment)
         self.enter_context(process)
