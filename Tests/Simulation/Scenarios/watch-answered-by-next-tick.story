@@ -3,5 +3,5 @@
       committed to 1
       node1 leads in term 2
         the faults stop for node1
-        committed to 568
+        committed to 603
         held

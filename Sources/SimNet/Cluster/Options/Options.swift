@@ -341,7 +341,7 @@ extension Options: CustomStringConvertible {
         add("work-per-entry", "slice", "work-unit", "caller-work")
         add("kept-history")
         add("rate", "short-history", "hot-spot", "sources", "combined", "lag", "link-delay")
-        add("libraries")
+        add("libraries", "watchers")
         add("archive", "stream", "backlog-jobs", "fill", "crawl", "replacement", "rollout")
         add("capacity", "large-disks", "page", "outage", "ends-full", "backups")
         if load.pipelines > 0 { add("pipelines", "state-limit") }
