@@ -182,7 +182,9 @@ public enum HTTPRouter {
         if var serviceRequest = try ServiceRoutes.match(request, target, into: read) {
             if let job = try QueueEdge.job(in: request.fields) { serviceRequest.job = job }
             try serviceRequest.readAttempt(in: request.fields)
-            if serviceRequest.service == CacheEdge.service, CacheEdge.prefersJSON(request.fields) {
+            if serviceRequest.service == CacheEdge.service, serviceRequest.message.isQuery,
+                CacheEdge.prefersJSON(request)
+            {
                 serviceRequest.needsJSON = true
             }
             guard !serviceRequest.isStaleRead else {

@@ -63,6 +63,11 @@ extension ServiceRequest {
     /// The answer as an HTTP response, which lists the ignored names.
     public func response(_ answer: ServiceMessage, in context: ResponseContext) -> HTTPResponse {
         if service == Bulk.service { return BulkEdge.response(answer, to: operations, in: context) }
+        if needsJSON, !context.needsJSON {
+            var context = context
+            context.needsJSON = true
+            return response(answer, in: context)
+        }
         let isDirect = isPlain && answer.service == service
         var response =
             isDirect

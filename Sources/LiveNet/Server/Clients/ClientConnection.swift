@@ -484,7 +484,6 @@ extension ClientConnection: ConversationCodec {
         var context = ResponseContext(
             request: request.message, isLocalRead: answerInfo.isLocal, leader: server.view.leader,
             live: server.view.live, index: answerInfo.index)
-        context.needsJSON = request.needsJSON
         if !answerInfo.indexes.isEmpty { context.indexes = answerInfo.indexes }
         if !answerInfo.causes.isEmpty { swap(&context.causes, &answerInfo.causes) }
         context.takeBuffer = { exchange(&self.server.spareBody, with: []) }

@@ -37,13 +37,12 @@ extension LiveNode {
         -> HTTPResponse
     {
         guard let answer else { return HTTPProblem(.unavailable).response }
-        var context = withNode {
+        let context = withNode {
             ResponseContext(
                 request: request.message, isLocalRead: true, leader: $0.raft.leader,
                 live: $0.liveMembers,
                 index: answer.indexedQuery.map($0.state.fingerprint) ?? 0)
         }
-        context.needsJSON = request.needsJSON
         var response = request.response(answer, in: context)
         response.fields.append("Age", "\((age.milliseconds + 999) / 1_000)")
         return response

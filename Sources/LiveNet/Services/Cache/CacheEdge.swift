@@ -80,7 +80,12 @@ public enum CacheEdge: ServiceEdge {
         HTTPRoute(
             "cache.get_many", .post, "/cache", "Read many values at one instant",
             body: .object([keys], example: #"{"keys": ["a", "b"]}"#),
-            responses: [.ok("the values", CacheShapes.values)], retry: .unchanged
+            responses: [
+                .ok(
+                    "the values. If `Accept` names only bytes: this object, a newline, and then all values of bytes",
+                    CacheShapes.values
+                ).with(bytesType, .bytes)
+            ], retry: .unchanged
         ) { .cached(keys: $0[keys]) },
         HTTPRoute(
             "cache.list", .get, "/cache", "List the keys, without their values",
@@ -173,10 +178,12 @@ public enum CacheEdge: ServiceEdge {
         return bytes
     }
 
-    /// True if a client that reads bytes wants them in JSON, as one that is generated does.
-    static func prefersJSON(_ fields: HTTPFields) -> Bool {
-        fields.contains("accept")
-            && fields.tokens(of: "accept").contains { $0.hasPrefix("application/json") }
+    /// True if a client that reads bytes wants them in JSON, as one that is generated does. That is
+    /// the default for many values, but not for one.
+    static func prefersJSON(_ request: HTTPRequest) -> Bool {
+        let types = request.fields.contains("accept") ? request.fields.tokens(of: "accept") : []
+        return types.contains { $0.hasPrefix("application/json") }
+            || request.method == .post && !types.contains { $0.hasPrefix(bytesType) }
     }
 
     // MARK: Responses
@@ -196,9 +203,9 @@ public enum CacheEdge: ServiceEdge {
         where value.options.contains(.binary) && !context.needsJSON:
             return response(bytesOf: value, at: now)
         case .value(let value, let now)?:
-            return CacheShapes.value.response(((key, value, now), context.isLocalRead))
+            return CacheShapes.value.response(((key, value, now, false), context.isLocalRead))
                 .tagged(value.version)
-        case .values(let values, let now)?: return response(values, to: context.request, at: now)
+        case .values(let values, let now)?: return response(values, at: now, in: context)
         case .absent?: return absent(key).response
         case .missed(let version)?: return absent(key).response(with: CacheShapes.miss, version)
         case .outdated?:
@@ -250,13 +257,23 @@ public enum CacheEdge: ServiceEdge {
     }
 
     private static func response(
-        _ values: [CachedValue?], to request: ServiceMessage, at now: ClusterTime
+        _ values: [CachedValue?], at now: ClusterTime, in context: ResponseContext
     ) -> HTTPResponse {
-        guard case .values(let keys)? = query(request) else {
+        guard case .values(let keys)? = query(context.request) else {
             return HTTPProblem(.outcomeUnknown).response
         }
-        let items = zip(keys, values).compactMap { key, value in value.map { (key, $0, now) } }
-        return CacheShapes.values.response((items, Array(keys.dropFirst(values.count))))
+        let items: [CacheShapes.Item] = zip(keys, values).compactMap { key, value in
+            value.map { (key, $0, now, !context.needsJSON) }
+        }
+        var body = CacheShapes.values.json((items, Array(keys.dropFirst(values.count))))
+        if context.needsJSON { return HTTPResponse(.ok, fields: .json, body: body) }
+        // A value from an earlier release may have line ends as white space.
+        if body.contains(0x0A) { body = JSONScanner(body).compact(body.indices) }
+        let binary = items.filter { $0.value.options.contains(.binary) }
+        body.reserveCapacity(binary.reduce(body.count + 1) { $0 + $1.value.bytes.count })
+        body.append(0x0A)
+        for item in binary { body.append(bytes: item.value.bytes) }
+        return HTTPResponse(.ok, fields: bytesFields, body: body)
     }
 
     static func query(_ message: ServiceMessage) -> CacheQuery? {

@@ -3,11 +3,13 @@ import Protocols
 
 /// The JSON objects in the responses of the cache.
 enum CacheShapes {
-    /// A value that was read at the time `now`.
-    typealias Item = (key: String, value: CachedValue, now: ClusterTime)
+    /// A value that was read at the time `now`. If it is bytes, they follow the JSON if `isAppended`.
+    typealias Item = (key: String, value: CachedValue, now: ClusterTime, isAppended: Bool)
 
     private static let key = Schema.string("The key of the value.")
     private static let expiry = Schema.number("Seconds until the value expires, if it does.")
+    private static let encoding = Schema.choice(["base64", "appended"])(
+        "Present if the value is bytes. With `appended`, `data` is their length.")
 
     /// A client may send it back as a `ttl`, so it is never less than the shortest one.
     static func lifetime(of value: CachedValue, at now: ClusterTime) -> Interval? {
@@ -20,14 +22,15 @@ enum CacheShapes {
             guard item.value.options.contains(.binary) else {
                 return RawJSON(stored: item.value.bytes).appendJSON(to: &json)
             }
+            if item.isAppended { return item.value.bytes.count.appendJSON(to: &json) }
             json.append(UInt8(ascii: "\""))
             Base64.append(item.value.bytes, to: &json)
             json.append(UInt8(ascii: "\""))
         }
         $0.member("version", CommonFields.version) { $0.value.version }
         $0.optional("ttl", expiry) { lifetime(of: $0.value, at: $0.now) }
-        $0.optional("encoding", .choice(["base64"])("Present if the value is bytes.")) {
-            $0.value.options.contains(.binary) ? "base64" : nil
+        $0.optional("encoding", encoding) {
+            $0.value.options.contains(.binary) ? $0.isAppended ? "appended" : "base64" : nil
         }
         $0.flag("evictable", "True if the value is only a copy.") {
             $0.value.options.contains(.evictable)
